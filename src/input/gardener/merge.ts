@@ -122,8 +122,10 @@ class Merge {
   readonly #pacer: Pacer;
   readonly #files: GardenerFiles;
   readonly #limit: GardenerLimit;
-  /** Time of the first revision after the limit, once it was read. */
-  #nextMs: number | undefined;
+  /** For each revision that was read after the limit of time: its earliest time in any delta. */
+  readonly #laterTimes = new Map<number, number>();
+  /** A delta with a revision from before the limit, although another delta has it and earlier ones after the limit. */
+  #backdated: GardenerFile | undefined;
   /** Time in the name of the last delta that has added a revision. */
   #lastUsedMs = 0;
   /** A sentence for each full backup that is unreadable or fails its SHA-256. */
@@ -310,8 +312,9 @@ class Merge {
     for (const [index, delta] of deltas.entries()) {
       // Only a delta from after the next full backup could fill a gap, and it may be from after a restore.
       const isBehindGap = until !== undefined && problems.some(({ finding }) => finding.code === 'delta.gap');
-      // Any delta with a revision of the result can contradict it.
-      const isRelevant = !this.#isAtLimit(history) || delta.firstRevision <= history.revision;
+      // A delta that overlaps the others can contradict the result, or have an earlier time for the next revision.
+      const overlaps = delta.firstRevision <= history.revision || this.#laterTimes.has(delta.firstRevision);
+      const isRelevant = overlaps || !this.#isAtLimit(history);
       const isNeeded = index < used.length && isRelevant && !isBehindGap && !isOfOtherHistory(delta);
       if (!isNeeded && (!checksAllDeltas || unchecked.has(delta))) continue;
       progress?.((readBytes += delta.sizeBytes ?? 0), 0);
@@ -330,7 +333,7 @@ class Merge {
     }
     const conflict = await history.findConflict(this.#pacer);
     if (conflict !== undefined) {
-      this.#nextMs = undefined;
+      this.#laterTimes.clear();
       const { delta, revisionBefore } = applied.findLast((one) => one.revisionBefore < conflict)!;
       history.revision = revisionBefore;
       const doubt =
@@ -378,30 +381,37 @@ class Merge {
   }
 
   #isAtLimit({ revision }: DeltaHistory): boolean {
-    return revision >= this.#limit.revision || this.#nextMs !== undefined;
+    return revision >= this.#limit.revision || this.#laterTimes.has(revision + 1);
   }
 
   #add(events: DeltaEvent[], history: DeltaHistory, delta: GardenerFile): void {
     const [{ timeMs, kv }] = events as [DeltaEvent];
     const isKnown = kv.modRevision <= history.revision;
-    if (!isKnown && this.#isAtLimit(history)) return;
-    if (timeMs <= this.#limit.timeMs || kv.modRevision > history.revision + 1)
-      history.add(events, delta.path);
-    else if (!isKnown) this.#nextMs = timeMs;
+    if (!isKnown && history.revision >= this.#limit.revision) return;
+    const isAhead = kv.modRevision > history.revision + 1;
+    const isInTime = timeMs <= this.#limit.timeMs;
+    if (isAhead ? !this.#isAtLimit(history) : isInTime) history.add(events, delta.path);
+    else if (!isKnown) {
+      const otherMs = this.#laterTimes.get(kv.modRevision) ?? Infinity;
+      if (isInTime && otherMs < Infinity && otherMs > this.#limit.timeMs) this.#backdated ??= delta;
+      this.#laterTimes.set(kv.modRevision, Math.min(otherMs, timeMs));
+    }
     if (!isKnown && kv.modRevision === history.revision) this.#lastUsedMs = delta.timeMs;
   }
 
   /** Returns a file with a later revision that may be within the limit. Full backups are opened, because their names can be too low. */
   async #laterFile(base: GardenerFile, revision: number): Promise<GardenerFile | undefined> {
+    if (this.#backdated && this.#backdated.revision > revision) return this.#backdated;
     const furthest = furthestFile(this.#files, this.#limit.timeMs);
-    if (this.#nextMs === undefined && furthest.revision > revision) return furthest;
+    const nextMs = this.#laterTimes.get(revision + 1);
+    if (nextMs === undefined && furthest.revision > revision) return furthest;
     // If a file has the next revision before the time that a delta gives it, that delta is from after a restore.
-    const endMs = (this.#nextMs ?? Infinity) - NAME_PRECISION_MS;
+    const endMs = (nextMs ?? Infinity) - NAME_PRECISION_MS;
     const { deltas, abandoned } = this.#files;
     const between = [...deltas, ...abandoned].filter(
       ({ timeMs }) => base.timeMs <= timeMs && timeMs <= endMs,
     );
-    const earlier = this.#nextMs === undefined ? undefined : between.find((one) => one.revision > revision);
+    const earlier = nextMs === undefined ? undefined : between.find((one) => one.revision > revision);
     if (earlier) return earlier;
     const fulls = this.#files.fulls.filter(({ timeMs }) => this.#limit.timeMs < timeMs && timeMs <= endMs);
     for (const full of fulls) {
@@ -423,12 +433,13 @@ class Merge {
   #lostEnd(full: GardenerFile, revision: number, furthest: GardenerFile | undefined): string[] {
     const conflicts = this.#conflict === undefined ? [] : [this.#conflict];
     if (!furthest || this.#limit.revision <= revision) return conflicts;
-    const isUndated = furthest.isFull && furthest.timeMs > this.#limit.timeMs;
+    const isUndated =
+      furthest === this.#backdated || (furthest.isFull && furthest.timeMs > this.#limit.timeMs);
     const reason =
       furthest.timeMs < full.timeMs
         ? 'it is older than the full backup, so the cluster may have been restored or wiped'
         : isUndated
-          ? 'no delta dates the revisions between'
+          ? `${furthest.isFull ? 'no delta dates' : 'the deltas disagree on the times of'} the revisions between`
           : 'no usable delta has the revisions between';
     const advice = isUndated && {
       hint: `pass --until with a revision from ${revision} to ${furthest.revision}`,
@@ -495,8 +506,8 @@ class Merge {
   }
 
   #notePoint(revision: number): void {
-    const next =
-      this.#nextMs === undefined ? 'no delta dates a later one' : `the next is of ${timeText(this.#nextMs)}`;
+    const nextMs = this.#laterTimes.get(revision + 1);
+    const next = nextMs === undefined ? 'no delta dates a later one' : `the next is of ${timeText(nextMs)}`;
     this.#context.notice?.(
       `${this.#job.folder}: revision ${revision} at ${timeText(this.#limit.timeMs)}; ${next}`,
     );

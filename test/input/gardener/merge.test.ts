@@ -83,6 +83,12 @@ const renamed = (files: Files, from: RegExp, to: string): Files =>
 /** Moves the times in the names forward. */
 const later = (files: Files): Files => renamed(files, /-17724/, '-17725');
 
+/** Returns the delta of a second sidecar, which has received the same events later. */
+function repeated(first: number, last: number): Files {
+  const events = range(first, last).map((one) => ({ ...eventAt(one), timeSeconds: 100_000 + one }));
+  return later(delta(first, last, events));
+}
+
 /** Turns each file into the first chunk of its upload. */
 const chunked = (files: Files): Files =>
   Object.fromEntries(Object.entries(files).map(([name, bytes]) => [`${name}/0000000001`, bytes]));
@@ -355,6 +361,27 @@ const ROWS: readonly Row[] = [
     'good',
     'CONSISTENT 5',
     at(5),
+  ],
+  [
+    'a time before a repetition',
+    [full(3), delta(4, 5), delta(6, 9), repeated(5, 12)],
+    'good',
+    'CONSISTENT 9',
+    at(20),
+  ],
+  [
+    'a time before a repetition that was stored first',
+    [full(3), delta(4, 5), repeated(5, 12), renamed(delta(6, 9), /-17724/, '-17726')],
+    'good',
+    'CONSISTENT 9',
+    at(20),
+  ],
+  [
+    'a time that only a later delta has for its revisions',
+    [full(3), delta(4, 5), repeated(5, 12), renamed(delta(8, 9), /-17724/, '-17726')],
+    'good',
+    'PARTIAL 5',
+    at(20),
   ],
   ['a time behind a gap', [full(5), delta(6, 7), delta(10, 12)], 'damage', 'PARTIAL 7', at(11)],
 ];
