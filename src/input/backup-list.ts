@@ -10,7 +10,7 @@ import { containerOf } from '../format/archive/container.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { isBackup } from '../member/locate.ts';
 import { recogniseWal } from '../member/paths.ts';
-import { doubtAboutNewest } from './backup-name.ts';
+import { doubtAboutNewest, FAILED_SUFFIX } from './backup-name.ts';
 import type { Context } from './context.ts';
 import { childOf, type FolderEntry } from './folder-entry.ts';
 import { type Folder, localEntryOf, readFolder } from './folder.ts';
@@ -21,6 +21,7 @@ import {
   isGardenerFolder,
   isNamedAsBackup,
   isNamedAsTemporary,
+  isOutsideLayout,
   layoutOfCompanion,
   layoutOfFolder,
   parseGardenerName,
@@ -149,12 +150,17 @@ export async function listBackups(path: string, options: ListOptions, context: C
     const list: BackupList = { path, isFolder: true, backups: [], skipped: [] };
     await addFolder(list, folder, [], { isExcluded, options, context });
     const newest = byTime(list.backups).ordered.at(-1);
-    list.doubt = newest && doubtAboutNewest(newest.path, list.backups);
+    list.doubt = newest && (doubtAboutNewest(newest.path, list.backups) ?? doubtAboutName(newest, list));
     return withNewest(list, options.newest ?? Infinity);
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
     return { path, isFolder: path.endsWith('/'), backups: [], skipped: [], error };
   }
+}
+
+function doubtAboutName({ path, parts }: ListedBackup, { backups }: BackupList): string | undefined {
+  if (parts || FAILED_SUFFIX.test(path) || !isOutsideLayout(path, backups)) return undefined;
+  return `the newest file, ${path}, is not named like the other backups, and may be an old copy`;
 }
 
 /** A prefix in S3 has no time, so that of the database stands for a data directory. */

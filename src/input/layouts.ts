@@ -114,7 +114,9 @@ export function isNamedAsBackup(path: string): boolean {
 
 /** Returns whether a file lacks the name of a layout, although another one in its list has such a name. */
 export const isOutsideLayout = (path: string, list: ReadonlyArray<{ path: string }>): boolean =>
-  !isNamedAsBackup(path) && list.some((one) => isNamedAsBackup(one.path));
+  !isNamedAsBackup(path) &&
+  !parseGardenerName(basename(path)) &&
+  list.some((one) => isNamedAsBackup(one.path));
 
 /** Returns whether `path` is the backup in the zip of RKE1, which has the name of that zip. */
 export const isBackupOfZip = (zip: string, path: string): boolean =>

@@ -21,7 +21,7 @@ import {
   postdatedBackupOf,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
-import { isNamedAsText, isOutsideLayout, parseGardenerName } from '../input/layouts.ts';
+import { isNamedAsText, parseGardenerName } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { streamSourceOf } from '../input/sources.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
@@ -124,7 +124,11 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     timeoutMs: startTimeoutMs,
     signal,
   };
-  const [started, startMs] = await timed(() => startDrillServer(starting));
+  const [started, startMs] = await timed(() => startDrillServer(starting)).catch((error: unknown) => {
+    if (!(error instanceof ToolError) || !/version .* is not supported|downgrade/.test(error.message))
+      throw error;
+    throw new ToolError(error.code, error.message, { hint: `add --to with the version of ${label}` });
+  });
   await using server = started;
 
   const read = withClient({ endpoint: clientUrl }, signal, async (client) => ({
@@ -205,8 +209,6 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
     });
   if (newest && list.backups.length > 1)
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
-  if (newest && !newest.parts && isOutsideLayout(newest.path, list.backups))
-    context.notice?.(`${newest.path} is not named like the other backups; to skip it, add --exclude GLOB`);
   if (list.isFolder && !newest) throw noBackupError(list);
   for (const { path, reason, isKnown } of list.skipped)
     if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))

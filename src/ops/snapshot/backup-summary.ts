@@ -56,7 +56,7 @@ export interface BackupSummary {
   backups: CheckedBackup[];
   counts: Record<BackupState, number>;
   skipped: readonly SkippedFile[];
-  /** The signs of a wipe or a restore in the names of the backups. */
+  /** The signs in the names that the newest backup is not the best one, as after a wipe or a restore. */
   doubts: readonly string[];
   newest: CheckedBackup | undefined;
   newestGood: CheckedBackup | undefined;

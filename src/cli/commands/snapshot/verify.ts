@@ -1,4 +1,7 @@
 /** The `snapshot verify` command. */
+import { isFile } from '../../../bytes/disk/directory.ts';
+import { ToolError } from '../../../errors.ts';
+import { plainContext } from '../../../input/context.ts';
 import { isOutsideLayout } from '../../../input/layouts.ts';
 import { locationOf } from '../../../input/operand.ts';
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
@@ -84,7 +87,15 @@ export async function runVerify(
   const format = formatOrMetrics(call);
   const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');
   const { listSeries, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
-  const context = await call.context();
+  const context = await call.context().catch(async (error: unknown) => {
+    // An unreadable identity must not leave the metrics of an earlier success.
+    if (error instanceof ToolError && flags.output?.endsWith('.prom') && isFile(flags.output)) {
+      const failed = operands.map((path) => ({ path, isFolder: false, backups: [], skipped: [], error }));
+      const summary = await verifySeries(failed, { verify: () => Promise.reject(error) }, plainContext());
+      file!.writeMetricsFile(flags.output, metricsOf(call, summary), plainContext());
+    }
+    throw error;
+  });
   const isNightly =
     flags.summary || format === 'prometheus' || flags['max-age'] !== undefined || flags.newest !== undefined;
   const inputs = await listSeries(
@@ -145,8 +156,8 @@ function printSummary(call: VerifyCall, format: Format | 'prometheus', summary: 
 /** Writes the skipped files, the warnings and an exceeded age to stderr. */
 function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
   const limit = `${flagText('max-age')} ${given.get('max-age')}`;
-  const mayBeOther = ({ state, path }: CheckedBackup): boolean =>
-    state === 'unchecked' && isOutsideLayout(path, summary.backups);
+  const mayBeOther = ({ state, path, datedPath = path }: CheckedBackup): boolean =>
+    state === 'unchecked' && isOutsideLayout(datedPath, summary.backups);
   const lines = [
     ...summary.skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
     ...backupWarnings(summary).map((warning) => `Warning: ${warning}`),
