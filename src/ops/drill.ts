@@ -124,11 +124,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     timeoutMs: startTimeoutMs,
     signal,
   };
-  const [started, startMs] = await timed(() => startDrillServer(starting)).catch((error: unknown) => {
-    if (!(error instanceof ToolError) || !/version .* is not supported|downgrade/.test(error.message))
-      throw error;
-    throw new ToolError(error.code, error.message, { hint: `add --to with the version of ${label}` });
-  });
+  const [started, startMs] = await timed(() => startDrillServer(starting));
   await using server = started;
 
   const read = withClient({ endpoint: clientUrl }, signal, async (client) => ({

@@ -14,6 +14,7 @@ const LOG_SIZE_MAX = 64 << 10;
 const LOG_LINE_MAX = 400;
 /** Lines with which etcd and `serve` give up. */
 const FATAL_LINE = /"level":"(?:fatal|panic)"|^(?:panic|Error|fatal error):| [CE] \| /;
+const TOO_OLD_LINE = /version .* is not supported|downgrade/;
 
 /** Returns two URLs on loopback whose ports were free a moment ago. */
 export async function freeUrls(): Promise<{ clientUrl: string; peerUrl: string }> {
@@ -80,7 +81,8 @@ export async function startDrillServer(options: ServerOptions): Promise<DrillSer
     const fatal = lines.find((one) => FATAL_LINE.test(one));
     const line = fatal ?? lines.at(-1);
     const reason = line === undefined ? '' : `${fatal ? '' : '; its last output'}: ${summarize(line)}`;
-    return new ToolError('drill.failed', `${options.label} ${problem}${reason}`);
+    const hint = TOO_OLD_LINE.test(fatal ?? '') && `add --to with the version of ${options.label}`;
+    return new ToolError('drill.failed', `${options.label} ${problem}${reason}`, hint ? { hint } : {});
   };
   try {
     const version = await untilReady(options, () => ending, explain);
