@@ -76,7 +76,7 @@ function changeFlag(files: readonly TextFile[], { name, old, value }: Change): E
         .slice(1)
         .some((rest) => /^(?:["'\s]|$)/.test(rest)),
     );
-    if (written === undefined) return [];
+    if (written === undefined || (file.form === 'manifest' && file.text.split(written).length > 2)) return [];
     if (value !== undefined) return sed(`s#${literal(written)}#--${name}=${value}#`, file);
     if (file.form !== 'manifest') return sed(`s#${literal(written)}##`, file);
     return isListItem(file, written) ? sed(`\\#${literal(written)}#d`, file) : [];
@@ -102,7 +102,10 @@ function changeOther(files: readonly TextFile[], { name, old, value }: Change): 
   const last = files.at(-1)!;
   const variable = variableOf(name);
   if (last.form === 'manifest') {
-    const anchor = /^\s*- +["']?(--(?:data-dir|name)=)/m.exec(last.text)?.[1];
+    // Another container of the pod can have the same flag.
+    const anchor = ['--data-dir=', '--name='].find(
+      (flag) => last.text.split(flag).length === 2 && new RegExp(`^\\s*- +["']?${flag}`, 'm').test(last.text),
+    );
     if (old !== undefined || anchor === undefined || last.text.includes(variable)) return [];
     return [sed(`s#^\\( *- *\\).*${anchor}.*#&\\n\\1--${name}=${value}#`, last)];
   }

@@ -122,8 +122,13 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
     facts.own.metrics?.revision ?? facts.data.revision,
     ...cluster.peers.map(({ metrics }) => metrics?.revision),
   ];
-  const point = { clusterId: cluster.id, revision: Math.min(...revisions.flatMap((one) => one || [])) };
-  if (point.revision === Infinity) return;
+  const revision = Math.min(...revisions.flatMap((one) => one || []));
+  if (revision === Infinity) return;
+  const point = {
+    clusterId: cluster.id,
+    revision,
+    isLatest: revisions.every((one) => !one || one === revision),
+  };
   const access = accessOf(
     facts.pairs,
     isLarge ? { ...options, timeoutMs: ALARM_HASH_TIMEOUT_MS } : options,
@@ -131,7 +136,7 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
   const peers = new Map(cluster.peers.map(({ member, url }) => [member!.id, url]));
   const { settings } = facts.loaded?.host ?? facts.host;
   const own = new Map([[ownId, dialUrlOf(settingList(settings, 'listen-peer-urls')[0]!)]]);
-  const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
+  const stored = facts.isRunning ? undefined : await hashStored(facts, revision, context);
   const ask = async (): Promise<Map<bigint, RevisionHash>> => {
     const askOwn = facts.isRunning
       ? askHashes(own, point, { ...access, authorities: undefined })

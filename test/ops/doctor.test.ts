@@ -34,6 +34,7 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod(`--snapshot-count=${SECRET}`), /must be a whole number/],
   [pod('--listen-peer-urls=https://db1:2380'), /not host names/],
   [pod('--feature-gates=Nope=true'), /Nope/],
+  [pod('--cipher-suites=ECDHE-RSA-AES128-GCM-SHA256'), /start with TLS_/],
   [pod('--log-format=text'), /json or console/],
   [pod('--discovery-srv=a', '--initial-cluster=a=http://a:1'), /exclude each other/],
   [pod('--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'), /is above/],
@@ -143,6 +144,7 @@ const MACHINE = {
   clientUrls: [],
   deadClientUrls: { urls: [], areAll: false },
   detached: [],
+  replacedVolumes: [],
   callerUrls: [],
 };
 
@@ -230,6 +232,24 @@ test('warns of an advertised URL that serves only HTTP', async (t) => {
     return warnings.some(({ id }) => id === 'client-url');
   };
   assert.deepEqual([await isWarnedOf(1), await isWarnedOf(2)], [false, true]);
+});
+
+test('names a replaced volume, and not the clients that fail because of it', async (t) => {
+  const machine = { ...MACHINE, replacedVolumes: [{ inside: '/pki', outside: '/pki' }] };
+  const health = { isHealthy: true, alarm: undefined, reason: '' };
+  const failure = {
+    url: 'https://a',
+    kind: 'rejected',
+    reason: 'no',
+    isAboutCertificate: false,
+    lacksTls: true,
+  } as const;
+  const idsWith = async (...clientFailures: Array<typeof failure>): Promise<string[][]> => {
+    const { causes, warnings } = diagnose(await factsOf(t, { machine, own: { health, clientFailures } }));
+    return [causes, warnings.filter(({ id }) => id !== 'low-disk')].map((list) => list.map(({ id }) => id));
+  };
+  assert.deepEqual(await idsWith(failure), [['volume-replaced'], []]);
+  assert.deepEqual(await idsWith(), [[], ['volume-replaced']]);
 });
 
 test('names the certificates of peers that answer, and not the network', async (t) => {

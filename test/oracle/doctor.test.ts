@@ -476,7 +476,7 @@ test(
 test('does not run a script in the place of etcd', { skip: fullOnly || skip }, async (t) => {
   const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
   a.write('/usr/bin/etcd', `#!/bin/sh\ntouch ${a.path('/ran')}\n`, 0o755);
-  await assertNoAlarm(a);
+  assert.match((await examine(a)).text, /host\.unresolved/);
   assert.ok(!readdirSync(a.root).includes('ran'));
 });
 

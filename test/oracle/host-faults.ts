@@ -261,6 +261,22 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     repairs: ['kubeadm'],
   },
   {
+    id: 'certificate-mismatch',
+    title: 'a peer certificate whose intermediate CA only this host has',
+    cause: (a, site) =>
+      restartWith(
+        async () => {
+          const intermediate = await site.authority.intermediate('local-ca');
+          await a.issue('peer', {}, intermediate);
+          a.write(`${PKI}/ca.crt`, `${site.authority.cert}\n${intermediate.cert}`);
+        },
+        /bad certificate|unknown certificate authority/,
+        RUNS,
+      )(a, site),
+    layouts: ['systemd'],
+    repairs: [],
+  },
+  {
     id: 'killed',
     title: 'a signal after each start',
     async cause(a) {
@@ -404,6 +420,22 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         /ready to serve/,
         RUNS,
       )(a, site).then(() => a.untilServing()),
+  },
+  {
+    id: 'diverged',
+    title: 'a changed value after a compaction at the last revision',
+    async cause(a, site) {
+      const { header } = JSON.parse((await a.etcdctl('get', 'key-0', '-w', 'json')).stdout);
+      await succeeded(a.etcdctl('compact', '--physical', String(header.revision)));
+      await restartWith(
+        () => overwrite(databaseOf(a), 'value-7', 'valuE-7'),
+        /ready to serve/,
+        RUNS,
+      )(a, site);
+      await a.untilServing();
+    },
+    layouts: ['systemd'],
+    versions: ['3.5', '3.7'],
   },
   {
     id: 'diverged',

@@ -21,7 +21,8 @@ const IDENTITY = ['copied-data', 'other-cluster', 'member-removed', 'data-wiped'
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const REPLACED: readonly string[] = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'];
 const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
-const CERTIFICATES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
+const TLS_FILES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
+const CERTIFICATES = [...TLS_FILES, 'volume-replaced'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
 const SETUP = [
   'binary-too-old',
@@ -48,10 +49,12 @@ const CHECKS = [
   ['disk-read-only', 'start', machine.checkDisk],
   ['disk-full', 'start', machine.checkFullDisk],
   ['certificate-expired', 'cause', tls.checkExpiry],
+  ['volume-replaced', 'cause', machine.checkVolumes, ...SETUP, 'tls-file', 'certificate-expired'],
   [
     'certificate-mismatch',
     'cause',
     tls.checkCertificateMatch,
+    'volume-replaced',
     'bad-setting',
     'tls-file',
     'address-changed',
@@ -207,7 +210,7 @@ function runChecks(facts: HostFacts): Diagnosis {
 /** Returns whether a fault of TLS lies only in an edit that the healthy process has not loaded. */
 function isUnloaded(facts: HostFacts, id: string, check: HostCheck): boolean {
   const { loaded, own } = facts;
-  if (!loaded || !own.health?.isHealthy || !(CERTIFICATES as readonly string[]).includes(id)) return false;
+  if (!loaded || !own.health?.isHealthy || !(TLS_FILES as readonly string[]).includes(id)) return false;
   const hasApiServer = facts.pairs.some(({ role, pem }) => role === 'API server' && pem);
   if (hasApiServer && own.clientFailures?.some(({ kind }) => kind === 'rejected')) return false;
   const result = check({ ...facts, ...loaded });

@@ -44,6 +44,7 @@ import {
   askHealthByRead,
   askMetrics,
   askPeer,
+  type HashPoint,
   type MemberHealth,
   type MemberMetrics,
   type PeerAnswer,
@@ -188,7 +189,14 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
     const after = facts.machine && (await readMachine(host));
     if (!after || haveSameProcesses(facts.machine!, after)) return facts;
     if (Date.now() < endMs && !options.signal?.aborted) continue;
-    const machine = { ...after, pid: undefined, portHolders: [], lockHolder: undefined, detached: [] };
+    const machine = {
+      ...after,
+      pid: undefined,
+      portHolders: [],
+      lockHolder: undefined,
+      detached: [],
+      replacedVolumes: [],
+    };
     return { ...facts, machine, isRunning: false, own: {} };
   }
 }
@@ -456,7 +464,7 @@ async function withMetrics(answer: PeerAnswer, access: ProbeAccess): Promise<Pee
 /** Asks the members at these peer URLs for their hashes. A member that does not answer is left out. */
 export async function askHashes(
   members: ReadonlyMap<bigint, string>,
-  point: { clusterId: bigint; revision: number },
+  point: HashPoint,
   access: ProbeAccess,
 ): Promise<Map<bigint, RevisionHash>> {
   const hashes = await Promise.all(

@@ -9,7 +9,7 @@ import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { type MinorVersion, parseVersion } from '../../store/versions.ts';
-import { dataDirOf, etcdDataDirOf, type Host, hostWalDirOf, mountOf } from '../host.ts';
+import { dataDirOf, etcdDataDirOf, type Host, type HostKind, hostWalDirOf, type Mount } from '../host.ts';
 import {
   describeProcess,
   hasMemberOpen,
@@ -49,7 +49,8 @@ export interface DetachedFile {
   part: 'database' | 'WAL';
   /** The link below `/proc` that still opens it. */
   link: string;
-  /** Undefined if it was deleted. */
+  isDeleted: boolean;
+  /** Its new path. Undefined if it was deleted, or if only the container of etcd still shows it. */
   path: string | undefined;
 }
 
@@ -69,6 +70,8 @@ export interface MachineFacts {
   deadClientUrls: { urls: string[]; areAll: boolean };
   /** The files of the data that `pid` has open, and that its settings no longer lead to. */
   detached: DetachedFile[];
+  /** The volumes for which the container of `pid` has another directory than the host. */
+  replacedVolumes: Mount[];
   /** Guessed peer URLs of the processes that are connected to the peer port. */
   callerUrls: string[];
 }
@@ -132,7 +135,8 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     unboundUrls: urls.filter((_, at) => !isBound[at]),
     addresses,
     ...sortClientUrls({ ...host, settings: running.settings }, { addresses, sockets }),
-    detached: pid === undefined ? [] : findDetached(pid, running),
+    detached: pid === undefined ? [] : findDetached(pid, host.kind === 'systemd' ? running : host, host.kind),
+    replacedVolumes: findReplacedVolumes(host, running),
     callerUrls: callersOf(host, { sockets, owners }),
   };
 }
@@ -159,7 +163,9 @@ function sortClientUrls(
 }
 
 /** etcd keeps its database and its last WAL segments open, and serves from them whatever happens to their paths. */
-function findDetached(pid: number, host: Host): DetachedFile[] {
+function findDetached(pid: number, host: Host, kind: HostKind): DetachedFile[] {
+  // A unit can have mounts that its settings do not show. The next container of a pod gets the paths of the host.
+  const roots = kind === 'systemd' ? ['', `/proc/${pid}/root`] : [''];
   const open = listOpenFiles(pid).map(({ link, target }) => ({
     link,
     name: target.replace(/ \(deleted\)$/, ''),
@@ -171,12 +177,23 @@ function findDetached(pid: number, host: Host): DetachedFile[] {
   ] as const;
   return parts.flatMap(([part, pattern, expectedPath]) => {
     const files = open.filter(({ name }) => pattern.test(name));
-    // The process can have mounts of its own.
     const isAttached = files.some(({ link, name }) =>
-      ['', `/proc/${pid}/root`].some((root) => isSameFile(link, root + expectedPath(name))),
+      roots.some((root) => isSameFile(link, root + expectedPath(name))),
     );
     const last = files.at(-1);
-    return last && !isAttached ? { part, link: last.link, path: last.isDeleted ? undefined : last.name } : [];
+    if (!last || isAttached) return [];
+    const { link, name, isDeleted } = last;
+    return { part, link, isDeleted, path: isSameFile(link, name) ? name : undefined };
+  });
+}
+
+/** A container keeps the directory that a volume was at its start, even if that is moved or deleted. */
+function findReplacedVolumes({ view, root }: Host, running: Host): Mount[] {
+  const container = running.view.root;
+  if (container === running.root) return [];
+  return view.mounts.filter(({ inside, outside }) => {
+    const mounted = join(container.path, inside);
+    return identityIfVisible(mounted) !== undefined && !isSameFile(mounted, root.resolve(outside));
   });
 }
 
@@ -229,10 +246,9 @@ function hasSameSettings(pid: number, host: Host): boolean {
   const running = readRunningHost(pid);
   const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
   if (!running || portsOf(running) !== portsOf(host)) return false;
-  const named = etcdDataDirOf(host.settings);
-  // A directory outside the volumes of a pod exists only in its container.
-  if (host.view.mounts.length > 0 && !mountOf(host.view, named))
-    return etcdDataDirOf(running.settings) === named;
+  // The directory in a container need not be the one that the host has now.
+  if (etcdDataDirOf(running.settings) === etcdDataDirOf(host.settings) && host.view.mounts.length > 0)
+    return true;
   const [own, other] = [host, running].map((one) => identityIfVisible(dataDirOf(one)));
   return own && other
     ? own.dev === other.dev && own.ino === other.ino

@@ -98,6 +98,8 @@ async function askOnce(
   const tls = {
     ...GO_TRUST,
     ...pair?.pem,
+    // OpenSSL completes a lone certificate from `ca`, and Go does not. A second copy prevents that.
+    ...(pair?.certificates.length === 1 && { cert: String(pair.certificates[0]).repeat(2) }),
     ca: authorities?.certificates.map(String),
     rejectUnauthorized: false,
   };
@@ -359,21 +361,29 @@ async function askStatus(channel: Channel, timeoutMs: number): Promise<MemberMet
   };
 }
 
+export interface HashPoint {
+  clusterId: bigint;
+  revision: number;
+  /** Whether all members were at that revision. */
+  isLatest: boolean;
+}
+
 /** Returns the hash of the keys up to a revision, as the members ask each other for it. */
 export async function askHash(
   url: string,
-  { clusterId, revision }: { clusterId: bigint; revision: number },
+  point: HashPoint,
   access: ProbeAccess,
 ): Promise<RevisionHash | undefined> {
+  const { clusterId, revision, isLatest } = point;
   const headers = { 'x-etcd-cluster-id': formatId(clusterId) };
-  const { answer } = await ask(
-    url,
-    { path: '/members/hashkv', body: JSON.stringify({ revision }), headers },
-    access,
-  );
+  // For the revision of a compaction, etcd fails or returns the hash from that time. Only 0 reads the keys again.
+  const body = JSON.stringify({ revision: isLatest ? 0 : revision });
+  const { answer } = await ask(url, { path: '/members/hashkv', body, headers }, access);
   const numberOf = (name: string): number =>
     Number(new RegExp(`"${name}":\\s*(-?\\d+)`).exec(answer?.body ?? '')?.[1]);
   if (answer?.distrust !== undefined || Number.isNaN(numberOf('hash'))) return undefined;
+  if (isLatest && numberOf('revision') !== revision)
+    return await askHash(url, { ...point, isLatest: false }, access);
   return {
     hash: numberOf('hash'),
     hashRevision: revision,

@@ -163,6 +163,8 @@ function expectedForm(name: ServeFlag, text: string): string | undefined {
   const words = WORDS[name];
   if (words)
     return ['', ...words].includes(text) ? undefined : `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`;
+  if (name === 'cipher-suites')
+    return /^(?:TLS_[A-Z\d_]+(?:,|$))*$/.test(text) ? undefined : "Go's names, which start with TLS_";
   if (name === 'auto-compaction-retention')
     return /^\d*$/.test(text) || typeof parseDuration(text) === 'number'
       ? undefined

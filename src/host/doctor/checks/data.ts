@@ -155,10 +155,11 @@ export const checkDetached: HostCheck = (facts) => {
         ];
   return {
     summary: 'etcd runs on files that are no longer in its data directory',
-    proof: machine.detached.map(
-      ({ part, path }) =>
-        `the ${part} that process ${machine.pid} writes to ${path === undefined ? `was deleted from ${part === 'WAL' ? hostWalDirOf(host) : dataDirOf(host)}` : `is now ${path}`}`,
-    ),
+    proof: machine.detached.map(({ part, path, isDeleted }) => {
+      const place = part === 'WAL' ? hostWalDirOf(host) : dataDirOf(host);
+      const fate = path ? `is now ${path}` : `${isDeleted ? 'was deleted from' : 'is no longer in'} ${place}`;
+      return `the ${part} that process ${machine.pid} writes to ${fate}`;
+    }),
     steps: [
       saveStep(
         facts,
@@ -380,6 +381,11 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
   ];
 }
 
+const growStep = ({ host }: HostFacts): RemedyStep =>
+  step(
+    `If it stays large, delete keys or raise quota-backend-bytes in ${settingsPlace(host)}. See docs/recovery/nospace.md.`,
+  );
+
 export const checkQuotaAlarm: HostCheck = (facts) => {
   const { sizeBytes, quotaBytes, line } = usageOf(facts);
   if (!hasAlarm(facts, 'nospace'))
@@ -387,7 +393,7 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
       ? {
           summary: 'the database exceeds its quota, so the next write raises NOSPACE',
           proof: [line],
-          steps: shrinkSteps(facts),
+          steps: [...shrinkSteps(facts), growStep(facts)],
         }
       : undefined;
   const disarm = facts.own.metrics?.hasLeader
@@ -413,10 +419,7 @@ export const checkQuota: HostCheck = (facts) => {
   return {
     summary: `the database is at ${Math.round((100 * sizeBytes) / quotaBytes)} % of its quota`,
     proof: [line],
-    steps: [
-      ...shrinkSteps(facts),
-      step(`If it stays large, raise quota-backend-bytes in ${settingsPlace(facts.host)}.`),
-    ],
+    steps: [...shrinkSteps(facts), growStep(facts)],
   };
 };
 

@@ -87,6 +87,21 @@ export const checkPermissions: HostCheck = (facts) => {
   };
 };
 
+export const checkVolumes: HostCheck = (facts) => {
+  const { machine, host, own } = facts;
+  if (!machine?.replacedVolumes.length) return undefined;
+  return {
+    summary: 'the container of etcd has a directory that the host has since replaced',
+    proof: machine.replacedVolumes.map(
+      ({ outside }) =>
+        `process ${machine.pid} still has the former ${host.root.resolve(outside)}, so it does not see the current files`,
+    ),
+    steps: restartSteps(facts),
+    avoid: 'Do not restart several members at once, or this one while another is down.',
+    isWarning: own.health?.isHealthy === true && !own.chainFault && own.clientFailures?.length === 0,
+  };
+};
+
 export const checkAddresses: HostCheck = (facts) => {
   const { machine, host } = facts;
   if (!machine) return withoutMachine(facts);

@@ -427,7 +427,10 @@ export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
       isWarning: true,
     };
   // Without a client's pair, a rejection says nothing about the real clients.
-  const hasClientPair = pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
+  const admitsOperators = settingText(host.settings, 'client-cert-allowed-hostname') === '';
+  const hasClientPair = pairs.some(
+    ({ role, pem }) => pem && (role === 'API server' || (role === 'operator' && admitsOperators)),
+  );
   const failures = (own.clientFailures ?? []).filter(
     ({ kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls,
   );

@@ -430,12 +430,19 @@ function wrongCaFileStep({ pairs, nowMs }: HostFacts): RemedyStep | undefined {
 function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep[] {
   const correction = wrongCaFileStep(facts);
   if (correction) return [correction];
-  if (found.every(({ isRejection }) => isRejection))
+  if (found.every(({ isRejection }) => isRejection)) {
+    const { certificates, authorities, path } = found[0]!.pair;
+    const top = chainTo(certificates, authorities?.certificates ?? [], facts.nowMs)?.at(-1);
+    const lacksIssuer =
+      top && top.subject !== top.issuer && !certificates.some(({ raw }) => raw.equals(top.raw));
     return [
       step(
-        'The certificate fits the CA of this host. Compare that CA with the one of another member, and check peer-cert-allowed-cn there.',
+        lacksIssuer
+          ? `Append the intermediate CA ${commonNameOf(top)} from ${authorities!.path} to ${path}. etcd sends only that file to its peers.`
+          : 'The certificate fits the CA of this host. Compare that CA with the one of another member, and check peer-cert-allowed-cn there.',
       ),
     ];
+  }
   return issueSteps(
     facts,
     found.map(({ pair }) => pair),
