@@ -233,7 +233,7 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
     /^InvalidObjectState$/,
     's3.failed',
     'it is archived',
-    'restore it first, as with aws s3api restore-object',
+    'leave it out with --newest or --exclude, or restore it with aws s3api restore-object',
   ],
   [
     /^ERR_INVALID_CHAR$/,

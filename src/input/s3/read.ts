@@ -91,9 +91,8 @@ interface Download {
   /** Offset of the first byte of the body. A server that ignores ranges starts at 0. */
   offset: number;
   sizeBytes: number;
+  /** Without it, nothing shows that a second answer is of the same object. */
   etag: string | undefined;
-  /** Equal for two answers only if they are of the same object. */
-  version: string;
 }
 
 function startDownload(
@@ -109,13 +108,12 @@ function startDownload(
     const [, start = 0, size = answer.ContentLength ?? listedBytes] =
       /(\d+)-\d+\/(\d+)/.exec(answer.ContentRange ?? '') ?? [];
     const [offset, sizeBytes] = [Number(start), Number(size)];
-    const version = [answer.ETag || answer.LastModified?.getTime(), sizeBytes].join();
     // Some servers ignore If-Match.
-    const isReplaced = first !== undefined && version !== first.version;
+    const isReplaced = first !== undefined && (answer.ETag !== first.etag || sizeBytes !== first.sizeBytes);
     // An answer without a version may be the page of a gateway, or a part of another object.
     const isIdentified = Boolean(answer.ETag || answer.LastModified);
     if (!isReplaced && isIdentified && offset <= from && sizeBytes >= 0)
-      return { body, offset, sizeBytes, etag: answer.ETag, version };
+      return { body, offset, sizeBytes, etag: answer.ETag };
     body.destroy();
     throw isReplaced
       ? { name: 'PreconditionFailed' }
@@ -188,7 +186,8 @@ export async function* readObject(
     }
     pacer.check();
     if (doneBytes === first.sizeBytes) return;
-    if (attempt === ATTEMPTS_MAX) throw s3Error(failure, `read ${url} beyond byte ${doneBytes}`, timeoutMs);
+    if (attempt === ATTEMPTS_MAX || !first.etag)
+      throw s3Error(failure, `read ${url} beyond byte ${doneBytes}`, timeoutMs);
     context.log.info({ url, offset: doneBytes }, 'resuming the download');
     await sleep(RETRY_DELAY_MS * attempt);
   }

@@ -165,6 +165,18 @@ test('trusts neither a shorter object than was listed, nor a list without its en
   assert.equal((await verifySnapshot('s3://bucket/', {}, context)).findings[0]!.code, 's3.failed');
 });
 
+test('does not resume a download without an ETag', async (t) => {
+  const stub = await stubWith(t);
+  stub.intercept = ({ method }, response) => {
+    if (method !== 'GET') return false;
+    response.writeHead(200, { 'content-length': BACKUP.length, 'last-modified': new Date(0).toUTCString() });
+    response.write(BACKUP.subarray(0, 9000), () => response.destroy());
+    return true;
+  };
+  await assertUnchecked(t, 's3.failed');
+  assert.ok(stub.requests.every(({ headers }) => headers.range === undefined));
+});
+
 test('skips a listed object that is not found only if a new listing lacks it', async (t) => {
   const stub = await stubWith(t);
   stub.objects.set('b.db', BACKUP);
