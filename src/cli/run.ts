@@ -1,5 +1,6 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { ToolError, UsageError } from '../errors.ts';
+import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { localPathOf, streamSourceOf } from '../input/sources.ts';
 import { type CommandLine, readCommandLine, readCompletionRequest } from './argv.ts';
@@ -137,6 +138,7 @@ function checkStreams(command: Command, operands: readonly string[]): void {
     if (isS3Url(operand)) parseS3Url(operand);
   if (!command.operands.areInputs) return;
   for (const [index, operand] of operands.entries()) {
+    assertNotSecretKey(operand);
     const stream = streamSourceOf(operand);
     if (stream?.label && operands.indexOf(operand) < index)
       throw new UsageError(

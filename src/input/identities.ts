@@ -3,19 +3,26 @@ import { readFileSync } from 'node:fs';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { UsageError } from '../errors.ts';
 
-const SECRET_KEY = /^AGE-SECRET-KEY-/m;
+const SECRET_START = 'AGE-SECRET-KEY-';
+
+/** Throws `usage` for a secret key in the place of a path, which any later message would repeat. */
+export function assertNotSecretKey(path: string): void {
+  if (path.includes(SECRET_START))
+    throw new UsageError('usage', 'an argument holds a secret key of age', {
+      hint: 'pass the path of its file to --identity',
+    });
+}
 
 /** Throws `io.` errors, and `usage` if the file holds no such key. */
 export function readIdentities(path: string): string[] {
-  if (SECRET_KEY.test(path))
-    throw new UsageError('usage', '--identity takes the path of a file, and not the secret key itself');
+  assertNotSecretKey(path);
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
   } catch (error) {
     throw ioError(error, { operation: 'open', path });
   }
-  const keys = text.split('\n').flatMap((line) => (SECRET_KEY.test(line.trim()) ? line.trim() : []));
+  const keys = text.split('\n').flatMap((line) => (line.trim().startsWith(SECRET_START) ? line.trim() : []));
   if (keys.length > 0) return keys;
   throw new UsageError('usage', `${path} holds no secret key of age`, {
     hint: 'pass the file that age-keygen wrote; SSH keys, plugins and passphrases need the age program',

@@ -102,7 +102,11 @@ export async function recover(
   for (const one of unlisted) if (!one.isKnown && (await mayBeInput(one.path, context))) withData.push(one);
   const skipped = unlisted
     .filter((one) => !withData.includes(one))
-    .map(({ path, reason }) => `${path} is skipped: ${reason}`);
+    .map(({ path, reason }) =>
+      lists.some((list) => list.path === path)
+        ? `skipped in ${path}: ${reason}`
+        : `${path} is skipped: ${reason}`,
+    );
   const reasons = Array.from(
     unreadable,
     ([path, { code, message, hint }]) =>
