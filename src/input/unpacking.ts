@@ -29,7 +29,7 @@ import { HEAD_SIZE } from './file-type.ts';
 import { childOf } from './folder-entry.ts';
 import { readFolder } from './folder.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
-import { isNamedAsBackup, parseGardenerName } from './layouts.ts';
+import { isNamedAsBackup, mayBeKubespray, parseGardenerName } from './layouts.ts';
 import { checkBundle } from './manifest-check.ts';
 import { type Manifest, MANIFEST_NAME } from './manifest.ts';
 import { PartWriter } from './part-writer.ts';
@@ -255,11 +255,15 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
   if (only !== undefined && choices.length === 1) return only;
   const where = { file: path };
   if (choices.length > 1) {
-    const isMember = (name: string): number => Number(basename(name) === MEMBER_DIRECTORY);
+    const backupFolders = new Set(
+      choices.filter((one) => mayBeKubespray([MEMBER_DIRECTORY, basename(one)])).map((one) => dirname(one)),
+    );
+    const rankOf = (name: string): number =>
+      Number(basename(name) === MEMBER_DIRECTORY && backupFolders.has(dirname(name)));
     // The member beside a backup of Kubespray has no keys, so it must not be the first suggestion.
     const selectors = choices
       .flatMap((choice) => contents.selectorOf(choice) ?? [])
-      .sort((a, b) => isMember(a) - isMember(b));
+      .sort((a, b) => rankOf(a) - rankOf(b));
     const names = selectors.slice(0, SHOWN_CHOICES).map((name) => pathArgument(childOf(address, name)));
     const rest = selectors.length - names.length;
     const other = selectors.length < choices.length ? '; for the files around them, unpack the archive' : '';
