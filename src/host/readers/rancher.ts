@@ -13,7 +13,11 @@ export type RancherKind = keyof typeof RANCHER_UNITS;
 
 /** The short flag of each setting, and the end of the name of its variable. */
 const SETTINGS = {
+  config: { letter: 'c' },
   'data-dir': { letter: 'd' },
+  'node-name': { variable: 'NODE_NAME' },
+  'node-ip': { letter: 'i' },
+  'flannel-iface': {},
   server: { letter: 's' },
   token: { letter: 't', variable: 'TOKEN' },
   'token-file': { variable: 'TOKEN_FILE' },
@@ -46,9 +50,7 @@ export function readRancherSetting(
     const expand = (_: string, key: string): string => unit!.readVariables().environment[key] ?? '';
     return { text: given.replaceAll(/\$\{?(\w+)\}?/g, expand), source: unit!.source, isOfUnit: true };
   }
-  const config = `/etc/rancher/${kind}/config.yaml`;
-  const dropIns = root.list(`${config}.d`).filter((file) => /\.ya?ml$/.test(file));
-  const found = [config, ...dropIns.map((file) => `${config}.d/${file}`)].flatMap((path) => {
+  const found = (name === 'config' ? [] : configFilesOf(root, kind)).flatMap((path) => {
     const text = valueIn(root.read(path), name);
     return text ? { text, source: root.resolve(path), isOfUnit: false } : [];
   });
@@ -57,6 +59,12 @@ export function readRancherSetting(
   const key = `${kind.toUpperCase()}_${variable}`;
   const text = environment[key];
   return text ? { text, source: sources.get(key) ?? unit.source, isOfUnit: true } : undefined;
+}
+
+function configFilesOf(root: Root, kind: RancherKind): string[] {
+  const config = readRancherSetting(root, kind, 'config')?.text ?? `/etc/rancher/${kind}/config.yaml`;
+  const dropIns = root.list(`${config}.d`).filter((file) => /\.ya?ml$/.test(file));
+  return [config, ...dropIns.map((file) => `${config}.d/${file}`)];
 }
 
 /** Returns the token with which the service starts, unless it only uses the one that it has stored. */

@@ -3,9 +3,9 @@
  * the member, so a directory from another tool does not work there. It needs the token with which the backup was made.
  */
 import { createHash } from 'node:crypto';
-import { dirname, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
@@ -27,6 +27,8 @@ import { verifyOpened } from './verify.ts';
 
 const BOOTSTRAP_PREFIX = '/bootstrap/';
 const HASH_DIGITS = 12;
+/** The settings that decide the directory, the name and the peer URL of the member. */
+const IDENTITY_SETTINGS = ['config', 'data-dir', 'node-name', 'node-ip', 'flannel-iface'] as const;
 
 export interface HandoverOptions {
   kind: RancherKind;
@@ -83,10 +85,12 @@ export async function planHandover(
   const server = rancherServerDirectory(root, kind);
   const directory = pathArgument(root.resolve(`${server}/db`));
   // The flags of the unit do not apply to a command in a shell.
-  const isMoved = readRancherSetting(root, kind, 'data-dir') !== undefined;
-  const dataFlag = isMoved ? ` --data-dir=${pathArgument(dirname(server))}` : '';
+  const unitFlags = IDENTITY_SETTINGS.map((name) => {
+    const setting = readRancherSetting(root, kind, name);
+    return setting?.isOfUnit ? ` --${name}=${argument(setting.text)}` : '';
+  }).join('');
   const joins = readRancherSetting(root, kind, 'server');
-  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false${dataFlag}${flag}`;
+  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false${unitFlags}${flag}`;
   // Stopping the unit of RKE2 leaves its etcd running.
   const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
   return new RefusedError(

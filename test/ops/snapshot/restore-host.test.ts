@@ -49,6 +49,7 @@ for (const kind of ['k3s', 'rke2']) {
         const parts = {
           ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db`,
           ', edit': 'remove the setting server',
+          ', identity': ' --config=/c.yaml --node-ip=10.0.0.5',
           ', flag': `--token="$${variable}"`,
           ', prompt': `read -rs ${variable}`,
         };
@@ -77,6 +78,11 @@ for (const kind of ['k3s', 'rke2']) {
       'a server that has joined another',
       { files: { ...unit(), [config]: `token: ${PASSWORD}\nserver: https://a:6443` } },
       'restore.handover with reset, edit',
+    ],
+    [
+      'an address and a configuration in the unit',
+      { files: { ...unit('-i 10.0.0.5 --config /c.yaml'), 'c.yaml': `token: ${PASSWORD}` } },
+      'restore.handover with reset, identity',
     ],
     ['a new host without a token', { files: unit() }, 'restore.token'],
     ['the token in a flag', { files: unit(`-t ${PASSWORD}`) }, 'restore.handover with reset, flag, prompt'],
