@@ -70,13 +70,20 @@ function changeFlag(files: readonly TextFile[], { name, old, value }: Change): E
   );
   return files.flatMap((file) => {
     const words = [...forms, ...(old === 'true' ? [`--${name}`] : [])];
-    const written = words.find((word) =>
+    const [written, other] = words.filter((word) =>
       file.text
         .split(word)
         .slice(1)
         .some((rest) => /^(?:["'\s]|$)/.test(rest)),
     );
-    if (written === undefined || (file.form === 'manifest' && file.text.split(written).length > 2)) return [];
+    // A second use can be that of another container, or the one that counts.
+    const isRepeated = other !== undefined && other !== `--${name}`;
+    if (
+      written === undefined ||
+      isRepeated ||
+      (file.form === 'manifest' && file.text.split(written).length > 2)
+    )
+      return [];
     if (value !== undefined) return sed(`s#${literal(written)}#--${name}=${value}#`, file);
     if (file.form !== 'manifest') return sed(`s#${literal(written)}##`, file);
     return isListItem(file, written) ? sed(`\\#${literal(written)}#d`, file) : [];

@@ -8,7 +8,7 @@ import { dataDirOf, type Host } from './host.ts';
 import { readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
 import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
-import { launcherOfUnit, readUnits } from './readers/unit.ts';
+import { isUnitMasked, launcherOfUnit, readUnits } from './readers/unit.ts';
 import { Root } from './root.ts';
 
 export interface HostOptions {
@@ -109,6 +109,10 @@ function noEtcd(root: Root): ToolError {
   if (servers.length > 0)
     return new ToolError('host.none', `this host has no etcd: its API server uses ${servers.join(', ')}`, {
       hint: 'run etcdkit doctor on those hosts',
+    });
+  if (isUnitMasked(root))
+    return new ToolError('host.none', 'the unit etcd.service is masked, so systemd does not start it', {
+      hint: 'unless that is intended, run systemctl unmask etcd, and then etcdkit doctor',
     });
   const where = root.path === '/' ? 'on this host' : `below ${root.path}`;
   return new ToolError('host.none', `there is no static pod, unit or process of etcd ${where}`, {

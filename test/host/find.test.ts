@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { hostConnectionOf } from '../../src/host/certificates.ts';
@@ -118,6 +119,12 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
 
 for (const [title, files, expected] of FOUND)
   test(`finds ${title}`, (t) => assert.deepEqual(summaryOf(hostIn(t, files)), expected));
+
+test('names a masked unit', (t) => {
+  const root = hostTree(t, { [UNIT]: UNIT_TEXT, 'etc/systemd/system/.keep': '' });
+  symlinkSync('/dev/null', join(root, 'etc/systemd/system/etcd.service'));
+  assert.throws(() => findHost({ root }), /is masked/);
+});
 
 test('follows a credential of a unit to its file', (t) => {
   const { settings } = hostIn(t, {

@@ -35,6 +35,7 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod('--listen-peer-urls=https://db1:2380'), /not host names/],
   [pod('--feature-gates=Nope=true'), /Nope/],
   [pod('--cipher-suites=ECDHE-RSA-AES128-GCM-SHA256'), /start with TLS_/],
+  [pod(`--initial-cluster-token ${SECRET}`), /--initial-cluster-token needs =/],
   [pod('--log-format=text'), /json or console/],
   [pod('--discovery-srv=a', '--initial-cluster=a=http://a:1'), /exclude each other/],
   [pod('--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'), /is above/],
@@ -250,6 +251,37 @@ test('names a replaced volume, and not the clients that fail because of it', asy
   };
   assert.deepEqual(await idsWith(failure), [['volume-replaced'], []]);
   assert.deepEqual(await idsWith(), [[], ['volume-replaced']]);
+});
+
+const withLearner =
+  (id: bigint) =>
+  (peer: Peer): Peer => {
+    const members = MEMBERS.map((one) => ({ ...one, isLearner: one.id === id }));
+    return { ...peer, members, member: members.find((one) => one.id === peer.member!.id) };
+  };
+
+test('replaces a learner without giving it a vote', async (t) => {
+  const host = findHost({ root: hostTree(t, unit('ETCD_NAME=a')) });
+  const wiped = { host, hasLeader: false, isRunning: false, own: {}, data: { wal: 'absent' } } as const;
+  const promotesWith = async (learnerId: bigint): Promise<boolean> => {
+    const { causes } = await diagnoseCluster(t, withLearner(learnerId), wiped);
+    const commands = causes[0]!.steps.flatMap((one) => one.commands).join('\n');
+    assert.match(commands, /member add .* --learner/);
+    return commands.includes('member promote');
+  };
+  assert.deepEqual([await promotesWith(1n), await promotesWith(0n)], [false, true]);
+});
+
+test('does not ask a learner to defragment', async (t) => {
+  const own = { metrics: METRICS, health: { isHealthy: false, alarm: 'nospace', reason: '' } };
+  const { causes } = await diagnoseCluster(t, withLearner(3n), { hasLeader: true, own });
+  assert.match(JSON.stringify(causes[0]!.steps), /b:2379 --command-timeout 10m defrag".*The learner c/);
+});
+
+test('does not print a secret that stands in the place of the key for tokens', async (t) => {
+  const report = await examine(t, pod(`--auth-token=jwt,sign-method=HS256,priv-key=${SECRET}`));
+  assert.equal(report.causes[0]!.id, 'tls-file');
+  assert.doesNotMatch(JSON.stringify(report), new RegExp(SECRET));
 });
 
 test('names the certificates of peers that answer, and not the network', async (t) => {

@@ -19,7 +19,7 @@ type Effect = 'start' | 'cause' | 'warning';
 /** The ids of the faults after which the member must join anew. */
 const IDENTITY = ['copied-data', 'other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
-const REPLACED: readonly string[] = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'];
+const REPLACED = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'] as const;
 const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const TLS_FILES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 const CERTIFICATES = [...TLS_FILES, 'volume-replaced'] as const;
@@ -142,7 +142,7 @@ const CHECKS = [
   ['certificate-expiring', 'warning', tls.checkComingExpiry, 'certificate-expired'],
   ['near-quota', 'warning', data.checkQuota, 'nospace'],
   ['low-disk', 'warning', machine.checkLowDisk, 'disk-full'],
-  ['learner', 'warning', membership.checkLearner, ...IDENTITY],
+  ['learner', 'warning', membership.checkLearner, ...REPLACED],
 ] as const satisfies ReadonlyArray<readonly [string, Effect, HostCheck, ...string[]]>;
 
 /** The stable name of a cause or a warning. */
@@ -165,7 +165,7 @@ export interface Diagnosis {
 
 export function diagnose(facts: HostFacts): Diagnosis {
   const diagnosis = runChecks(facts);
-  const at = diagnosis.causes.findIndex(({ id }) => REPLACED.includes(id));
+  const at = diagnosis.causes.findIndex(({ id }) => (REPLACED as readonly string[]).includes(id));
   if (at <= 0) return diagnosis;
   // The remedies before a replacement must not start etcd on its old data.
   const earlier = runChecks({ ...facts, isStartDeferred: true }).causes.slice(0, at);

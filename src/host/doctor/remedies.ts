@@ -188,10 +188,17 @@ export function createSteps({ uncreatable, host: { account } }: HostFacts): Reme
   return [step('Create the directory that the user of etcd may not create', command)];
 }
 
-/** Returns the command that waits until the learner at this member's URL has caught up, and promotes it. */
-export function promoteCommand(ctl: string, url: string): string {
-  const id = `$(${ctl} member list | grep -F ${argument(url)} | cut -d, -f1)`;
-  return `until ${ctl} member promote "${id}"; do sleep 2; done`;
+/** Returns the step that promotes the learner at a URL once it has caught up. A standby is meant to have no vote. */
+export function promoteStep(
+  ctl: string,
+  url: string,
+  { mayBeStandby }: { mayBeStandby: boolean },
+): RemedyStep {
+  const row = `${ctl} member list | grep -F ${argument(url)}`;
+  const command = `until ${row} | grep -q 'false$'; do ${ctl} member promote "$(${row} | cut -d, -f1)" || sleep 2; done`;
+  return mayBeStandby
+    ? conditionalStep('Only if this learner is to vote, promote it', command)
+    : step('Give it a vote once it has caught up', command);
 }
 
 /** Returns the step that goes before any remedy for a lost WAL, if the WAL may only be in its former place. */
@@ -313,7 +320,8 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
 
   const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   // By default, a cluster admits one learner at a time.
-  const isLearner = isWaiting ? own.isLearner : others.every((one) => !one.isLearner);
+  const isLearner = own?.isLearner || (!isWaiting && others.every((one) => !one.isLearner));
+  const mayBeStandby = own !== undefined && own.isLearner && hasStarted(own);
   const add = `${ctl} member add ${argument(name)} --peer-urls ${argument(urls.join(','))}${isLearner ? ' --learner' : ''}`;
   const register = [
     ...(own && !isWaiting ? [`${ctl} member remove ${formatId(own.id)}`] : []),
@@ -325,7 +333,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
       ...(register.length > 0 ? [step('Register it as a new member', ...register)] : []),
       ...moveAsideSteps(facts),
       plainStartStep(facts),
-      ...(isLearner ? [step('Give it a vote once it has caught up', promoteCommand(ctl, urls[0]!))] : []),
+      ...(isLearner ? [promoteStep(ctl, urls[0]!, { mayBeStandby })] : []),
     ]),
   ];
 }

@@ -128,8 +128,14 @@ export function findMissingFiles(host: Host): string[] {
   const keys = settingList(settings, 'auth-token').flatMap(
     (option) => /^(?:pub|priv)-key=(.+)/.exec(option)?.[1] ?? [],
   );
-  const paths = [...revocationListsOf(host), ...keys.map((path) => localPathIn(view, path))];
-  return paths.filter((path) => accessError(path, constants.F_OK) === 'ENOENT');
+  const isMissing = (path: string): boolean => accessError(path, constants.F_OK) === 'ENOENT';
+  // A value that is not an absolute path may be the secret itself.
+  const nameOf = (key: string): string =>
+    key.startsWith('/') ? localPathIn(view, key) : 'the key file in auth-token';
+  return [
+    ...revocationListsOf(host).filter(isMissing),
+    ...keys.filter((key) => isMissing(localPathIn(view, key))).map(nameOf),
+  ];
 }
 
 function segmentsIn(walDir: string): string[] {

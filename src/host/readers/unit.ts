@@ -4,6 +4,7 @@ import { basename, posix } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
 import { argument } from '../../bytes/text/shell.ts';
 import { dataDirOf, type Host, localPathIn, type Service } from '../host.ts';
+import { readProcessLink } from '../processes.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
 import type { Root } from '../root.ts';
 import { readLaunch, startsMember } from '../settings/launch.ts';
@@ -97,6 +98,10 @@ function variablesOf(root: Root, directives: ReadonlyMap<string, string[]>): Uni
   }
   return found;
 }
+
+/** Returns whether `etcd.service` is masked, so that systemd refuses to start it. */
+export const isUnitMasked = (root: Root): boolean =>
+  DIRECTORIES.some((directory) => readProcessLink(`${root.resolve(directory)}/${MAIN_UNIT}`) === '/dev/null');
 
 /** Returns the program through which `etcd.service` starts etcd, such as docker, if that unit exists. */
 export function launcherOfUnit(root: Root): { source: string; program: string } | undefined {

@@ -99,10 +99,13 @@ function parseFlags(args: readonly string[], errors: string[]): Map<string, stri
     const [, name, value] = /^--?([\w.][\w.-]*)(?:=(.*))?$/s.exec(word) ?? [];
     if (name === undefined) {
       const isBoolean = parseGoBoolean(word) !== undefined;
+      const spaced = /^--[\w-]+(?=\s)/.exec(word)?.[0];
       errors.push(
         isBoolean
           ? `${previous} ${word} must be written ${previous}=${word}`
-          : `the argument after ${previous} is not a flag`,
+          : spaced
+            ? `${spaced} needs = instead of the space before its value`
+            : `the argument after ${previous} is not a flag`,
       );
       continue;
     }

@@ -135,6 +135,8 @@ function contradictions(settings: EtcdSettings, versions: readonly Version[]): s
   const outputs = settingList(settings, 'log-outputs');
   const rules = {
     [`${bootstraps.join(' and ')} exclude each other`]: bootstraps.length > 1 && !settings.file,
+    'peer-cert-allowed-cn and peer-cert-allowed-hostname exclude each other':
+      has('peer-cert-file') && has('peer-cert-allowed-cn') && has('peer-cert-allowed-hostname'),
     'tls-min-version is above tls-max-version':
       isTls13Only && settingText(settings, 'tls-max-version') === 'TLS1.2',
     'cipher-suites cannot be set if tls-min-version is TLS1.3': isTls13Only && has('cipher-suites'),

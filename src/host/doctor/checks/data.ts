@@ -16,6 +16,7 @@ import {
   clustersOf,
   endpointsOfOthers,
   evidenceOfLaterWrites,
+  hasStarted,
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
@@ -355,17 +356,25 @@ function usageOf({ own, data, host }: HostFacts): { sizeBytes: number; quotaByte
   };
 }
 
+/** Returns the start of a `ctl` command for this member, or for the voters if it is a learner. */
+function voterCommand(facts: HostFacts): string {
+  const cluster = ownClusterOf(facts);
+  return ctlCommand(facts, cluster?.own?.isLearner ? endpointsOfOthers(cluster) : []);
+}
+
 function shrinkSteps(facts: HostFacts): RemedyStep[] {
   const { metrics } = facts.own;
   if (!metrics?.hasLeader)
     return [step('When etcd runs and has a leader, show the commands that free space', doctorCommand(facts))];
-  const ctl = `${ctlCommand(facts)} --command-timeout 10m`;
-  // A member that is down would block the command.
+  const ctl = `${voterCommand(facts)} --command-timeout 10m`;
   const silent = namesWithoutClientPort(facts);
-  const cluster = absenteesOf(facts).length > 0 || silent ? ownClusterOf(facts) : undefined;
-  const endpoints = cluster && [hostConnectionOf(facts.host).endpoint, ...endpointsOfOthers(cluster)];
-  const defrag = endpoints
-    ? `${ctlCommand(facts, endpoints)} --command-timeout 10m defrag`
+  const learners = knownMembersOf(facts).filter((one) => one.isLearner && hasStarted(one));
+  // A member that is down would block the command, and a learner rejects it.
+  const isPartial = absenteesOf(facts).length > 0 || silent || learners.length > 0;
+  const cluster = isPartial ? ownClusterOf(facts) : undefined;
+  const own = cluster?.own?.isLearner ? [] : [hostConnectionOf(facts.host).endpoint];
+  const defrag = cluster
+    ? `${ctlCommand(facts, [...own, ...endpointsOfOthers(cluster)])} --command-timeout 10m defrag`
     : `${ctl} defrag --cluster`;
   const compaction =
     metrics.compactRevision < metrics.revision
@@ -375,6 +384,11 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
     ...loginSteps(facts),
     ...compaction,
     step('Shrink the databases. Each member pauses meanwhile', defrag),
+    ...learners.map((one) =>
+      step(
+        `The learner ${nameOfMember(one)} rejects that request. On its host, stop etcd, run etcdkit defrag --data-dir with its data directory, and start etcd.`,
+      ),
+    ),
     ...(silent
       ? [step(`The client port of ${silent} does not answer here, so run etcdkit doctor on that host.`)]
       : []),
@@ -400,7 +414,7 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
     ? [
         step(
           'Clear the alarm. If it returns, follow docs/recovery/nospace.md',
-          `${ctlCommand(facts)} alarm disarm`,
+          `${voterCommand(facts)} alarm disarm`,
         ),
       ]
     : [];

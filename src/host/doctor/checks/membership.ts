@@ -28,7 +28,7 @@ import {
   doctorCommand,
   loginSteps,
   moveAsideSteps,
-  promoteCommand,
+  promoteStep,
   replaceSteps,
   settingsPlace,
   startSteps,
@@ -465,11 +465,11 @@ export const checkLearner: HostCheck = (facts) => {
     isRancher(facts.host)
   )
     return undefined;
-  const promote = promoteCommand(ctlCommand(facts, endpointsOfOthers(cluster)), cluster.own.peerUrls[0]!);
+  const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   return {
     summary: 'this member is a learner',
     proof: ['it has no vote, and serves no writes'],
-    steps: [step('If it is to vote, promote it', promote)],
+    steps: [promoteStep(ctl, cluster.own.peerUrls[0]!, { mayBeStandby: true })],
   };
 };
 

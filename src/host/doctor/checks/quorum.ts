@@ -104,7 +104,7 @@ export const checkQuorum: HostCheck = (facts) => {
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
   ];
   return {
-    summary: `the cluster has no quorum: ${absent.length} of ${plural(voterCount, 'voter')} do not take part`,
+    summary: `the cluster has no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
     proof: absent.map(({ text }) => text),
     steps: [
       step(`${askOnHosts(absent)} If etcd is healthy there, check the network and the firewall.`),
