@@ -32,10 +32,10 @@ interface LostQuorum {
   lackingCount: number;
 }
 
-/** Returns undefined if this member serves, or has a quorum without the absent voters that `counts` selects. */
-function findLostQuorum(facts: HostFacts, counts = (_: Absentee): boolean => true): LostQuorum | undefined {
+/** Returns undefined if this member serves, or has a quorum. With `needsProof`, a voter counts as present unless its absence is certain. */
+function findLostQuorum(facts: HostFacts, { needsProof = false } = {}): LostQuorum | undefined {
   const voters = knownMembersOf(facts).filter(({ isLearner }) => !isLearner);
-  const absent = absenteesOf(facts).filter((one) => !one.member.isLearner && counts(one));
+  const absent = absenteesOf(facts).filter((one) => !one.member.isLearner && (one.isCertain || !needsProof));
   const lackingCount = quorumOf(voters) - (voters.length - absent.length);
   const isLost = voters.length > 0 && lackingCount > 0 && !facts.own.health?.isHealthy;
   return isLost ? { voterCount: voters.length, absent, lackingCount } : undefined;
@@ -71,7 +71,7 @@ export const checkIsolation: HostCheck = (facts) => {
 
 export const checkQuorum: HostCheck = (facts) => {
   if (!facts.machine) return withoutMachine(facts);
-  const lost = findLostQuorum(facts, ({ isCertain }) => isCertain);
+  const lost = findLostQuorum(facts, { needsProof: true });
   if (!lost) return undefined;
   const { absent, voterCount, lackingCount } = lost;
   if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
