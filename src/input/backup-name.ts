@@ -53,6 +53,11 @@ export function parseBackupName(name: string): BackupName | undefined {
   };
 }
 
+/** Like {@link parseBackupName}, for a name with any prefix or suffix. Such a file still shows the history of its time. */
+export function parseNameWithin(name: string): BackupName | undefined {
+  return parseBackupName(/etcd-\d{8}T.*?\.db\.gz/.exec(name)?.[0] ?? '');
+}
+
 /**
  * Returns the evidence that a later backup does not continue an earlier one, or undefined if there is none. Within a
  * history, each revision takes a raft entry, records never change, and only a compaction removes them.
@@ -81,7 +86,7 @@ export function timeForName(backup: BackupName, stored: readonly BackupName[]): 
   return backup.timeMs > lastMs ? backup.timeMs : lastMs + CONCURRENT_MS + 1;
 }
 
-interface HistoryBreak<T> {
+export interface HistoryBreak<T> {
   /** The first backup of the new history, and the last one that it does not continue. */
   first: T;
   before: T;

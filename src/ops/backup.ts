@@ -11,6 +11,7 @@ import { basename, join } from 'node:path';
 import { onDispose } from '../bytes/closing.ts';
 import { ScratchFile } from '../bytes/disk/scratch-file.ts';
 import { MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
+import { isTemporaryName } from '../bytes/disk/temporary-name.ts';
 import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { assertAccessible, countsAsDamage } from '../check/outcome.ts';
@@ -28,7 +29,9 @@ import {
   FAILED_SUFFIX,
   findLastBreak,
   formatBackupName,
+  type HistoryBreak,
   parseBackupName,
+  parseNameWithin,
   timeForName,
 } from '../input/backup-name.ts';
 import type { Context } from '../input/context.ts';
@@ -149,15 +152,17 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   const earlier = own
     .filter((one) => !FAILED_SUFFIX.test(one.name))
     .sort((a, b) => Number(isStub(a)) - Number(isStub(b)));
+  const added = { ...fetched, path };
+  const ofGood = findBreakAround(added, earlier);
+  const regression = regressionOf(fetched, own[0], ofGood?.first === added ? ofGood.evidence : undefined);
   // Any backup of an earlier history may be the only good one with its data.
-  // Names in the future have their order only among themselves.
-  const future = earlier.filter(({ timeMs }) => timeMs > fetched.timeMs);
-  const past = earlier.filter((one) => !future.includes(one));
-  const broken = findLastBreak<StoredBackup>(future) ?? findLastBreak([...past, { ...fetched, path }]);
-  const regression = regressionOf(fetched, own[0], broken?.first.path === path ? broken.evidence : undefined);
+  const ofAll = findBreakAround(added, listWitnesses(folder, entries, clusterId));
+  const [broken] = [ofGood, ofAll]
+    .flatMap((one) => (one && earlier.some(({ timeMs }) => timeMs < one.first.timeMs) ? one : []))
+    .sort((a, b) => b.first.timeMs - a.first.timeMs);
   if (broken && !regression)
     warnings.push(
-      `${broken.evidence} at ${broken.first.path}, so it and all older backups are kept until you move them`,
+      `${broken.evidence} at ${broken.first.path}, so all older backups are kept until you move them; leave that file until then`,
     );
   const paths = entries.map((entry) => ({ path: childOf(folder, entry.name) }));
   const doubt = broken || regression ? undefined : doubtAboutNewest(path, paths);
@@ -186,6 +191,23 @@ function listOwnBackups(
     return parsed?.clusterId === clusterId ? { ...entry, ...parsed, path: childOf(folder, entry.name) } : [];
   });
   return own.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
+}
+
+/** Returns every file with the name of a backup of the cluster, even if it has failed its check or was renamed. */
+function listWitnesses(folder: string, entries: readonly FolderEntry[], clusterId: bigint): StoredBackup[] {
+  return entries.flatMap(({ name }) => {
+    const parsed = isTemporaryName(name) ? undefined : parseNameWithin(name);
+    return parsed?.clusterId === clusterId ? { ...parsed, path: childOf(folder, name) } : [];
+  });
+}
+
+/** Returns the last break of the history. Names after that of the new backup have their order only among themselves. */
+function findBreakAround(
+  added: StoredBackup,
+  stored: readonly StoredBackup[],
+): HistoryBreak<StoredBackup> | undefined {
+  const future = stored.filter(({ timeMs }) => timeMs > added.timeMs);
+  return findLastBreak(future) ?? findLastBreak([...stored.filter((one) => !future.includes(one)), added]);
 }
 
 /** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
@@ -278,7 +300,7 @@ function regressionOf(
   if (!fact) return undefined;
   const message = `cluster ${formatId(clusterId)} ${fact}: it may have lost its data, so nothing was pruned`;
   return new CorruptError('backup.regressed', message, {
-    hint: 'if the cluster was restored on purpose, move the backups from before the restore elsewhere',
+    hint: 'move the older backups elsewhere; until then, only the new file keeps later jobs from pruning them',
   });
 }
 

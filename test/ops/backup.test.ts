@@ -176,6 +176,17 @@ test('prunes a stub before an older backup, and compares with a damaged one', as
   assert.equal((await run(source, folder)).failure?.code, 'backup.regressed');
 });
 
+for (const rename of [(name: string) => `${name}.disputed`, (name: string) => `keep-${name}`])
+  test(`keeps the backups from before a wipe that only ${rename('NAME')} shows`, async (t) => {
+    const nameAt = (timeMs: number, revision: number): string =>
+      formatBackupName({ clusterId: 7n, timeMs, revision }, false);
+    const names = [nameAt(10_000, 8), rename(nameAt(20_000, 2)), nameAt(30_000, 9)];
+    const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(600)])));
+    const { pruned, warnings } = await run(await startBackupSource(t, { revision: 9 }), folder);
+    assert.deepEqual(pruned, [join(folder, names[2]!)]);
+    assert.match(warnings.join(), /all older backups are kept/);
+  });
+
 test('passes over a member without a leader, and one with a damaged database', async (t) => {
   const [first, ...others] = await Promise.all(
     [{ leader: 0n }, { isDamaged: true }, {}].map((over) => startBackupSource(t, over)),
