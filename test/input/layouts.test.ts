@@ -387,6 +387,13 @@ test('dates a new copy of a backup of k3s by its name', async (t) => {
   assert.equal((await verifyAll([folder])).newest!.modifiedMs, 1_772_442_000_000);
 });
 
+test('warns if the newest file is not named like the backups of the layout', async (t) => {
+  const folder = writeFiles(scratch(t), { 'etcd-snapshot-node1-1772442000': BACKUP });
+  assert.deepEqual((await verifyAll([folder])).doubts, []);
+  writeFiles(folder, { 'copy.db': BACKUP });
+  assert.match((await verifyAll([folder])).doubts.join(), /copy\.db, is not named like the other backups/);
+});
+
 test('orders a local time, a time in UTC and no time by the best evidence for each', () => {
   const nowMs = Date.parse('2026-03-12T07:00Z');
   const at = (path: string, ageHours: number) => ({ path, modifiedMs: nowMs - ageHours * 3_600_000 });

@@ -65,6 +65,12 @@ test('reports why the server exited, and removes the member', async (t) => {
   assert.equal(existsSync(readFileSync(log, 'utf8').trim().replace('--data-dir=', '')), false);
 });
 
+test('suggests --to if the server is too old for the data', async (t) => {
+  const line = '{"level":"fatal","msg":"invalid downgrade; server version is lower"}';
+  const etcd = scriptOf(t, `echo '${line}' >&2; exit 1`);
+  await assert.rejects(drill(BACKUP, { etcd }, context), { hint: `add --to with the version of ${etcd}` });
+});
+
 test('stops a server that does not answer', async (t) => {
   const options = { etcd: scriptOf(t, 'exec sleep 1000'), startTimeoutMs: 1 };
   await assert.rejects(drill(BACKUP, options, context), { message: /did not answer/ });
