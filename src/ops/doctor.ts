@@ -225,15 +225,14 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
       facts: [state],
       lastError,
       steps: [
-        own.failure?.kind === 'rejected'
-          ? step(
-              'If its clients need a certificate, export ETCDCTL_CERT and ETCDCTL_KEY, and check again',
-              doctorCommand(facts),
-            )
-          : step(
-              'If it has just started or this host is busy, check again with more time',
-              `${doctorCommand(facts)} --timeout 10s`,
-            ),
+        // A busy etcd closes a connection too.
+        ...(own.failure?.kind === 'rejected'
+          ? [step('If its clients need a certificate, export ETCDCTL_CERT and ETCDCTL_KEY.')]
+          : []),
+        step(
+          'In case it has just started or this host is busy, check again with more time',
+          `${doctorCommand(facts)} --timeout 10s`,
+        ),
       ],
     };
   }

@@ -35,10 +35,11 @@ function headlineOf({ verdict, causes, warnings, isRunning }: DoctorReport): str
   return `${verdict}: etcd ${isRunning ? 'runs, but has served no read' : 'is not running'}, and no check shows why`;
 }
 
-function hostLines({ host, memberCount, isRunning, clusterId }: DoctorReport): string {
+function hostLines({ host, memberCount, isRunning, clusterId, causes }: DoctorReport): string {
+  const isCounted = memberCount > 0 && causes.every(({ id }) => id !== 'member-removed');
   const state = isRunning === undefined ? [] : [isRunning ? 'running' : 'not running'];
   const member = [
-    `${host.name}${memberCount > 0 ? ` of ${memberCount}` : ''}`,
+    `${host.name}${isCounted ? ` of ${memberCount}` : ''}`,
     ...(host.version ? [`etcd ${host.version}`] : []),
     ...(clusterId ? [`cluster ${clusterId}`] : []),
     ...state,
