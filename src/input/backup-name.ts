@@ -53,7 +53,7 @@ export function parseBackupName(name: string): BackupName | undefined {
   };
 }
 
-/** Like {@link parseBackupName}, for a name with any prefix or suffix. Such a file still shows the history of its time. */
+/** Like {@link parseBackupName}, for a name with any prefix or suffix. That file still shows the history of its time. */
 export function parseNameWithin(name: string): BackupName | undefined {
   return parseBackupName(/etcd-\d{8}T.*?\.db\.gz/.exec(name)?.[0] ?? '');
 }

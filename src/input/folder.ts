@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { listNames, pathExists } from '../bytes/disk/directory.ts';
-import { MemorySource, openFile } from '../bytes/disk/source.ts';
+import { MemorySource, openFile, type Source } from '../bytes/disk/source.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError } from '../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
@@ -72,34 +72,41 @@ function looksLikeMember(path: string, entries: readonly FolderEntry[]): boolean
   return has(MEMBER_DIRECTORY) || (has(SNAP_DIRECTORY) && has(WAL_DIRECTORY));
 }
 
+/** A data directory can have lost its database, or have received that of a v2 backup, so the WAL counts too. */
 async function holdsV2Backup(folder: string, context: Context): Promise<boolean> {
-  const path = childOf(folder, MEMBER_DATABASE);
-  if (!isS3Url(path))
-    return pathExists(path) ? isV2Database(() => openFile(path)) : await hasV2Wal(folder, context);
-  const { readObject, statObject } = await import('./s3/read.ts');
-  const object = await statObject(path, context);
-  if (!object) return await hasV2Wal(folder, context);
-  const { sizeBytes = Infinity } = object;
-  if (sizeBytes > V2_DATABASE_SIZE_MAX) return false;
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of readObject(path, context)) chunks.push(chunk);
-  return isV2Database(() => new MemorySource(Buffer.concat(chunks)));
+  const database = await readDatabaseKind(childOf(folder, MEMBER_DATABASE), context);
+  const hasLayoutName = layoutOfFolder(basename(resolve(folder)), []) !== undefined;
+  if (database === 'other' || (database === 'absent' && !hasLayoutName)) return false;
+  const wal = await readWalKind(folder, context);
+  return wal === 'v2' || (wal === 'unknown' && database === 'v2' && (hasLayoutName || isS3Url(folder)));
 }
 
-/** Returns whether the WAL has no v3 request. A data directory that has only lost its database has some. */
-async function hasV2Wal(folder: string, context: Context): Promise<boolean> {
-  if (layoutOfFolder(basename(resolve(folder)), []) === undefined) return false;
+async function readDatabaseKind(path: string, context: Context): Promise<'v2' | 'other' | 'absent'> {
+  const kindOf = (open: () => Source): 'v2' | 'other' => (isV2Database(open) ? 'v2' : 'other');
+  if (!isS3Url(path)) return pathExists(path) ? kindOf(() => openFile(path)) : 'absent';
+  const { readObject, statObject } = await import('./s3/read.ts');
+  const object = await statObject(path, context);
+  if (!object) return 'absent';
+  const { sizeBytes = Infinity } = object;
+  if (sizeBytes > V2_DATABASE_SIZE_MAX) return 'other';
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of readObject(path, context)) chunks.push(chunk);
+  return kindOf(() => new MemorySource(Buffer.concat(chunks)));
+}
+
+/** Returns `v3` if the WAL has a v3 request, and `unknown` if it is damaged before the first one, or is in S3. */
+async function readWalKind(folder: string, context: Context): Promise<'v2' | 'v3' | 'unknown'> {
   const walDir = childOf(folder, `${MEMBER_DIRECTORY}/${WAL_DIRECTORY}`);
-  if ((await listFolder(walDir, context)).length === 0) return true;
-  if (isS3Url(folder)) return false;
+  if ((await listFolder(walDir, context)).length === 0) return 'v2';
+  if (isS3Url(folder)) return 'unknown';
   const { readUsableWal } = await import('../member/wal-reading.ts');
   try {
     const { wal, loss } = await readUsableWal(walDir, new Pacer({ signal: context.signal }));
     for (const { type, data } of wal.entries({ after: 0, upTo: Infinity }))
-      if (type === ENTRY_TYPE.normal && data?.length && !isV2Request(data)) return false;
-    return loss === undefined;
+      if (type === ENTRY_TYPE.normal && data?.length && !isV2Request(data)) return 'v3';
+    return loss === undefined ? 'v2' : 'unknown';
   } catch (error) {
-    if (error instanceof CorruptError) return false;
+    if (error instanceof CorruptError) return 'unknown';
     throw error;
   }
 }

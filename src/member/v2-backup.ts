@@ -32,6 +32,9 @@ export function assertNotV2Backup(database: string, name: string): void {
   if (!isV2Database(() => openFile(database))) return;
   throw new ToolError('kind.unknown', `${name} is a v2 backup of etcdctl backup, and has no v3 keys`, {
     where: { file: name },
-    hint: 'use a backup of snapshot save; Kubespray keeps it beside member/, as snapshot.db',
+    hint: [
+      'use a backup of snapshot save; Kubespray keeps it beside member/, as snapshot.db',
+      'if etcd has run here, its WAL can have later writes: move member/snap/db away, and run recover',
+    ].join('\n'),
   });
 }

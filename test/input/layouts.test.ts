@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readdirSync, rmSync, utimesSync } from 'node:fs';
+import { copyFileSync, readdirSync, rmSync, truncateSync, utimesSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
@@ -163,6 +163,17 @@ test('reads the archive of one folder of Kubespray, but not that of a member wit
   for (const name of ['young', 'old'])
     assert.equal((await statusOf(unpacked('wrappers/kubespray.tar.gz', name))).revision, 31);
   await assert.rejects(statusOf(member), { code: 'kind.several' });
+});
+
+test('takes a data directory for a member, although the database of a v2 backup was copied into it', async (t) => {
+  const folder = writeFiles(scratch(t), { 'snapshot.db': BACKUP });
+  plantMember(folder);
+  const database = 'member/snap/db';
+  copyFileSync(join(unpacked('wrappers/kubespray.tar.gz', 'young'), database), join(folder, database));
+  assert.equal((await readFolder(folder, context)).isMember, true);
+  const wal = join(folder, 'member/wal');
+  for (const name of readdirSync(wal)) truncateSync(join(wal, name), 20);
+  assert.equal((await readFolder(folder, context)).isMember, true);
 });
 
 test('takes a data directory with a snapshot.db for a member', async (t) => {
