@@ -9,6 +9,7 @@ import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, ex
 import { flagText, flagValues } from './flags.ts';
 import type { NamedOutput } from './output-names.ts';
 import { endOutput, writeError, writeOut } from './output.ts';
+import { setInputFlags } from './print/text.ts';
 import { GLOBAL_FLAGS } from './shared-flags.ts';
 import { withOneSpelling } from './spellings.ts';
 import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, styleOf } from './style.ts';
@@ -119,7 +120,9 @@ function codeOf(
 async function openContext(command: Command, call: CommandCall): ReturnType<CommandCall['context']> {
   const { makeContext } = await import('./context.ts');
   const { inputAccessOf } = await import('./input-access.ts');
-  return { ...makeContext({ ...call, caller: command.name.replace(' ', '/') }), ...inputAccessOf(call) };
+  const access = inputAccessOf(call);
+  setInputFlags(access.inputFlags ?? '');
+  return { ...makeContext({ ...call, caller: command.name.replace(' ', '/') }), ...access };
 }
 
 function checkOperands(command: Command, operands: readonly string[], style: Style): void {

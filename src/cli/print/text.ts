@@ -65,6 +65,18 @@ export function stepLines(text: string, command?: string): string {
     : `${wrapped('', `${sentence}:`)}  ${escapeControls(command)}\n`;
 }
 
+let inputFlags = '';
+
+/** Sets the flags without which the commands in hints could not read the inputs, such as ` --identity key.txt`. */
+export function setInputFlags(flags: string): void {
+  inputFlags = flags;
+}
+
+function withInputFlags(line: string): string {
+  const { command = '' } = splitCommand(line.trimStart());
+  return /^etcdkit (?!ctl )/.test(command) && !command.includes(inputFlags) ? line + inputFlags : line;
+}
+
 /** Formats the hints of an error or a finding. An indented line of a hint is a command. */
 export function hintLines(hint: string | undefined, indent = 2): string {
   const margin = ' '.repeat(indent);
@@ -72,5 +84,5 @@ export function hintLines(hint: string | undefined, indent = 2): string {
     line.startsWith(' ')
       ? `${margin}${escapeControls(line)}\n`
       : messageLines(`${margin}hint: `, line, indent + 2);
-  return hint?.split('\n').map(format).join('') ?? '';
+  return hint?.split('\n').map(withInputFlags).map(format).join('') ?? '';
 }

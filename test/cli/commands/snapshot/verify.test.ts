@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fixture } from '../../../support/fixtures.ts';
-import { IDENTITY } from '../../../support/layouts.ts';
+import { encrypted, IDENTITY, writeFiles } from '../../../support/layouts.ts';
 import { scratch } from '../../../support/scratch.ts';
 import { runProgram } from '../../program.ts';
 
@@ -21,6 +21,20 @@ test('replaces the metrics of a success if the identity is missing', (t) => {
   };
   assert.deepEqual(check(), [0, 1]);
   assert.deepEqual(check('--identity', join(folder, 'missing')), [1, 0]);
+});
+
+test('repeats --identity in the commands that a hint names', async (t) => {
+  const zeroed = await encrypted(readFileSync(BACKUP).fill(0, 8192, 1 << 14));
+  const folder = writeFiles(scratch(t), { 'a.age': zeroed, key: Buffer.from(IDENTITY) });
+  const [input, key] = [join(folder, 'a.age'), join(folder, 'key')];
+  const commands = [
+    ['restore', input, '--data-dir', join(folder, 'out')],
+    ['kv', 'ls', input],
+  ];
+  for (const args of commands) {
+    const { stderr } = runProgram([...args, '--identity', key]);
+    assert.ok(stderr.includes(`etcdkit verify ${input} --identity ${key}\n`), stderr);
+  }
 });
 
 test('rejects a secret key of age in the place of a path, and does not print it', () => {
