@@ -154,7 +154,9 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
     .sort((a, b) => Number(isStub(a)) - Number(isStub(b)));
   const added = { ...fetched, path };
   const ofGood = findBreakAround(added, earlier);
-  const regression = regressionOf(fetched, own[0], ofGood?.first === added ? ofGood.evidence : undefined);
+  // The records of a disputed backup may be those of a corrupt member, and say nothing about its cluster.
+  const evidence = ofGood?.first === added && !isDisputed ? ofGood.evidence : undefined;
+  const regression = regressionOf(fetched, own[0], evidence);
   // Any backup of an earlier history may be the only good one with its data.
   const ofAll = findBreakAround(added, listWitnesses(folder, entries, clusterId));
   const [broken] = [ofGood, ofAll]
