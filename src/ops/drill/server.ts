@@ -118,15 +118,18 @@ async function untilReady(
   explain: DrillServer['explain'],
 ): Promise<string> {
   const deadline = performance.now() + (timeoutMs || Infinity);
+  let silence = 'did not answer within --start-timeout';
   for (;;) {
     new Pacer({ signal }).check();
     const ending = endingOf();
     if (ending !== undefined) throw explain(`did not come up: it ${ending}`);
-    if (performance.now() > deadline) throw explain('did not answer within --start-timeout');
+    if (performance.now() > deadline) throw explain(silence);
     const client = new Client({ endpoints: [clientUrl], failsFast: true, callTimeoutMs: ANSWER_TIMEOUT_MS });
     try {
       const { header } = await client.call('Range', { key: Uint8Array.of(0), countOnly: true });
       if (header?.clusterId === clusterId) return (await client.call('Status', {})).version;
+      // Another process may have taken the port, and then the server still exits with its own error.
+      silence = 'did not serve the restored data: another cluster answers on its port';
     } catch (error) {
       if (!(error instanceof ToolError) || error.code !== 'rpc.status') throw error;
     } finally {
