@@ -47,7 +47,8 @@ export async function readHostConnection(
 
 /**
  * Returns the variables of etcdctl that still apply if the host is selected. An endpoint in a variable may be that of
- * another cluster. It is dropped, and so are its TLS files if the host has its own.
+ * another cluster. It is dropped, and so are its TLS files if the host has its own. The output format is dropped too,
+ * because the commands that `doctor` prints depend on the default.
  */
 export function environmentForHost(
   environment: HostCall['environment'],
@@ -56,7 +57,6 @@ export function environmentForHost(
   const targets = ['ETCDCTL_ENDPOINTS', 'ETCDCTL_DISCOVERY_SRV'];
   const hasTarget = targets.some((name) => environment[name]);
   const files = hasTarget && certFile !== undefined ? ['ETCDCTL_CACERT', 'ETCDCTL_CERT', 'ETCDCTL_KEY'] : [];
-  return Object.fromEntries(
-    Object.entries(environment).filter(([name]) => ![...targets, ...files].includes(name)),
-  );
+  const dropped = [...targets, ...files, 'ETCDCTL_WRITE_OUT'];
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !dropped.includes(name)));
 }
