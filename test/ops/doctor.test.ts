@@ -221,6 +221,20 @@ test('replaces a member that was restored alone, and removes its discovery', asy
   assert.match(JSON.stringify(causes[0]!.steps), /ETCD_DISCOVERY_SRV= .*member remove 1/);
 });
 
+test('does not start a misplaced restore of several members by itself', async (t) => {
+  const settings = 'ETCD_NAME=a\nETCD_INITIAL_CLUSTER=a=http://localhost:2380';
+  const host = findHost({ root: hostTree(t, unit(settings)) });
+  const startOf = async (memberCount: number): Promise<boolean> => {
+    const nested = { memberDir: '/var/lib/etcd/a.etcd/member', revision: 9, memberCount, isOlder: true };
+    const [cause] = diagnose(
+      await factsOf(t, { host, nested, data: { wal: 'absent' }, isRunning: false }),
+    ).causes;
+    assert.equal(cause!.id, 'nested-restore');
+    return cause!.steps.some(({ commands }) => commands.some((one) => one.includes('systemctl start')));
+  };
+  assert.deepEqual([await startOf(1), await startOf(3)], [true, false]);
+});
+
 test('warns of an advertised URL that serves only HTTP', async (t) => {
   const flags = ['listen-client-urls', 'listen-client-http-urls'].map(
     (flag, at) => `--${flag}=http://127.0.0.1:${at + 1}`,

@@ -20,7 +20,7 @@ import { skipReason } from './cache.ts';
 import { HOST_FAULTS } from './host-faults.ts';
 import { type Layout, Node, PKI, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
-import { succeeded } from './tools.ts';
+import { etcdutl, succeeded } from './tools.ts';
 
 const LAYOUTS: readonly Layout[] = ['kubeadm', 'systemd'];
 const EXIT_CODES: Record<string, number> = { HEALTHY: 0, UNDECIDED: 1, 'CAUSE FOUND': 3 };
@@ -240,8 +240,40 @@ test(
     const { stdout } = await a.shell(doctorOf(a));
     await runAsPrinted(
       a,
-      `     export ETCDCTL_ENDPOINTS=http://127.0.0.1:1\n${stdout.split(/^WARNING/m)[0]!}`,
+      `     export ETCDCTL_ENDPOINTS=http://127.0.0.1:1 ETCDCTL_WRITE_OUT=table\n${stdout.split(/^WARNING/m)[0]!}`,
     );
+    await site.assertHealthy();
+  },
+);
+
+test(
+  'starts a misplaced restore only after all hosts have moved it',
+  { skip: fullOnly || skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const backup = join(site.folder, 'backup.db');
+    await succeeded(site.nodes[0].etcdctl('snapshot', 'save', backup));
+    await Promise.all(site.nodes.map((node) => node.stop()));
+    for (const { name, dataDir, peerUrl } of site.nodes) {
+      rmSync(join(dataDir, 'member'), { recursive: true });
+      const flags = [
+        `--name=${name}`,
+        `--initial-cluster=${site.initialCluster}`,
+        `--initial-advertise-peer-urls=${peerUrl}`,
+      ];
+      await succeeded(
+        etcdutl('3.6', ['snapshot', 'restore', backup, `--data-dir=${dataDir}/restore`, ...flags]),
+      );
+    }
+    site.nodes[0].configure({ 'initial-cluster': site.initialCluster });
+    for (const node of site.nodes) node.start();
+    for (const node of site.nodes) await node.untilServing();
+    for (const node of site.nodes) {
+      const { stdout } = await node.shell(doctorOf(node));
+      await runAsPrinted(node, stdout.split(/^(?:ALSO|WARNING)/m)[0]!);
+      assert.equal(node.isRunning, false, stdout);
+    }
+    for (const node of site.nodes) node.start();
     await site.assertHealthy();
   },
 );

@@ -483,6 +483,19 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     },
   },
   {
+    id: 'peer-url-changed',
+    title: 'another peer URL with its own certificate',
+    async cause(a, site) {
+      const port = (await freePorts(1))[0];
+      await a.issue('peer', { names: ['localhost'] });
+      const urls = {
+        'listen-peer-urls': `https://127.0.0.1:${port}`,
+        'initial-advertise-peer-urls': `https://localhost:${port}`,
+      };
+      await restartWith(() => a.configure(urls), /serving peer traffic/, RUNS)(a, site);
+    },
+  },
+  {
     id: 'database-locked',
     title: 'a process that holds the lock',
     cause: restartWith(

@@ -59,6 +59,10 @@ export function knownMembersOf(facts: HostFacts): Member[] {
 
 export const ownIdOf = ({ data, own }: HostFacts): bigint | undefined => own.metrics?.id ?? data.memberId;
 
+/** Returns the revision of this member, or 0 if it is unknown. */
+export const ownRevisionOf = ({ data, own }: HostFacts): number =>
+  own.metrics?.revision ?? data.revision ?? 0;
+
 /** Returns the name of this member in its settings. */
 export const ownNameOf = ({ host }: HostFacts): string => settingText(host.settings, 'name');
 
@@ -165,8 +169,8 @@ function evidenceOfForce(
 
 /** Returns the evidence that this member may have writes which the cluster lacks, if there is any. */
 export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): string | undefined {
-  const { data, own } = facts;
-  const revision = own.metrics?.revision ?? data.revision ?? 0;
+  const { data } = facts;
+  const revision = ownRevisionOf(facts);
   const revisions = cluster.peers.flatMap(({ metrics }) => metrics?.revision ?? []);
   if (revisions.length > 0 && revision > Math.max(...revisions))
     return `it is at revision ${revision}, and the others only at ${Math.max(...revisions)}`;

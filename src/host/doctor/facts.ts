@@ -79,6 +79,8 @@ export interface Peer extends PeerAnswer {
 export interface NestedMember {
   memberDir: string;
   revision: number;
+  /** Number of members of the restored cluster. */
+  memberCount: number;
   /** Whether the member that etcd uses is missing, or was created after this one. */
   isOlder: boolean;
 }
@@ -498,10 +500,14 @@ function findNested(host: Host, data: MemberSummary): NestedMember | undefined {
   const deeper = listNames(dataDir).map((name) => join(dataDir, name, MEMBER_DIRECTORY));
   const found = [dataDir, ...deeper].flatMap((memberDir) => {
     if (!isDirectory(memberDir) || !isDirectory(join(memberDir, SNAP_DIRECTORY))) return [];
-    const { wal, revision = 0 } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+    const {
+      wal,
+      revision = 0,
+      schema,
+    } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
     const isOlder =
       data.wal === 'absent' || createdMs(join(memberDir, SNAP_DIRECTORY)) <= createdMs(hostWalDirOf(host));
-    return wal === 'unused' ? { memberDir, revision, isOlder } : [];
+    return wal === 'unused' ? { memberDir, revision, memberCount: schema?.members.length ?? 0, isOlder } : [];
   });
   return found.sort((a, b) => b.revision - a.revision)[0];
 }

@@ -228,7 +228,9 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
       ),
     ];
   }
-  const named = cluster?.members.find((one) => one !== cluster.own && one.name === ownNameOf(facts));
+  const named = cluster?.members.find(
+    (one) => one !== cluster.own && one.id !== facts.copiedFrom?.id && one.name === ownNameOf(facts),
+  );
   if (named) {
     const remove = `${ctlCommand(facts, endpointsOfOthers(cluster!))} member remove ${formatId(named.id)}`;
     const isSilent = cluster!.peers.every(({ member }) => member!.id !== named.id);

@@ -17,6 +17,7 @@ import {
   ownClusterOf,
   ownIdOf,
   ownNameOf,
+  ownRevisionOf,
   quorumOf,
   urlOfNamesake,
 } from '../cluster.ts';
@@ -24,6 +25,7 @@ import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts, isUnspecified } from '../machine.ts';
 import {
   askPeerStep,
+  conditionalStep,
   ctlCommand,
   doctorCommand,
   loginSteps,
@@ -59,6 +61,8 @@ export const checkClusterId: HostCheck = (facts) => {
   if (id === undefined || !other || allies >= other.peers.length) return withoutPeers(facts);
   // A cluster that waits for this member's first start may be the new, empty one.
   const isEstablished = hasStarted(other.own!) || other.own!.name === '';
+  // Both clusters may be the result of a misplaced restore, which `checkNestedRestore` names.
+  if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
   const outnumbers = other.peers.length >= quorumOf(other.members);
   return {
     summary: 'this member belongs to another cluster than its peers',
@@ -69,7 +73,7 @@ export const checkClusterId: HostCheck = (facts) => {
     steps: !isEstablished
       ? [
           step(
-            'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member has the older history.',
+            'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member may have the only copy of the data.',
           ),
         ]
       : [
@@ -97,7 +101,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       avoid,
       isCurrent: true,
     };
-  const revision = Math.max(1, facts.own.metrics?.revision ?? data.revision ?? 0);
+  const revision = Math.max(1, ownRevisionOf(facts));
   if (formerData && formerData.revision > revision)
     return {
       summary: 'this member has founded a new cluster, although its former data lies in another directory',
@@ -123,13 +127,18 @@ export const checkNewCluster: HostCheck = (facts) => {
 export const checkCopiedData: HostCheck = (facts) => {
   const { copiedFrom, host } = facts;
   if (!copiedFrom) return undefined;
+  // At its start, etcd publishes the name of its settings for the owner of the WAL.
+  const owner = copiedFrom.name === ownNameOf(facts) ? formatId(copiedFrom.id) : nameOfMember(copiedFrom);
+  const cluster = ownClusterOf(facts);
+  const isOwnerAbsent = !cluster?.peers.some(({ member }) => member!.id === copiedFrom.id);
+  const caution = step(`Stop etcd on this host before the member at ${copiedFrom.peerUrls[0]} starts again.`);
   return {
-    summary: `this member has the data of member ${nameOfMember(copiedFrom)}`,
+    summary: `this member has the data of member ${owner}`,
     proof: [
       `the WAL in ${dataDirOf(host)} belongs to ${formatId(copiedFrom.id)} at ${copiedFrom.peerUrls.join(', ')}`,
       `the settings are those of ${ownNameOf(facts)}`,
     ],
-    steps: replaceSteps(facts, ownClusterOf(facts)),
+    steps: [...(facts.isRunning && isOwnerAbsent ? [caution] : []), ...replaceSteps(facts, cluster)],
     avoid: 'Do not copy a data directory between members: two of them would vote under one id.',
   };
 };
@@ -313,13 +322,18 @@ export const checkJoin: HostCheck = (facts) => {
   };
 };
 
+/** Returns whether an unused restore has more data than etcd, which has no data or has since founded a cluster. */
+function isNestedRestoreCertain(facts: HostFacts): boolean {
+  const { nested, data } = facts;
+  if (!nested?.isOlder || nested.revision <= ownRevisionOf(facts)) return false;
+  // A bump makes any leftover restore look newer than a member that has joined its cluster on purpose.
+  return data.wal === 'absent' || (data.isBootstrapped === true && data.memberId === initialMemberId(facts));
+}
+
 export const checkNestedRestore: HostCheck = (facts) => {
   const { nested, data, host } = facts;
-  const revision = facts.own.metrics?.revision ?? data.revision ?? 0;
   if (!nested) return undefined;
-  // A bump makes any leftover restore look newer than a member that has joined its cluster on purpose.
-  const isFounder = data.isBootstrapped === true && data.memberId === initialMemberId(facts);
-  const isCertain = nested.isOlder && nested.revision > revision && (data.wal === 'absent' || isFounder);
+  const [revision, isCertain] = [ownRevisionOf(facts), isNestedRestoreCertain(facts)];
   const dataDir = dataDirOf(host);
   const owner =
     host.account && host.account.uid !== 0
@@ -333,6 +347,16 @@ export const checkNestedRestore: HostCheck = (facts) => {
     ? [`mkdir -m 700 ${inData('member')}`, `mv ${inData('snap')} ${inData('wal')} ${inData('member')}/`]
     : [`mv ${pathArgument(nested.memberDir)} ${pathArgument(dataDir)}/`];
   const restored = { ...facts, data: { ...data, wal: 'unused' as const } };
+  // The restore can have the ids of the cluster that etcd has founded. Raft then takes both histories for one.
+  const isAlone = nested.memberCount === 1 && knownMembersOf(facts).length <= 1;
+  const start = isAlone
+    ? startSteps(restored)
+    : [
+        conditionalStep(
+          'Run etcdkit doctor on every other host, and follow it up to this step. Start etcd only when each member has its restored data in place',
+          ...(host.service?.start ?? []),
+        ),
+      ];
   return {
     summary: `a restore lies one directory too ${isTooHigh ? 'high' : 'deep'}, so etcd does not use it`,
     proof: [
@@ -343,15 +367,17 @@ export const checkNestedRestore: HostCheck = (facts) => {
       ? [
           ...stopSteps(facts),
           ...moveAsideSteps(facts),
-          step('Put the restored data in its place, on every restored host', ...moves, ...owner),
-          ...startSteps(restored),
+          step('Put the restored data in its place', ...moves, ...owner),
+          ...start,
         ]
       : [
           step(
             'If etcd is to use it, follow docs/recovery/all-members-gone.md. Otherwise move it out of the data directory.',
           ),
         ],
-    avoid: 'Do not let clients write meanwhile: the restored data lacks those writes.',
+    avoid: isAlone
+      ? 'Do not let clients write meanwhile: the restored data lacks those writes.'
+      : 'Do not repair one host after the other while etcd runs: the members would mix two histories.',
     isWarning: !isCertain,
   };
 };

@@ -309,12 +309,22 @@ export const checkComingExpiry: HostCheck = (facts) => {
 /** `isRejection` is set if only a peer objects, and the files of this host show no fault. */
 type Mismatch = { pair: PairFile; text: string; isRejection?: boolean };
 
+/** Returns the peer URLs that lead to this host. The cluster can still have those of an old address, or of copied data. */
+function currentPeerUrls(facts: HostFacts): string[] {
+  const { host, registered, ownUrls } = facts;
+  const known = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? ownUrls;
+  if (!host.settings.values.has('initial-advertise-peer-urls')) return known;
+  const advertised = settingList(host.settings, 'initial-advertise-peer-urls');
+  const reached = registered.flatMap(({ url, members }) => (members ? url : []));
+  const local = [...advertised, ...settingList(host.settings, 'listen-peer-urls'), ...reached];
+  return known.some((url) => local.includes(url)) ? known : advertised;
+}
+
 function wrongNames(facts: HostFacts): Mismatch[] {
   const { settings } = facts.host;
-  const peerUrls = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? facts.ownUrls;
   const urlsByRole = {
     server: [...settingList(settings, 'advertise-client-urls'), ...(facts.machine?.clientUrls ?? [])],
-    peer: hasPeers(facts) ? peerUrls : [],
+    peer: hasPeers(facts) ? currentPeerUrls(facts) : [],
   };
   return facts.pairs.flatMap((pair) => {
     const [leaf] = pair.certificates;
