@@ -15,7 +15,9 @@ export function hasAddresses({ subjectAltName = '' }: X509Certificate): boolean 
 /** Returns whether a certificate is valid for an IP address or host name. The common name is ignored. */
 export function isForHost(certificate: X509Certificate, host: string): boolean {
   const address = host.replace(/^\[(.*)\]$/, '$1');
-  if (isIP(address) > 0) return certificate.checkIP(address) !== undefined;
+  // Go takes an IPv4 address and its mapped form for equal.
+  const forms = isIP(address) === 4 ? [address, `::ffff:${address}`] : [address];
+  if (isIP(address) > 0) return forms.some((one) => certificate.checkIP(one) !== undefined);
   const labels = host.toLowerCase().replace(/\.$/, '').split('.');
   if (labels.includes('')) return false;
   return dnsNamesOf(certificate).some((name) => {

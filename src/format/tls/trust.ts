@@ -18,6 +18,7 @@ const DOUBTFUL_CODES = [
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+  'ERR_TLS_CERT_ALTNAME_INVALID',
   // Node has no code for a violated name constraint.
   'UNSPECIFIED',
 ];

@@ -35,3 +35,9 @@ test('matches a host exactly, by a wildcard in the first label, or by IP address
   ];
   for (const [host, isGood] of hosts) assert.equal(isForHost(certificate, host), isGood, host);
 });
+
+test('takes a mapped IPv4 address for the address itself', async () => {
+  const { cert } = await authority.issue({ names: ['::ffff:a00:1'] });
+  const mapped = new X509Certificate(cert);
+  assert.deepEqual([isForHost(mapped, '10.0.0.1'), isForHost(mapped, '10.0.0.2')], [true, false]);
+});
