@@ -1,4 +1,5 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
+import { existsSync } from 'node:fs';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
@@ -93,6 +94,7 @@ async function runCommand(
     return command.run(call);
   };
   const outputs = outputsOf(command, flags);
+  checkPaths([...(command.operands.areKeys ? [] : line.operands), ...outputs.map(({ name }) => name)]);
   const ending = await (outputs.length === 0
     ? start()
     : (await import('./output-names.ts')).withOutputs(outputs, line.operands, start));
@@ -157,6 +159,12 @@ function checkKeys(keys: readonly string[]): void {
   throw new UsageError('usage', 'a key in an argument must be UTF-8, without U+FFFD', {
     hint: 'select the key by a prefix that ends before that character',
   });
+}
+
+/** Node replaces the bytes of an argument that are not UTF-8, so a new file would get another name. */
+function checkPaths(paths: readonly string[]): void {
+  if (paths.some((path) => path.includes('\ufffd') && !existsSync(path)))
+    throw new UsageError('usage', 'a path in an argument must be UTF-8, without U+FFFD');
 }
 
 function countText(min: number, max: number): string {

@@ -38,6 +38,12 @@ test('version follows ETCDKIT_COMPAT', () => {
   });
 });
 
+test('refuses a target that may not have been UTF-8', () => {
+  const { exitCode, stderr } = runProgram(['backup', 'bad\ufffd', '--endpoints', 'h:1']);
+  assert.equal(exitCode, 2);
+  assert.match(stderr, /must be UTF-8/);
+});
+
 test('refuses a key argument that may not have been UTF-8', () => {
   const { exitCode, stderr } = runProgram(['kv', 'restore', 'backup.db', 'bad\ufffd', '--endpoints', 'h:1']);
   assert.equal(exitCode, 2);
