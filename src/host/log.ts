@@ -23,7 +23,7 @@ export interface LoggedRun {
   lastError: string | undefined;
   /** Whether `lastError` has ended the run. */
   isFatal: boolean;
-  /** Time of the last request from a member of another cluster, or NaN. */
+  /** Time of the last request from a member of another cluster, even one with the same id, or NaN. */
   foreignRequestMs: number;
 }
 
@@ -31,7 +31,7 @@ const START = /"msg":"Running: "|etcdmain: etcd Version: /;
 const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
 const FATAL =
   /"level":"(?:fatal|panic)"|level=fatal|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
-const FOREIGN_REQUEST = /request cluster ID mismatch/;
+const FOREIGN_REQUEST = /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster/;
 const ERROR = /"level":"(?:error|warn)".*"error":"|level=error| E \| /;
 
 /** Returns the last runs, oldest first. The list is empty if there is no log. */

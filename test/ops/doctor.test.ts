@@ -7,10 +7,13 @@ import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
 import { findRevisionConflicts } from '../../src/host/doctor/checks/data.ts';
 import { CAUSE_IDS, diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
 import { gatherFacts, type HostFacts, type Peer } from '../../src/host/doctor/facts.ts';
+import { restartSteps } from '../../src/host/doctor/remedies.ts';
 import { findHost } from '../../src/host/find.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
 import { diagnoseHost, type DoctorReport } from '../../src/ops/doctor.ts';
 import { Authority } from '../support/authority.ts';
+import { fixture } from '../support/fixtures.ts';
 import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
 import { projectRoot } from '../support/project.ts';
 
@@ -221,18 +224,45 @@ test('replaces a member that was restored alone, and removes its discovery', asy
   assert.match(JSON.stringify(causes[0]!.steps), /ETCD_DISCOVERY_SRV= .*member remove 1/);
 });
 
-test('does not start a misplaced restore of several members by itself', async (t) => {
-  const settings = 'ETCD_NAME=a\nETCD_INITIAL_CLUSTER=a=http://localhost:2380';
-  const host = findHost({ root: hostTree(t, unit(settings)) });
-  const startOf = async (memberCount: number): Promise<boolean> => {
-    const nested = { memberDir: '/var/lib/etcd/a.etcd/member', revision: 9, memberCount, isOlder: true };
-    const [cause] = diagnose(
-      await factsOf(t, { host, nested, data: { wal: 'absent' }, isRunning: false }),
-    ).causes;
-    assert.equal(cause!.id, 'nested-restore');
-    return cause!.steps.some(({ commands }) => commands.some((one) => one.includes('systemctl start')));
+test('starts a restore only under a condition, wherever it lies', async (t) => {
+  const host = findHost({
+    root: hostTree(t, unit('ETCD_NAME=a\nETCD_INITIAL_CLUSTER=a=http://localhost:2380')),
+  });
+  const nested = { memberDir: '/var/lib/etcd/a.etcd/member', revision: 9, isOlder: true };
+  const misplaced = await factsOf(t, { host, nested, data: { wal: 'absent' }, isRunning: false });
+  const restored = { ...misplaced, data: { wal: 'unused', revision: 9 } } as const;
+  for (const steps of [diagnose(misplaced).causes[0]!.steps, restartSteps(restored)]) {
+    assert.doesNotMatch(steps.flatMap(({ commands }) => commands).join(), /systemctl start/);
+    assert.match(steps.at(-1)!.conditionalCommands!.join(), /systemctl start/);
+  }
+});
+
+test('calls a member removed only if a peer has recorded that', async (t) => {
+  const causesWith = async (hasRemoved: boolean | undefined): Promise<string[]> => {
+    const answer = (peer: Peer): Peer => ({ ...peer, members: MEMBERS.slice(1), hasRemoved });
+    return (await diagnoseCluster(t, answer, { hasLeader: false, own: {}, isRunning: false })).causes.map(
+      ({ id }) => id,
+    );
   };
-  assert.deepEqual([await startOf(1), await startOf(3)], [true, false]);
+  assert.deepEqual(await causesWith(true), ['member-removed']);
+  for (const hasRemoved of [false, undefined]) assert.deepEqual(await causesWith(hasRemoved), []);
+});
+
+test('does not take the leader of another cluster with the same id for its own', async (t) => {
+  const wiped = (peer: Peer): Peer => ({ ...peer, members: [peer.member!], hasRemoved: false });
+  const { causes } = await diagnoseCluster(t, wiped, { hasLeader: false, ledMembers: MEMBERS.slice(1) });
+  assert.deepEqual(
+    causes.map(({ id }) => id),
+    ['no-quorum'],
+  );
+});
+
+test('names the other cluster with its id, if this member has founded one alone', async (t) => {
+  const own = { peer: { url: '', clusterId: 7n, members: MEMBERS.slice(0, 1) }, metrics: METRICS };
+  const schema = readDatabaseSchema(fixture('snap/snap-3.6.db'));
+  const data = { wal: 'used', memberId: 1n, clusterId: 7n, schema } as const;
+  const { causes } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, own, data });
+  assert.equal(causes[0]!.id, 'other-cluster');
 });
 
 test('warns of an advertised URL that serves only HTTP', async (t) => {

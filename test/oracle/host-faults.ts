@@ -522,6 +522,16 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     repairs: [],
   },
   {
+    id: 'other-cluster',
+    title: 'a first node that was restored alone, beside its old data',
+    async cause(a, site) {
+      await a.stop('SIGTERM');
+      renameSync(a.dataDir, `${a.dataDir}.old`);
+      await restoreAlone(a, site, a.dataDir);
+    },
+    layouts: ['kubeadm'],
+  },
+  {
     id: 'nested-restore',
     title: 'a restore one directory too high',
     async cause(a, site) {

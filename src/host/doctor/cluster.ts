@@ -8,6 +8,8 @@ import type { PeerAnswer } from './probes.ts';
 /** A cluster, as its members other than this one describe it. */
 export interface ClusterView {
   id: bigint;
+  /** Whether it shares only its id with this member's cluster. */
+  hasOtherHistory: boolean;
   members: Member[];
   /** The entry that has this member's peer URL, or its id. */
   own: Member | undefined;
@@ -23,25 +25,48 @@ export const hasStarted = ({ clientUrls }: Member): boolean => clientUrls.length
 
 export const nameOfMember = ({ name, id }: Member): string => name || formatId(id);
 
+/**
+ * Returns whether a peer has the id of this member's cluster, although one of the two has never known the other. The same
+ * settings give the same id to a cluster that a wiped or restored member founds. A member without a leader may only be behind.
+ */
+function hasOtherHistory(
+  { clusterId, hasRemoved, member, metrics }: Peer,
+  { data, own }: HostFacts,
+): boolean {
+  if (hasRemoved === false) return metrics?.hasLeader !== false;
+  if (
+    !member ||
+    !own.metrics?.hasLeader ||
+    !own.peer?.members ||
+    !data.schema ||
+    clusterId !== data.clusterId
+  )
+    return false;
+  const known = [...own.peer.members, ...data.schema.members].map(({ id }) => id);
+  return ![...known, ...data.schema.removedMembers].includes(member.id);
+}
+
 /** Returns the clusters that have answered, the one with the most answers first. */
-export function clustersOf({ peers, ownUrls, data }: HostFacts): ClusterView[] {
+export function clustersOf(facts: HostFacts): ClusterView[] {
+  const { peers, ownUrls, data } = facts;
   const trusted = peers.filter(({ member, distrust }) => member && distrust === undefined);
-  const views = [...new Set(trusted.map(({ clusterId }) => clusterId!))].map((id) => {
+  const keyOf = (peer: Peer): string => `${peer.clusterId} ${hasOtherHistory(peer, facts)}`;
+  const views = [...new Set(trusted.map(keyOf))].map((key) => {
     const answers = new Map(
-      trusted.filter(({ clusterId }) => clusterId === id).map((peer) => [peer.member!.id, peer]),
+      trusted.filter((peer) => keyOf(peer) === key).map((peer) => [peer.member!.id, peer]),
     );
     // A member without a leader can have an old list.
     const [first] = [...answers.values()].sort(
       (a, b) => Number(!a.metrics?.hasLeader) - Number(!b.metrics?.hasLeader),
     );
-    const members = first!.members!;
+    const [id, members] = [first!.clusterId!, first!.members!];
     const own =
       members.find(({ id: one }) => one === data.memberId && id === data.clusterId) ??
       members.find(({ peerUrls }) => peerUrls.some((url) => ownUrls.includes(url)));
     const others = [...answers.values()].filter(
       ({ member }) => member!.id !== own?.id && members.some((one) => one.id === member!.id),
     );
-    return { id, members, own, peers: others };
+    return { id, hasOtherHistory: hasOtherHistory(first!, facts), members, own, peers: others };
   });
   return views
     .filter((view) => view.peers.length > 0)
@@ -50,7 +75,7 @@ export function clustersOf({ peers, ownUrls, data }: HostFacts): ClusterView[] {
 
 /** Returns the cluster of this member's WAL, if another member of it has answered. */
 export const ownClusterOf = (facts: HostFacts): ClusterView | undefined =>
-  clustersOf(facts).find(({ id }) => id === facts.data.clusterId);
+  clustersOf(facts).find((one) => one.id === facts.data.clusterId && !one.hasOtherHistory);
 
 /** Returns the best known members of this member's own cluster. */
 export function knownMembersOf(facts: HostFacts): Member[] {
@@ -73,6 +98,8 @@ export interface Absentee {
   isCertain: boolean;
   /** Whether it has answered, but with a certificate that this member rejects. */
   isUntrusted: boolean;
+  /** Whether its peer port has answered with a trusted certificate, for another cluster. */
+  hasAnswered: boolean;
   /** A sentence with its name, its URL and the reason. */
   text: string;
 }
@@ -95,14 +122,16 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
     const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
     const isPresent = ({ clusterId: id, distrust }: Peer): boolean =>
       id !== undefined && id === (clusterId ?? id) && distrust === undefined;
-    if (answers.some(isPresent)) return [];
+    if (answers.some((one) => isPresent(one) && !hasOtherHistory(one, facts))) return [];
     const { url = member.peerUrls[0], failure, distrust, clusterId: other } = answers[0] ?? {};
     const reason =
       distrust !== undefined
         ? (DISTRUST[distrust] ?? 'its certificate is not from the CA of this member')
         : other === undefined
           ? (failure?.reason ?? 'it was not asked')
-          : `it is a member of another cluster, ${formatId(other)}`;
+          : other === clusterId
+            ? 'it has never known this member, so it has begun another cluster with the same id'
+            : `it is a member of another cluster, ${formatId(other)}`;
     return {
       member,
       isCertain:
@@ -111,6 +140,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
         isAcceptedElsewhere ||
         (failure.isAboutCertificate && lacksLeader),
       isUntrusted: distrust !== undefined,
+      hasAnswered: other !== undefined && distrust === undefined,
       text: `${nameOfMember(member)} at ${url}${hasStarted(member) ? '' : ', which has never started'}: ${reason}`,
     };
   });

@@ -44,6 +44,7 @@ import {
   askHealthByRead,
   askMetrics,
   askPeer,
+  askRemoval,
   type HashPoint,
   type MemberHealth,
   type MemberMetrics,
@@ -64,7 +65,7 @@ import {
 } from './storage.ts';
 
 /** Limit on the guessed URLs that are asked. */
-const CALLERS_MAX = 32;
+const GUESSES_MAX = 32;
 /** Time after which a member that keeps starting and ending counts as stopped. */
 const REPEAT_MS_MAX = 3000;
 
@@ -73,14 +74,14 @@ export interface Peer extends PeerAnswer {
   member?: Member | undefined;
   /** Set only if a client URL of that entry has answered with the id of the entry. */
   metrics?: (MemberMetrics & { clientUrl: string }) | undefined;
+  /** Set if it has the id of this member's cluster, but does not list this member. False if it has never known it. */
+  hasRemoved?: boolean | undefined;
 }
 
 /** A restored member that lies one directory too deep or too high in the data directory, and has never run. */
 export interface NestedMember {
   memberDir: string;
   revision: number;
-  /** Number of members of the restored cluster. */
-  memberCount: number;
   /** Whether the member that etcd uses is missing, or was created after this one. */
   isOlder: boolean;
 }
@@ -256,7 +257,9 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     (machine.pid !== undefined || machine.portHolders.some(({ pid }) => pid === undefined));
   const serving = withLoadedPorts(host, local.loaded?.host);
   const ownPeer = mayRun ? askOwnPeerPort(serving, access.peer) : undefined;
-  const known = { host, data, ownUrls, storedUrls, callerUrls: machine?.callerUrls ?? [], ownPeer };
+  const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
+  const guessedUrls = isAlone ? [...listFormerPeerUrls(times), ...(machine?.callerUrls ?? [])] : undefined;
+  const known = { host, data, ownUrls, storedUrls, guessedUrls, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
   const [version, runs, own, { peers, registered }, ledMembers] = await Promise.all([
@@ -290,6 +293,14 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     runs,
     wasStalled: delays.max / 1e6 > options.timeoutMs / 4,
   };
+}
+
+/** Returns the peer URLs in the data that lies near the data directory. It may be this member's, from before a restore. */
+function listFormerPeerUrls({ nearbyMemberDirs }: FileTimes): string[] {
+  return nearbyMemberDirs.flatMap((memberDir) => {
+    const { schema } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+    return schema?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
+  });
 }
 
 function readSummaryIn(dataDir: string): MemberSummary {
@@ -399,12 +410,13 @@ function mayHealthWrite({ release = '' }: MemberMetrics, settings: EtcdSettings)
 }
 
 interface Known extends Pick<HostFacts, 'host' | 'data' | 'ownUrls' | 'storedUrls'> {
-  callerUrls: readonly string[];
+  /** URLs at which former peers may listen. Undefined if the data names peers. */
+  guessedUrls: readonly string[] | undefined;
   ownPeer: Promise<PeerAnswer> | undefined;
 }
 
 async function askPeers(
-  { host, data, ownUrls, storedUrls, callerUrls, ownPeer }: Known,
+  { host, data, ownUrls, storedUrls, guessedUrls, ownPeer }: Known,
   access: ReturnType<typeof accessOf>,
   givenUrls: readonly string[],
 ): Promise<Pick<HostFacts, 'peers' | 'registered'>> {
@@ -415,7 +427,7 @@ async function askPeers(
       .set(
         url,
         askPeer(url, access.peer).then((answer) =>
-          ownUrls.includes(url) ? answer : withMetrics(answer, access.client),
+          ownUrls.includes(url) ? answer : askFurther(answer, data, access),
         ),
       )
       .get(url)!;
@@ -423,18 +435,17 @@ async function askPeers(
   const askListed = async (answer: PeerAnswer | undefined): Promise<unknown> =>
     Promise.all(urlsOf(answer?.members).map(ask));
   const initial = [...initialMembersOf(host.settings).values()].flat();
-  const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
-  const seeds = [...storedUrls, ...(isAlone ? initial : []), ...givenUrls];
-  const askCaller = async (url: string): Promise<unknown> => {
+  const seeds = [...storedUrls, ...(guessedUrls ? initial : []), ...givenUrls];
+  const askGuessed = async (url: string): Promise<unknown> => {
     const answer = await askPeer(dialUrlOf(url), access.peer);
     return urlsOf(answer.members).some((one) => ownUrls.includes(one)) && askListed(answer);
   };
   await Promise.all([
     ...seeds.map((url) => ask(url).then(askListed)),
-    ...(isAlone ? callerUrls : [])
+    ...[...new Set(guessedUrls)]
       .filter((url) => !seeds.includes(url))
-      .slice(0, CALLERS_MAX)
-      .map(askCaller),
+      .slice(0, GUESSES_MAX)
+      .map(askGuessed),
     ownPeer?.then(askListed),
   ]);
   const all = await Promise.all(asked.values());
@@ -451,16 +462,22 @@ async function findLedMembers({ schema, memberId }: MemberSummary, access: Probe
   return others.filter(({ id }) => answers.some((one) => 'id' in one && one.id === id && one.hasLeader));
 }
 
-async function withMetrics(answer: PeerAnswer, access: ProbeAccess): Promise<Peer> {
+async function askFurther(
+  answer: PeerAnswer,
+  { clusterId, memberId }: MemberSummary,
+  access: ReturnType<typeof accessOf>,
+): Promise<Peer> {
   const member = answer.members?.find(({ peerUrls }) => peerUrls.includes(answer.url));
-  const all = await Promise.all(
-    (member?.clientUrls ?? []).map(async (clientUrl) => ({
-      ...(await askMetrics(clientUrl, access)),
+  const omitsOwn = answer.clusterId === clusterId && answer.members?.every(({ id }) => id !== memberId);
+  const [hasRemoved, ...all] = await Promise.all([
+    omitsOwn && memberId !== undefined ? askRemoval(answer, memberId, access.peer) : undefined,
+    ...(member?.clientUrls ?? []).map(async (clientUrl) => ({
+      ...(await askMetrics(clientUrl, access.client)),
       clientUrl,
     })),
-  );
+  ]);
   const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
-  return { ...answer, member, metrics };
+  return { ...answer, member, metrics, hasRemoved };
 }
 
 /** Asks the members at these peer URLs for their hashes. A member that does not answer is left out. */
@@ -500,14 +517,10 @@ function findNested(host: Host, data: MemberSummary): NestedMember | undefined {
   const deeper = listNames(dataDir).map((name) => join(dataDir, name, MEMBER_DIRECTORY));
   const found = [dataDir, ...deeper].flatMap((memberDir) => {
     if (!isDirectory(memberDir) || !isDirectory(join(memberDir, SNAP_DIRECTORY))) return [];
-    const {
-      wal,
-      revision = 0,
-      schema,
-    } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+    const { wal, revision = 0 } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
     const isOlder =
       data.wal === 'absent' || createdMs(join(memberDir, SNAP_DIRECTORY)) <= createdMs(hostWalDirOf(host));
-    return wal === 'unused' ? { memberDir, revision, memberCount: schema?.members.length ?? 0, isOlder } : [];
+    return wal === 'unused' ? { memberDir, revision, isOlder } : [];
   });
   return found.sort((a, b) => b.revision - a.revision)[0];
 }

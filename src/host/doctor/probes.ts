@@ -33,6 +33,7 @@ export interface ProbeAccess {
 }
 
 interface Answer {
+  status: number | undefined;
   body: string;
   clusterId: string | undefined;
   /** Node's code for the fault of the server's certificate, such as `CERT_HAS_EXPIRED`. */
@@ -119,7 +120,7 @@ async function askOnce(
   let body = '';
   for await (const chunk of response.setEncoding('utf8')) if ((body += chunk).length > BODY_BYTES_MAX) break;
   const clusterId = response.headers['x-etcd-cluster-id'] as string | undefined;
-  return { body, clusterId, distrust, certificate };
+  return { status: response.statusCode, body, clusterId, distrust, certificate };
 }
 
 function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServer>[1]): string | undefined {
@@ -207,6 +208,20 @@ export async function askPeer(url: string, access: ProbeAccess): Promise<PeerAns
     url,
     failure: { kind: 'silent', reason: 'it is not the peer port of a member', isAboutCertificate: false },
   };
+}
+
+/**
+ * Returns whether a peer has recorded the removal of a member, or undefined if its answer does not show that. etcd
+ * checks the sender of a raft stream before its receiver (rafthttp/http.go). The request names no receiver, so it opens no stream.
+ */
+export async function askRemoval(
+  { url, clusterId, clusterVersion = '' }: PeerAnswer,
+  memberId: bigint,
+  access: ProbeAccess,
+): Promise<boolean | undefined> {
+  const headers = { 'x-etcd-cluster-id': formatId(clusterId!), 'x-server-version': clusterVersion };
+  const { answer } = await ask(url, { path: `/raft/stream/message/${formatId(memberId)}`, headers }, access);
+  return answer?.status === 410 ? true : answer?.status === 404 ? false : undefined;
 }
 
 function membersIn(body: string): Member[] | undefined {

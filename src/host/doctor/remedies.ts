@@ -84,10 +84,15 @@ const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
 /** Returns whether the next start would make a new cluster, or drop the other members of this one. */
-export function wouldFoundCluster({ host, data }: HostFacts): boolean {
+export function wouldFoundCluster(facts: HostFacts): boolean {
+  const { host, data } = facts;
   const isNew = data.wal === 'absent' && settingText(host.settings, 'initial-cluster-state') === 'new';
-  return isNew || isForced(host);
+  return isNew || isUnusedRestore(facts) || isForced(host);
 }
+
+/** Returns whether the data is a restore that has never had a leader. */
+export const isUnusedRestore = ({ data }: HostFacts): boolean =>
+  data.wal === 'unused' && !data.isBootstrapped && (data.revision ?? 0) > 1;
 
 /** k3s and RKE2 set `force-new-cluster` only for their `--cluster-reset`, and write the settings again at each start. */
 export const isForced = (host: Host): boolean =>
@@ -96,13 +101,12 @@ export const isForced = (host: Host): boolean =>
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
-  if (facts.data.wal !== 'absent') return [step('Do not start etcd while force-new-cluster is set.')];
-  return [
-    conditionalStep(
-      `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`,
-      ...(facts.host.service?.start ?? []),
-    ),
-  ];
+  const hasWal = facts.data.wal !== 'absent';
+  if (hasWal && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
+  const text = hasWal
+    ? 'A restore begins a new cluster. Run etcdkit doctor on the other hosts. Start etcd only when all members of the old cluster are stopped, and each restored member has its data in place'
+    : `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
+  return [conditionalStep(text, ...(facts.host.service?.start ?? []))];
 }
 
 /** Turns the commands that would act on this machine into text, if the files are those of another one. */

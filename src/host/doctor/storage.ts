@@ -216,6 +216,8 @@ export interface FileTimes {
   newerSiblings: string[];
   /** The directories in those places whose databases were last written before the WAL was created. */
   olderSiblings: string[];
+  /** All other member directories in those places, also renamed ones in the data directory. */
+  nearbyMemberDirs: string[];
 }
 
 /** `isSkeleton` means that the data directory holds only what a failed first start leaves, so that any other data is newer. */
@@ -241,5 +243,8 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
     sourceMovedMs: timeOf(host.source, 'ctimeMs'),
     newerSiblings: siblings.filter((path) => isSkeleton || writtenMs(path) > dataChangedMs),
     olderSiblings: siblings.filter((path) => writtenMs(path) < walCreatedMs),
+    nearbyMemberDirs: [...siblings.map((path) => join(path, 'member')), ...childrenOf(dataDir)].filter(
+      (path) => path !== join(dataDir, 'member') && timeOf(join(path, 'snap/db'), 'mtimeMs') > 0,
+    ),
   };
 }

@@ -25,9 +25,9 @@ import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts, isUnspecified } from '../machine.ts';
 import {
   askPeerStep,
-  conditionalStep,
   ctlCommand,
   doctorCommand,
+  isUnusedRestore,
   loginSteps,
   moveAsideSteps,
   promoteStep,
@@ -56,8 +56,9 @@ function withoutPeers(facts: HostFacts): CheckResult {
 
 export const checkClusterId: HostCheck = (facts) => {
   const id = facts.own.peer?.clusterId ?? facts.data.clusterId;
-  const other = clustersOf(facts).find((one) => one.id !== id && one.own);
-  const allies = clustersOf(facts).find((one) => one.id === id)?.peers.length ?? 0;
+  const isOwn = (one: ClusterView): boolean => one.id === id && !one.hasOtherHistory;
+  const other = clustersOf(facts).find((one) => !isOwn(one) && one.own);
+  const allies = clustersOf(facts).find(isOwn)?.peers.length ?? 0;
   if (id === undefined || !other || allies >= other.peers.length) return withoutPeers(facts);
   // A cluster that waits for this member's first start may be the new, empty one.
   const isEstablished = hasStarted(other.own!) || other.own!.name === '';
@@ -68,7 +69,7 @@ export const checkClusterId: HostCheck = (facts) => {
     summary: 'this member belongs to another cluster than its peers',
     proof: [
       `its WAL is of cluster ${formatId(id)}${facts.data.revision === undefined ? '' : `, at revision ${Math.max(1, facts.data.revision)}`}`,
-      `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of cluster ${formatId(other.id)}, which lists ${other.own!.peerUrls[0]} as a member`,
+      `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which lists ${other.own!.peerUrls[0]} as a member`,
     ],
     steps: !isEstablished
       ? [
@@ -96,7 +97,7 @@ export const checkNewCluster: HostCheck = (facts) => {
   if (facts.nowMs - (facts.runs.at(-1)?.foreignRequestMs ?? Number.NaN) < FOREIGN_REQUEST_AGE_MS_MAX)
     return {
       summary: 'this member has founded a cluster of its own, but another cluster still calls it',
-      proof: ['it is the only member, and its log has "request cluster ID mismatch" in the last minute'],
+      proof: ['it is the only member, and its log shows a call from an unknown member in the last minute'],
       steps: [askPeerStep(facts)],
       avoid,
       isCurrent: true,
@@ -168,23 +169,17 @@ export const checkRemoval: HostCheck = (facts) => {
   if (id === undefined) return undefined;
   const cluster = ownClusterOf(facts);
   const isRecorded = schema?.removedMembers.includes(id) && schema.members.every((one) => one.id !== id);
-  // A peer without a leader may not have learned of this member yet, unless it is further than this member.
-  const joinedIndex = schema?.members.some((one) => one.id === id) ? schema.consistentIndex : undefined;
-  const witnesses =
-    cluster?.peers.filter(
-      ({ metrics }) => metrics?.hasLeader !== false || metrics.commitIndex > (joinedIndex ?? Infinity),
-    ) ?? [];
-  // A member that serves through its quorum is not removed. The peer that omits it has lost its data.
+  // A member that serves through its quorum is not removed, even if one peer was forced into a new cluster.
   const isUnlisted =
     !facts.own.health?.isHealthy &&
-    witnesses.length > 0 &&
-    cluster!.peers.every(({ members }) => members!.every((one) => one.id !== id));
+    cluster?.peers.some(({ hasRemoved }) => hasRemoved) &&
+    cluster.peers.every(({ members }) => members!.every((one) => one.id !== id));
   if (!isRecorded && !isUnlisted) return withoutPeers(facts);
   return {
     summary: 'this member was removed from its cluster',
     proof: [
       isUnlisted
-        ? `its id ${formatId(id)} is not among the members that ${namesOf(cluster!)} list`
+        ? `${namesOf(cluster!)} ${cluster!.peers.length > 1 ? 'have' : 'has'} recorded the removal of its id ${formatId(id)}`
         : `its database lists its own id ${formatId(id)} as removed`,
     ],
     steps: replaceSteps(facts, cluster),
@@ -216,7 +211,7 @@ export const checkWipedData: HostCheck = (facts) => {
       ],
       avoid: 'Do not delete that directory.',
     };
-  const isRestored = data.wal === 'unused' && !data.isBootstrapped && (data.revision ?? 0) > 1;
+  const isRestored = isUnusedRestore(facts);
   return {
     summary: isRestored
       ? 'this member was restored alone, so it lacks the entries of its cluster'
@@ -346,17 +341,7 @@ export const checkNestedRestore: HostCheck = (facts) => {
   const moves = isTooHigh
     ? [`mkdir -m 700 ${inData('member')}`, `mv ${inData('snap')} ${inData('wal')} ${inData('member')}/`]
     : [`mv ${pathArgument(nested.memberDir)} ${pathArgument(dataDir)}/`];
-  const restored = { ...facts, data: { ...data, wal: 'unused' as const } };
-  // The restore can have the ids of the cluster that etcd has founded. Raft then takes both histories for one.
-  const isAlone = nested.memberCount === 1 && knownMembersOf(facts).length <= 1;
-  const start = isAlone
-    ? startSteps(restored)
-    : [
-        conditionalStep(
-          'Run etcdkit doctor on every other host, and follow it up to this step. Start etcd only when each member has its restored data in place',
-          ...(host.service?.start ?? []),
-        ),
-      ];
+  const restored = { ...facts, data: { wal: 'unused', revision: nested.revision } } as const;
   return {
     summary: `a restore lies one directory too ${isTooHigh ? 'high' : 'deep'}, so etcd does not use it`,
     proof: [
@@ -368,16 +353,14 @@ export const checkNestedRestore: HostCheck = (facts) => {
           ...stopSteps(facts),
           ...moveAsideSteps(facts),
           step('Put the restored data in its place', ...moves, ...owner),
-          ...start,
+          ...startSteps(restored),
         ]
       : [
           step(
             'If etcd is to use it, follow docs/recovery/all-members-gone.md. Otherwise move it out of the data directory.',
           ),
         ],
-    avoid: isAlone
-      ? 'Do not let clients write meanwhile: the restored data lacks those writes.'
-      : 'Do not repair one host after the other while etcd runs: the members would mix two histories.',
+    avoid: 'Do not repair one host after the other while etcd runs: the members would mix two histories.',
     isWarning: !isCertain,
   };
 };

@@ -41,8 +41,8 @@ function findLostQuorum(facts: HostFacts, { needsProof = false } = {}): LostQuor
   return isLost ? { voterCount: voters.length, absent, lackingCount } : undefined;
 }
 
-const isLed = ({ ledMembers }: HostFacts, { member }: Absentee): boolean =>
-  ledMembers.some(({ id }) => id === member.id);
+const isLed = ({ ledMembers }: HostFacts, { member, hasAnswered }: Absentee): boolean =>
+  !hasAnswered && ledMembers.some(({ id }) => id === member.id);
 
 export const checkUntrustedPeers: HostCheck = (facts) => {
   const lost = findLostQuorum(facts);
