@@ -98,8 +98,11 @@ function changeKey({ root, settings }: Host, name: ServeFlag, value: string | un
   const file = { form: 'variables', stoppedPath: settings.file! } as const;
   const text = root.read(settings.file!) ?? '';
   const isOneLine = new RegExp(`^${name}: +[^\\s>|].*\\n(?![ \\t]+[^\\s#])`, 'm').test(`${text}\n`);
+  const isUnindentedBlock = /^["'\w]/.test(
+    text.split('\n').find((line) => !/^\s*(?:#|---|$)/.test(line)) ?? name,
+  );
   // A line at the end of the file would be outside of the first document.
-  if (/^\s*\{/.test(text) || firstDocumentOf(text) !== text || (settings.values.has(name) && !isOneLine))
+  if (!isUnindentedBlock || firstDocumentOf(text) !== text || (settings.values.has(name) && !isOneLine))
     return [];
   return [sed(`/^${name}:/d`, file), ...(value === undefined ? [] : [append(`${name}: ${value}`, file)])];
 }

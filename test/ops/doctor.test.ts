@@ -228,13 +228,23 @@ test('starts a restore only under a condition, wherever it lies', async (t) => {
   const host = findHost({
     root: hostTree(t, unit('ETCD_NAME=a\nETCD_INITIAL_CLUSTER=a=http://localhost:2380')),
   });
-  const nested = { memberDir: '/var/lib/etcd/a.etcd/member', revision: 9, isOlder: true };
+  const nested = { memberDir: '/var/lib/etcd/a.etcd/member', revision: 9, isOlder: true, isAhead: true };
   const misplaced = await factsOf(t, { host, nested, data: { wal: 'absent' }, isRunning: false });
   const restored = { ...misplaced, data: { wal: 'unused', revision: 9 } } as const;
   for (const steps of [diagnose(misplaced).causes[0]!.steps, restartSteps(restored)]) {
     assert.doesNotMatch(steps.flatMap(({ commands }) => commands).join(), /systemctl start/);
     assert.match(steps.at(-1)!.conditionalCommands!.join(), /systemctl start/);
   }
+});
+
+test('sets writes aside for a restore only under a condition, and never for a mere bump', async (t) => {
+  const diagnoseWith = async (isAhead: boolean): Promise<Diagnosis> => {
+    const nested = { memberDir: '/var/lib/etcd/a.etcd/member', revision: 99, isOlder: true, isAhead };
+    return diagnose(await factsOf(t, { nested, data: { wal: 'absent', revision: 5 }, isRunning: false }));
+  };
+  const [cause] = (await diagnoseWith(true)).causes;
+  assert.deepEqual([cause!.id, cause!.steps.flatMap(({ commands }) => commands)], ['nested-restore', []]);
+  assert.deepEqual((await diagnoseWith(false)).causes, []);
 });
 
 test('calls a member removed only if a peer has recorded that', async (t) => {
@@ -426,7 +436,7 @@ test('names a single member that another cluster has called in the last minute',
 
 test('warns of a single member that has begun anew beside its former data', async (t) => {
   const warningsAt = async (revision: number): Promise<string[]> =>
-    diagnose(await factsOf(t, { formerData: { dataDir: '/old', revision } })).warnings.map(({ id }) => id);
+    diagnose(await factsOf(t, { formerData: { memberDir: '/old', revision } })).warnings.map(({ id }) => id);
   assert.ok((await warningsAt(9)).includes('new-cluster'));
   assert.ok(!(await warningsAt(1)).includes('new-cluster'));
 });

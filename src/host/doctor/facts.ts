@@ -7,12 +7,16 @@ import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
+import { openFile } from '../../bytes/disk/source.ts';
 import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import { findStrayEntry } from '../../member/paths.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
 import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { isSupportedVersion, knownVersion, type MinorVersion } from '../../store/versions.ts';
 import { chainTo, clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
@@ -84,6 +88,8 @@ export interface NestedMember {
   revision: number;
   /** Whether the member that etcd uses is missing, or was created after this one. */
   isOlder: boolean;
+  /** Whether it has a write that the member in use cannot have. A bump is not a write. */
+  isAhead: boolean;
 }
 
 export interface HostFacts {
@@ -110,8 +116,8 @@ export interface HostFacts {
   times: FileTimes;
   /** The owners of the WALs in `times.newerSiblings`. */
   siblingMembers: Array<{ dataDir: string; id: bigint | undefined }>;
-  /** The directory in `times.olderSiblings` that has the highest revision of this member. */
-  formerData: { dataDir: string; revision: number } | undefined;
+  /** The directory in `times.olderMemberDirs` that has the highest revision of this member. */
+  formerData: { memberDir: string; revision: number } | undefined;
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
   isRunning: boolean;
@@ -245,8 +251,11 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     strayEntry:
       data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
     times,
-    siblingMembers: times.newerSiblings.map((dataDir) => ({ dataDir, id: readSummaryIn(dataDir).memberId })),
-    formerData: data.isBootstrapped ? findFormerData(times.olderSiblings, data) : undefined,
+    siblingMembers: times.newerSiblings.map((dataDir) => ({
+      dataDir,
+      id: readSummaryAt(join(dataDir, MEMBER_DIRECTORY)).memberId,
+    })),
+    formerData: data.isBootstrapped ? findFormerData(times.olderMemberDirs, data) : undefined,
     copiedFrom,
   };
 
@@ -298,23 +307,21 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
 /** Returns the peer URLs in the data that lies near the data directory. It may be this member's, from before a restore. */
 function listFormerPeerUrls({ nearbyMemberDirs }: FileTimes): string[] {
   return nearbyMemberDirs.flatMap((memberDir) => {
-    const { schema } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+    const { schema } = readSummaryAt(memberDir);
     return schema?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
   });
 }
 
-function readSummaryIn(dataDir: string): MemberSummary {
-  const memberDir = join(dataDir, MEMBER_DIRECTORY);
-  return readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
-}
+const readSummaryAt = (memberDir: string): MemberSummary =>
+  readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
 
-function findFormerData(dataDirs: readonly string[], own: MemberSummary): HostFacts['formerData'] {
-  const found = dataDirs.flatMap((dataDir) => {
-    const { memberId, schema, revision = 0 } = readSummaryIn(dataDir);
+function findFormerData(memberDirs: readonly string[], own: MemberSummary): HostFacts['formerData'] {
+  const found = memberDirs.flatMap((memberDir) => {
+    const { memberId, schema, revision = 0 } = readSummaryAt(memberDir);
     // A restore gives the member another id, but keeps its name.
     const name = schema?.members.find(({ id }) => id === memberId)?.name;
     const isOwn = memberId === own.memberId || own.schema?.members.some((one) => one.name === name);
-    return isOwn ? { dataDir, revision } : [];
+    return isOwn ? { memberDir, revision } : [];
   });
   return found.sort((a, b) => b.revision - a.revision)[0];
 }
@@ -517,10 +524,21 @@ function findNested(host: Host, data: MemberSummary): NestedMember | undefined {
   const deeper = listNames(dataDir).map((name) => join(dataDir, name, MEMBER_DIRECTORY));
   const found = [dataDir, ...deeper].flatMap((memberDir) => {
     if (!isDirectory(memberDir) || !isDirectory(join(memberDir, SNAP_DIRECTORY))) return [];
-    const { wal, revision = 0 } = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+    const { wal, revision = 0 } = readSummaryAt(memberDir);
     const isOlder =
       data.wal === 'absent' || createdMs(join(memberDir, SNAP_DIRECTORY)) <= createdMs(hostWalDirOf(host));
-    return wal === 'unused' ? { memberDir, revision, isOlder } : [];
+    if (wal !== 'unused') return [];
+    return { memberDir, revision, isOlder, isAhead: isAheadOf(memberDir, data.revision ?? 0) };
   });
   return found.sort((a, b) => b.revision - a.revision)[0];
+}
+
+function isAheadOf(memberDir: string, revision: number): boolean {
+  try {
+    using source = openFile(memberDatabaseOf(memberDir));
+    return hasWriteAfter(new BoltView(source), revision);
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  }
 }

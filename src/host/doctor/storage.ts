@@ -214,10 +214,10 @@ export interface FileTimes {
   sourceMovedMs: number;
   /** The directories near the data directory, or in the usual places, whose databases were written later. */
   newerSiblings: string[];
-  /** The directories in those places whose databases were last written before the WAL was created. */
-  olderSiblings: string[];
   /** All other member directories in those places, also renamed ones in the data directory. */
   nearbyMemberDirs: string[];
+  /** The nearby ones whose databases were last written before the WAL was created. */
+  olderMemberDirs: string[];
 }
 
 /** `isSkeleton` means that the data directory holds only what a failed first start leaves, so that any other data is newer. */
@@ -231,10 +231,16 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
       ? listNames(path).map((name) => join(path, name))
       : [];
   const dataChangedMs = writtenMs(dataDir);
-  const walCreatedMs = timeOf(hostWalDirOf(host), 'birthtimeMs');
+  const memberDir = join(dataDir, 'member');
+  // A copy that preserves times is created after its last change.
+  const isCopy = timeOf(memberDir, 'birthtimeMs') > timeOf(memberDir, 'mtimeMs');
+  const walCreatedMs = isCopy ? timeOf(memberDir, 'mtimeMs') : timeOf(hostWalDirOf(host), 'birthtimeMs');
   const usual = USUAL_PARENTS.flatMap((path) => childrenOf(host.root.resolve(path)));
   const siblings = [...new Set([...childrenOf(parent), parent, ...childrenOf(dataDir), ...usual])].filter(
     (path) => path !== dataDir && writtenMs(path) > 0,
+  );
+  const nearbyMemberDirs = [...siblings.map((path) => join(path, 'member')), ...childrenOf(dataDir)].filter(
+    (path) => path !== memberDir && timeOf(join(path, 'snap/db'), 'mtimeMs') > 0,
   );
   return {
     walCreatedMs,
@@ -242,9 +248,9 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
     sourceChangedMs: timeOf(host.source, 'mtimeMs'),
     sourceMovedMs: timeOf(host.source, 'ctimeMs'),
     newerSiblings: siblings.filter((path) => isSkeleton || writtenMs(path) > dataChangedMs),
-    olderSiblings: siblings.filter((path) => writtenMs(path) < walCreatedMs),
-    nearbyMemberDirs: [...siblings.map((path) => join(path, 'member')), ...childrenOf(dataDir)].filter(
-      (path) => path !== join(dataDir, 'member') && timeOf(join(path, 'snap/db'), 'mtimeMs') > 0,
+    nearbyMemberDirs,
+    olderMemberDirs: nearbyMemberDirs.filter(
+      (path) => timeOf(join(path, 'snap/db'), 'mtimeMs') < walCreatedMs,
     ),
   };
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { clusterId, formatId, memberId } from '../../../format/ids.ts';
 import { addressOf } from '../../../format/urls.ts';
+import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
 import type { ServeFlag } from '../../settings/flags.ts';
 import { initialMembersOf, settingList, settingText } from '../../settings/launch.ts';
@@ -25,6 +26,7 @@ import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts, isUnspecified } from '../machine.ts';
 import {
   askPeerStep,
+  conditionalStep,
   ctlCommand,
   doctorCommand,
   isUnusedRestore,
@@ -107,10 +109,14 @@ export const checkNewCluster: HostCheck = (facts) => {
     return {
       summary: 'this member has founded a new cluster, although its former data lies in another directory',
       proof: [
-        `${formerData.dataDir} has revision ${formerData.revision} of this member`,
+        `${formerData.memberDir} has revision ${formerData.revision} of this member`,
         `${dataDirOf(host)} was begun later, and is at revision ${revision}`,
       ],
-      steps: [step(`Unless that is intended, correct the path in ${settingsPlace(host)}, and restart etcd.`)],
+      steps: [
+        step(
+          `Unless that is intended, stop etcd, and move that data back or correct the path in ${settingsPlace(host)}.`,
+        ),
+      ],
       avoid,
     };
   if (host.kind !== 'kubeadm' || !isLate) return undefined;
@@ -320,9 +326,10 @@ export const checkJoin: HostCheck = (facts) => {
 /** Returns whether an unused restore has more data than etcd, which has no data or has since founded a cluster. */
 function isNestedRestoreCertain(facts: HostFacts): boolean {
   const { nested, data } = facts;
-  if (!nested?.isOlder || nested.revision <= ownRevisionOf(facts)) return false;
-  // A bump makes any leftover restore look newer than a member that has joined its cluster on purpose.
-  return data.wal === 'absent' || (data.isBootstrapped === true && data.memberId === initialMemberId(facts));
+  if (!nested?.isOlder || !nested.isAhead) return false;
+  // A member that has joined a cluster has left the restore on purpose.
+  const isFounder = data.isBootstrapped === true && data.memberId === initialMemberId(facts);
+  return data.wal === 'absent' || (isFounder && data.revision !== undefined);
 }
 
 export const checkNestedRestore: HostCheck = (facts) => {
@@ -341,6 +348,12 @@ export const checkNestedRestore: HostCheck = (facts) => {
   const moves = isTooHigh
     ? [`mkdir -m 700 ${inData('member')}`, `mv ${inData('snap')} ${inData('wal')} ${inData('member')}/`]
     : [`mv ${pathArgument(nested.memberDir)} ${pathArgument(dataDir)}/`];
+  const swap = [
+    ...stopSteps(facts),
+    ...moveAsideSteps(facts),
+    step('Put the restored data in its place', ...moves, ...owner),
+  ];
+  const loss = `The restore lacks the writes that etcd has taken up to revision ${revision}. Only to give them up, stop etcd and use the restore`;
   const restored = { ...facts, data: { wal: 'unused', revision: nested.revision } } as const;
   return {
     summary: `a restore lies one directory too ${isTooHigh ? 'high' : 'deep'}, so etcd does not use it`,
@@ -350,9 +363,9 @@ export const checkNestedRestore: HostCheck = (facts) => {
     ],
     steps: isSimple
       ? [
-          ...stopSteps(facts),
-          ...moveAsideSteps(facts),
-          step('Put the restored data in its place', ...moves, ...owner),
+          ...(revision > EMPTY_STORE_REVISION
+            ? [conditionalStep(loss, ...swap.flatMap(({ commands }) => commands))]
+            : swap),
           ...startSteps(restored),
         ]
       : [
