@@ -68,3 +68,8 @@ test('has no commands for a value that the file does not hold literally', (t) =>
   );
   assert.equal(editCommands(findHost({ root }), CHANGES), undefined);
 });
+
+test('has no commands for a configuration file whose keys are indented', (t) => {
+  const root = hostTree(t, { ...unit('ExecStart=/bin/etcd --config-file=/c'), c: '# etcd\n  name: a\n' });
+  assert.equal(editCommands(findHost({ root }), CHANGES), undefined);
+});
