@@ -265,6 +265,24 @@ test('does not take the leader of another cluster with the same id for its own',
     causes.map(({ id }) => id),
     ['no-quorum'],
   );
+  assert.deepEqual(
+    causes[0]!.steps.flatMap(({ commands }) => commands),
+    [],
+  );
+});
+
+test('finds a member that serves, but is ahead of its idle leader', async (t) => {
+  const metrics = { ...METRICS, appliedIndex: 6, commitIndex: 6, revision: 3, clientUrl: '' };
+  const peers = MEMBERS.slice(1).map((member) => ({
+    url: '',
+    clusterId: 7n,
+    members: MEMBERS,
+    member,
+    metrics,
+  }));
+  const own = { metrics: METRICS, health: { isHealthy: true, alarm: undefined, reason: '' } };
+  const facts = await factsOf(t, { peers, own, data: { wal: 'used', memberId: 1n, clusterId: 7n } });
+  assert.match(findRevisionConflicts(facts).join(), /at revision 5, and the others only at 3/);
 });
 
 test('names the other cluster with its id, if this member has founded one alone', async (t) => {

@@ -262,7 +262,7 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
   }
   // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
   const caution = step(
-    'If another member was wiped, restored or forced meanwhile, stop here: only this one may have some writes.',
+    'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
   );
   const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];

@@ -216,13 +216,8 @@ export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' |
 export function findRevisionConflicts(facts: HostFacts): string[] {
   const own = facts.own.metrics;
   const cluster = ownClusterOf(facts);
-  // A member that is ahead of its leader serves nothing until the others pass it.
-  if (
-    facts.isRunning &&
-    !facts.own.health?.isHealthy &&
-    cluster &&
-    obstacleToReplacing(cluster) === undefined
-  ) {
+  // No member is ahead of an idle leader of its own history, but it can still serve reads.
+  if (facts.isRunning && cluster && obstacleToReplacing(cluster) === undefined) {
     const others = cluster.peers.flatMap(({ metrics }) => metrics ?? []);
     const [revision, reached] = [
       own?.revision ?? facts.data.revision ?? 0,

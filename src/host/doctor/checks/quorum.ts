@@ -106,10 +106,18 @@ export const checkQuorum: HostCheck = (facts) => {
   return {
     summary: `the cluster has no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
     proof: absent.map(({ text }) => text),
-    steps: [
-      step(`${askOnHosts(absent)} If etcd is healthy there, check the network and the firewall.`),
-      ...rebuild,
-    ],
+    // A restore beside a cluster that runs would make one more.
+    steps: absent.some(({ hasAnswered }) => hasAnswered)
+      ? [
+          step(`Another cluster answers in the place of a member. ${askOnHosts(absent)}`),
+          step(
+            'If that cluster has the right data, join it as in docs/recovery/corrupt-member.md. Otherwise stop its members, and check again.',
+          ),
+        ]
+      : [
+          step(`${askOnHosts(absent)} If etcd is healthy there, check the network and the firewall.`),
+          ...rebuild,
+        ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe or a timeout stops it.
     isWarning:
