@@ -5,6 +5,7 @@ import { ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { decodeMemberChange, type Member } from '../format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../format/proto/raftpb.ts';
+import { type RequestName, requestName, requestOf } from '../format/proto/request.ts';
 import { listSegments, WalReader } from '../format/wal/reader.ts';
 import { openDatabase } from '../store/database.ts';
 import { newestRevision } from '../store/mvcc/newest-revision.ts';
@@ -14,6 +15,8 @@ import { schemaOfBolt } from './schema-reader.ts';
 import { readUsableSnaps } from './snap-reader.ts';
 import { RESTORE_TERM } from './start.ts';
 
+const KEY_WRITES: ReadonlyArray<RequestName | undefined> = ['put', 'deleteRange', 'txn'];
+
 export interface MemberSummary {
   /**
    * `unused` is a WAL that a bootstrap or a restore has written, and to which no leader has added anything. `unknown`
@@ -22,6 +25,8 @@ export interface MemberSummary {
   wal: 'absent' | 'unused' | 'used' | 'unknown';
   /** Whether the WAL has only its first segment, and a bootstrap rather than a restore has written it. */
   isBootstrapped?: boolean;
+  /** Whether the WAL has a request that changes keys. It counts as true from the second segment on. */
+  hasKeyWrites?: boolean;
   memberId?: bigint;
   clusterId?: bigint;
   /** Absent if the database is missing or unreadable, as are the other facts of the database. */
@@ -84,24 +89,40 @@ function unlessDamaged(read: () => void): void {
 
 function readWalPart(
   walDir: string,
-): Pick<MemberSummary, 'wal' | 'isBootstrapped' | 'memberId' | 'clusterId'> {
+): Pick<MemberSummary, 'wal' | 'isBootstrapped' | 'hasKeyWrites' | 'memberId' | 'clusterId'> {
   const { segments } = isThere(walDir) && isDirectory(walDir) ? listSegments(walDir) : { segments: [] };
   if (segments.length === 0) return { wal: 'absent' };
   let isDamaged = false;
   let isUsed = segments.at(-1)!.sequence > 0;
   let isBootstrapped = !isUsed;
+  let hasKeyWrites = isUsed;
   const reader = new WalReader(segments.slice(-1), {
     findings: ({ severity }) => void (isDamaged ||= severity !== 'note'),
   });
   for (const event of reader.events()) {
     const term = event.kind === 'entry' ? event.term : event.kind === 'snapshot' ? event.snapshot.term : 0;
+    if (event.kind === 'snapshot' && term > 0 && !isUsed) isBootstrapped = false;
     isUsed ||= term > RESTORE_TERM;
-    if (event.kind === 'snapshot' && term > 0) isBootstrapped = false;
-    if (isUsed && reader.metadata) break;
+    // A snapshot from a leader stands for entries that this WAL lacks.
+    hasKeyWrites ||= isUsed && (event.kind === 'snapshot' || (event.kind === 'entry' && isKeyWrite(event)));
+    if (hasKeyWrites && reader.metadata) break;
   }
   if (!reader.metadata) return { wal: 'unknown' };
   const { nodeId: memberId, clusterId } = reader.metadata;
-  return { wal: isUsed ? 'used' : isDamaged ? 'unknown' : 'unused', isBootstrapped, memberId, clusterId };
+  const wal = isUsed ? 'used' : isDamaged ? 'unknown' : 'unused';
+  // Damage can hide a write.
+  return { wal, isBootstrapped, hasKeyWrites: hasKeyWrites || isDamaged, memberId, clusterId };
+}
+
+function isKeyWrite({ type, data }: { type: number; data: Uint8Array }): boolean {
+  if (type !== ENTRY_TYPE.normal) return false;
+  try {
+    const decoded = requestOf(data);
+    return decoded.kind === 'v3' && KEY_WRITES.includes(requestName(decoded.request));
+  } catch (error) {
+    if (error instanceof ToolError) return true;
+    throw error;
+  }
 }
 
 function readDatabasePart(path: string): Partial<MemberSummary> {

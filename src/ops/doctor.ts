@@ -10,8 +10,15 @@ import { verify } from '../check/verify.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { dialUrlOf } from '../host/certificates.ts';
-import { findRevisionConflicts, hasAlarm } from '../host/doctor/checks/data.ts';
-import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf } from '../host/doctor/cluster.ts';
+import { hasAlarm } from '../host/doctor/checks/data.ts';
+import {
+  knownMembersOf,
+  nameOfMember,
+  ownClusterOf,
+  ownIdOf,
+  ownNameOf,
+  ownRevisionOf,
+} from '../host/doctor/cluster.ts';
 import { diagnose, type Diagnosis, explainsExit } from '../host/doctor/diagnosis.ts';
 import {
   accessOf,
@@ -20,6 +27,7 @@ import {
   type GatherOptions,
   type HostFacts,
 } from '../host/doctor/facts.ts';
+import { askCurrentRevision } from '../host/doctor/probes.ts';
 import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import { type ClientFiles, dataDirOf, type HostKind, hostWalDirOf, settingPath } from '../host/host.ts';
@@ -89,11 +97,7 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   const early = diagnose(facts);
   if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
     await addHashes(facts, gathering, context);
-  const conflicts = findRevisionConflicts(facts);
-  if (conflicts.length > 0) {
-    const again = findRevisionConflicts(await gatherFacts(host, gathering));
-    facts.revisionConflicts = conflicts.filter((one) => again.includes(one));
-  }
+  if (facts.isRunning) await addRevisionGap(facts, gathering);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return withoutKeys(reportOf(facts, diagnose(facts)));
@@ -111,6 +115,31 @@ function withoutKeys<T>(value: T): T {
   if (Array.isArray(value)) return value.map(withoutKeys) as T;
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, withoutKeys(one)])) as T;
+}
+
+/** Asks each member with a leader that seems to be behind another one for its current revision. Lag then ends, also under load. */
+async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise<void> {
+  const { settings } = facts.loaded?.host ?? facts.host;
+  const ownUrl = dialUrlOf(settingList(settings, 'listen-client-urls')[0] ?? '');
+  const own = { name: ownNameOf(facts), revision: ownRevisionOf(facts), clientUrl: ownUrl };
+  const members = [
+    { ...own, hasLeader: facts.own.metrics?.hasLeader },
+    ...(ownClusterOf(facts)?.peers ?? []).flatMap(({ member, metrics }) =>
+      metrics ? { ...metrics, name: nameOfMember(member!) } : [],
+    ),
+  ];
+  const ahead = members.toSorted((a, b) => b.revision - a.revision)[0]!;
+  const access = accessOf(facts.pairs, options).client;
+  const current = await Promise.all(
+    members
+      .filter(({ hasLeader, revision }) => hasLeader && revision < ahead.revision)
+      .map(async ({ name, clientUrl }) => ({
+        name,
+        revision: (await askCurrentRevision(clientUrl, access)) ?? Infinity,
+      })),
+  );
+  const behind = current.filter(({ revision }) => revision < ahead.revision);
+  if (behind.length > 0) facts.revisionGap = { ahead, behind };
 }
 
 /** Compares the members at a revision that all have reached. A difference counts only if it shows twice. */

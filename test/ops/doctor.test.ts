@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
-import { findRevisionConflicts } from '../../src/host/doctor/checks/data.ts';
 import { CAUSE_IDS, diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
 import { gatherFacts, type HostFacts, type Peer } from '../../src/host/doctor/facts.ts';
 import { restartSteps } from '../../src/host/doctor/remedies.ts';
@@ -271,20 +270,6 @@ test('does not take the leader of another cluster with the same id for its own',
   );
 });
 
-test('finds a member that serves, but is ahead of its idle leader', async (t) => {
-  const metrics = { ...METRICS, appliedIndex: 6, commitIndex: 6, revision: 3, clientUrl: '' };
-  const peers = MEMBERS.slice(1).map((member) => ({
-    url: '',
-    clusterId: 7n,
-    members: MEMBERS,
-    member,
-    metrics,
-  }));
-  const own = { metrics: METRICS, health: { isHealthy: true, alarm: undefined, reason: '' } };
-  const facts = await factsOf(t, { peers, own, data: { wal: 'used', memberId: 1n, clusterId: 7n } });
-  assert.match(findRevisionConflicts(facts).join(), /at revision 5, and the others only at 3/);
-});
-
 test('names the other cluster with its id, if this member has founded one alone', async (t) => {
   const own = { peer: { url: '', clusterId: 7n, members: MEMBERS.slice(0, 1) }, metrics: METRICS };
   const schema = readDatabaseSchema(fixture('snap/snap-3.6.db'));
@@ -403,19 +388,6 @@ test('names both absent voters if one is down and the other rejects this member'
     causes.map(({ id, proof }) => [id, proof.length]),
     [['no-quorum', 2]],
   );
-});
-
-test('finds different histories by their revisions while the members take writes', async (t) => {
-  const conflictsAt = async (revision: number): Promise<string[]> => {
-    const member = MEMBERS[1]!;
-    const metrics = { ...METRICS, id: 2n, appliedIndex: 12, revision, clientUrl: '' };
-    const peers = [{ url: member.peerUrls[0]!, clusterId: 7n, members: MEMBERS, member, metrics }];
-    const own = { metrics: METRICS, health: { isHealthy: true, alarm: undefined, reason: '' } };
-    return findRevisionConflicts(
-      await factsOf(t, { peers, own, data: { wal: 'used', memberId: 1n, clusterId: 7n } }),
-    );
-  };
-  assert.deepEqual([(await conflictsAt(8)).length, (await conflictsAt(5000)).length], [0, 1]);
 });
 
 test('warns of a peer without a leader, and does not judge one without a client port', async (t) => {

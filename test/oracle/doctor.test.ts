@@ -17,53 +17,20 @@ import { unwrapped } from '../support/text.ts';
 import { fullOnly } from '../support/tier.ts';
 import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
+import {
+  assertNoAlarm,
+  doctorOf,
+  examine,
+  ownWarnings,
+  runAsPrinted,
+  withConditionsMet,
+} from './doctor-runs.ts';
 import { HOST_FAULTS } from './host-faults.ts';
 import { type Layout, Node, PKI, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
 import { etcdutl, succeeded } from './tools.ts';
 
 const LAYOUTS: readonly Layout[] = ['kubeadm', 'systemd'];
-const EXIT_CODES: Record<string, number> = { HEALTHY: 0, UNDECIDED: 1, 'CAUSE FOUND': 3 };
-
-interface Report {
-  verdict: string;
-  causes: string[];
-  warnings: string[];
-  lastError: string | null;
-  text: string;
-}
-
-/** The default timeout is too short for a busy machine. */
-const doctorOf = (node: Node): string => `etcdkit doctor --root ${node.root} --timeout 15s`;
-
-async function examine(node: Node, variables?: Record<string, string>): Promise<Report> {
-  const { code, stdout, output } = await node.shell(`${doctorOf(node)} --json`, variables);
-  const [json] = [JSON.parse(stdout)].flat() as [
-    Report & Record<'causes' | 'warnings', Array<{ id: string }>>,
-  ];
-  assert.equal(code, EXIT_CODES[json.verdict], output);
-  assert.doesNotMatch(output, /PRIVATE KEY/);
-  const idsOf = (list: ReadonlyArray<unknown>): string[] =>
-    (list as Array<{ id: string }>).map(({ id }) => id);
-  return { ...json, causes: idsOf(json.causes), warnings: idsOf(json.warnings), text: output };
-}
-
-/** The free space and the speed of the disk depend on the machine. */
-const ownWarnings = ({ warnings }: Report): string[] =>
-  warnings.filter((id) => id !== 'low-disk' && id !== 'slow-disk');
-
-async function assertNoAlarm(node: Node, warnings: string[] = []): Promise<void> {
-  const report = await examine(node);
-  assert.deepEqual([report.verdict, ownWarnings(report)], ['HEALTHY', warnings], report.text);
-}
-
-/** Runs the indented lines of an output. */
-async function runAsPrinted(node: Node, printed: string, indent = 5): Promise<void> {
-  const commands = printed.match(new RegExp(`^ {${indent}}\\S.*`, 'gm')) ?? [];
-  assert.ok(commands.length > 0, printed);
-  const { code, output } = await node.shell(commands.join('\n'));
-  assert.equal(code, 0, `${printed}\n${output}`);
-}
 
 for (const fault of HOST_FAULTS)
   for (const version of ['3.6' as const, ...(fault.versions ?? [])])
@@ -425,7 +392,9 @@ for (const layout of LAYOUTS)
       const [a] = site.nodes;
       await succeeded(a.etcdctl('put', 'last', 'write'));
       await HOST_FAULTS.find(({ id }) => id === 'no-quorum')!.cause(a, site);
-      const commands = (await a.shell(doctorOf(a))).stdout.split(/^WARNING/m)[0]!.match(/^ {5}\S.*/gm)!;
+      const printed = (await a.shell(doctorOf(a))).stdout.split(/^WARNING/m)[0]!;
+      assert.doesNotMatch(printed, /^ {5}[^# ]/m);
+      const commands = withConditionsMet(printed).match(/^ {5}\S.*/gm)!;
       const { code, stdout, output } = await a.shell(commands.join('\n'));
       assert.equal(code, 0, output);
       await runAsPrinted(a, stdout.split(/^next steps/m)[1]!, 7);

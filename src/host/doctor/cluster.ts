@@ -157,7 +157,9 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
     const peer = cluster.peers.find(({ member }) => member!.id === voter.id);
     if (!peer) return `${nameOfMember(voter)} has not answered`;
     if (!peer.metrics)
-      return `${nameOfMember(voter)} has not answered on its client port, which may need ETCDCTL_CERT and ETCDCTL_KEY`;
+      return peer.hasRejectedClient
+        ? `the client port of ${nameOfMember(voter)} rejects this host, and may need ETCDCTL_CERT and ETCDCTL_KEY`
+        : `${nameOfMember(voter)} has not answered on its client port`;
     if (!peer.metrics.hasLeader) return `${nameOfMember(voter)} has no leader`;
   }
   return voters.length < quorumOf(cluster.members)
@@ -218,6 +220,17 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
   return isForgotten
     ? 'the others have never seen it start, so their cluster is newer than its data'
     : undefined;
+}
+
+/**
+ * Returns whether this member has taken writes in another cluster that an operator may have meant to keep. A member that
+ * has founded an empty cluster alone is not one: the first node of kubeadm does that whenever it lacks its data.
+ */
+export function hasWritesOfOtherCluster(facts: HostFacts, cluster: ClusterView): boolean {
+  const { hasKeyWrites, isBootstrapped, clusterId = cluster.id } = facts.data;
+  const isOther = clusterId !== cluster.id || cluster.hasOtherHistory;
+  const isAlone = knownMembersOf(facts).length === 1;
+  return isOther && hasKeyWrites === true && !(isBootstrapped && isAlone);
 }
 
 /** Returns the client URLs at which the other voters have answered with a leader. */

@@ -78,6 +78,8 @@ export interface Peer extends PeerAnswer {
   member?: Member | undefined;
   /** Set only if a client URL of that entry has answered with the id of the entry. */
   metrics?: (MemberMetrics & { clientUrl: string }) | undefined;
+  /** Whether its client port has rejected the credentials of this process. */
+  hasRejectedClient?: boolean;
   /** Set if it has the id of this member's cluster, but does not list this member. False if it has never known it. */
   hasRemoved?: boolean | undefined;
 }
@@ -90,6 +92,11 @@ export interface NestedMember {
   isOlder: boolean;
   /** Whether it has a write that the member in use cannot have. A bump is not a write. */
   isAhead: boolean;
+}
+
+export interface MemberRevision {
+  name: string;
+  revision: number;
 }
 
 export interface HostFacts {
@@ -152,8 +159,8 @@ export interface HostFacts {
   wasStalled: boolean;
   /** Hashes at one revision, by member id. Absent if they were not compared. */
   hashes?: Map<bigint, RevisionHash>;
-  /** A sentence for each peer that has another revision after the same entry, in two readings. */
-  revisionConflicts?: string[];
+  /** Set if members stay below the revision of another one, although they have applied all committed entries. */
+  revisionGap?: { ahead: MemberRevision; behind: MemberRevision[] };
   /** Whether the WAL confirms every key of the database. It is checked only if the hashes differ. */
   isConfirmedByWal?: boolean;
   /** A WAL with entries in the data directory, although `wal-dir` names another place. */
@@ -484,7 +491,8 @@ async function askFurther(
     })),
   ]);
   const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
-  return { ...answer, member, metrics, hasRemoved };
+  const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');
+  return { ...answer, member, metrics, hasRejectedClient, hasRemoved };
 }
 
 /** Asks the members at these peer URLs for their hashes. A member that does not answer is left out. */

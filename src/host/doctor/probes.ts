@@ -319,6 +319,16 @@ export function askHealthByRead(
   });
 }
 
+/**
+ * Returns the revision of a member after a read through its quorum, or undefined if that fails. The read waits for all
+ * committed entries, so no member of the same history has had a higher revision before this call.
+ */
+export async function askCurrentRevision(url: string, access: ProbeAccess): Promise<number | undefined> {
+  const hasRead = await withGrpc(url, access, async (...call) => !(await tryQuorumRead(...call)));
+  const metrics = hasRead ? await askMetrics(url, access) : undefined;
+  return metrics && 'revision' in metrics ? metrics.revision || undefined : undefined;
+}
+
 /** Returns Node's code for the reason why a client with the CAs of `access` rejects the chain of a server, if it does. */
 export async function askChainFault(url: string, access: ProbeAccess): Promise<string | undefined> {
   if (!access.authorities?.certificates.length || !addressOf(url).isSecure) return undefined;

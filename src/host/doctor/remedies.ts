@@ -15,6 +15,7 @@ import {
   endpointsOfOthers,
   evidenceOfLaterWrites,
   hasStarted,
+  hasWritesOfOtherCluster,
   nameOfMember,
   obstacleToReplacing,
   ownNameOf,
@@ -39,6 +40,12 @@ export const conditionalStep = (text: string, ...conditionalCommands: string[]):
   commands: [],
   conditionalCommands,
 });
+
+/** Returns a step with the condition, and then the steps with all of their commands conditional. */
+export const underCondition = (condition: string, steps: readonly RemedyStep[]): RemedyStep[] => [
+  step(condition),
+  ...steps.map((one) => (one.commands.length > 0 ? conditionalStep(one.text, ...one.commands) : one)),
+];
 
 /** Returns the flags with which another command finds this host. */
 function hostFlags(host: Host): string {
@@ -265,6 +272,11 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
   );
   const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
+  if (hasWritesOfOtherCluster(facts, cluster!))
+    return underCondition(
+      'This member has writes of its own cluster, which the others may lack. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.',
+      steps,
+    );
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
 }
 

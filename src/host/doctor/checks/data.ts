@@ -44,8 +44,6 @@ import {
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const FINDINGS_SHOWN = 2;
-/** Number of writes that a member can apply between two of its metrics. */
-const READING_REVISIONS_MAX = 1000;
 const QUOTA_SHARE_MAX = 0.8;
 /** A run that a signal ends after a longer time was probably stopped on purpose. */
 const SHORT_RUN_MS = 10 * 60_000;
@@ -212,40 +210,29 @@ export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' |
   );
 }
 
-/** Returns a sentence for each peer with another revision after the same entry. A write during a reading can cause one. */
-export function findRevisionConflicts(facts: HostFacts): string[] {
-  const own = facts.own.metrics;
-  const cluster = ownClusterOf(facts);
-  // No member is ahead of an idle leader of its own history, but it can still serve reads.
-  if (facts.isRunning && cluster && obstacleToReplacing(cluster) === undefined) {
-    const others = cluster.peers.flatMap(({ metrics }) => metrics ?? []);
-    const [revision, reached] = [
-      own?.revision ?? facts.data.revision ?? 0,
-      Math.max(...others.map((one) => one.revision)),
-    ];
-    const areIdle = others.every(({ appliedIndex, commitIndex }) => appliedIndex === commitIndex);
-    if (revision > reached && areIdle)
-      return [`this member is at revision ${revision}, and the others only at ${reached}`];
-  }
-  if (!own || own.appliedIndex === 0) return [];
-  return (cluster?.peers ?? []).flatMap(({ member, metrics }) => {
-    if (!metrics?.appliedIndex) return [];
-    const name = nameOfMember(member!);
-    const entryCount = Math.abs(metrics.appliedIndex - own.appliedIndex);
-    const revisionCount = Math.abs(metrics.revision - own.revision);
-    // An entry adds at most one revision. The text has no numbers, so that two readings of a busy cluster agree.
-    if (revisionCount > entryCount + READING_REVISIONS_MAX)
-      return `the revisions of this member and ${name} differ by far more than their applied entries`;
-    return entryCount === 0 && revisionCount > 0
-      ? `after entry ${own.appliedIndex}, this member is at revision ${own.revision}, and ${name} at ${metrics.revision}`
-      : [];
-  });
-}
-
 /** Returns the names of the members that have answered only on their peer ports, or an empty text. */
 function namesWithoutClientPort(facts: HostFacts): string {
   const silent = (ownClusterOf(facts)?.peers ?? []).filter(({ metrics }) => !metrics);
   return silent.map(({ member }) => nameOfMember(member!)).join(' and ');
+}
+
+function revisionGapFault({ ahead, behind }: NonNullable<HostFacts['revisionGap']>): CheckResult {
+  return {
+    summary: 'the members have different data',
+    proof: [
+      `${ahead.name} is at revision ${ahead.revision}`,
+      ...behind.map(
+        ({ name, revision }) => `${name} has applied all committed entries, and is only at ${revision}`,
+      ),
+    ],
+    steps: [
+      step(`Keep the files of ${ahead.name}. It has writes that another member lacks.`),
+      step(
+        'Decide which data is right. If most members have it, replace the others as in docs/recovery/corrupt-member.md. Otherwise follow docs/recovery/quorum-lost.md with a member that has it.',
+      ),
+    ],
+    avoid: 'Do not let clients write meanwhile: each member answers with its own data.',
+  };
 }
 
 export const checkDivergence: HostCheck = (facts) => {
@@ -274,22 +261,12 @@ export const checkDivergence: HostCheck = (facts) => {
       avoid: 'Do not start or wipe this member before you have decided which data is right.',
     };
   }
-  if (!differs && !isAlarmed && facts.revisionConflicts?.length) {
-    return {
-      summary: 'the members have different data',
-      proof: facts.revisionConflicts,
-      steps: [
-        step(
-          'If they were restored from different backups, restore all of them from one, as in docs/recovery/all-members-gone.md. Otherwise follow docs/recovery/corrupt-member.md.',
-        ),
-      ],
-      avoid: 'Do not let clients write meanwhile: each member answers with its own data.',
-    };
-  }
+  if (!differs && !isAlarmed && facts.revisionGap) return revisionGapFault(facts.revisionGap);
   if (!differs && !isAlarmed) {
-    const isCompared = hashes.some(([id]) => id === ownId) && hashes.length > 1;
+    const isCompared = (id: bigint | undefined): boolean => hashes.some(([one]) => one === id);
     if (members.length === 1 || !facts.isRunning) return undefined;
-    if (!isCompared) return notChecked('the hashes of the members were not compared');
+    if (!isCompared(ownId) || !cluster?.peers.every(({ member }) => isCompared(member!.id)))
+      return notChecked('the hashes of the members were not all compared');
     const silent = namesWithoutClientPort(facts);
     return silent
       ? notChecked(`the revision of ${silent} is unknown, because its client port has not answered`)

@@ -59,11 +59,17 @@ function withoutPeers(facts: HostFacts): CheckResult {
 export const checkClusterId: HostCheck = (facts) => {
   const id = facts.own.peer?.clusterId ?? facts.data.clusterId;
   const isOwn = (one: ClusterView): boolean => one.id === id && !one.hasOtherHistory;
-  const other = clustersOf(facts).find((one) => !isOwn(one) && one.own);
+  // A member that has never had a leader waits in vain for peers that are of another cluster.
+  const isWaiting = facts.data.wal === 'unused' && !facts.own.metrics?.hasLeader;
+  const isAwaited = ({ peers }: ClusterView): boolean =>
+    peers.some(({ url }) => knownMembersOf(facts).some(({ peerUrls }) => peerUrls.includes(url)));
+  const other = clustersOf(facts).find((one) => !isOwn(one) && (one.own || (isWaiting && isAwaited(one))));
   const allies = clustersOf(facts).find(isOwn)?.peers.length ?? 0;
   if (id === undefined || !other || allies >= other.peers.length) return withoutPeers(facts);
   // A cluster that waits for this member's first start may be the new, empty one.
-  const isEstablished = hasStarted(other.own!) || other.own!.name === '';
+  const isEmpty = isWaiting && ownRevisionOf(facts) <= EMPTY_STORE_REVISION;
+  const isEstablished =
+    isEmpty || (other.own !== undefined && (hasStarted(other.own) || other.own.name === ''));
   // Both clusters may be the result of a misplaced restore, which `checkNestedRestore` names.
   if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
   const outnumbers = other.peers.length >= quorumOf(other.members);
@@ -71,12 +77,14 @@ export const checkClusterId: HostCheck = (facts) => {
     summary: 'this member belongs to another cluster than its peers',
     proof: [
       `its WAL is of cluster ${formatId(id)}${facts.data.revision === undefined ? '' : `, at revision ${Math.max(1, facts.data.revision)}`}`,
-      `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which lists ${other.own!.peerUrls[0]} as a member`,
+      `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which ${other.own ? 'lists' : 'does not list'} ${other.own?.peerUrls[0] ?? facts.ownUrls[0]} as a member`,
     ],
     steps: !isEstablished
       ? [
           step(
-            'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member may have the only copy of the data.',
+            other.own
+              ? 'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member may have the only copy of the data.'
+              : `If all members are being restored, restore the others too. To join their cluster instead, stop etcd, rename ${dataDirOf(facts.host)}/member, and check again.`,
           ),
         ]
       : [

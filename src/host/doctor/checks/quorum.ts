@@ -15,7 +15,7 @@ import {
   quorumOf,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { restoreStep, step, stopSteps } from '../remedies.ts';
+import { restoreStep, step, stopSteps, underCondition } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
@@ -95,14 +95,13 @@ export const checkQuorum: HostCheck = (facts) => {
       `${name} may have later writes. Stop its etcd, and copy its data directory with its WAL to ${copies[at]} here.`,
     ),
   );
-  const rebuild = [
-    step('Go on only if those members are lost for good, and cannot start again.'),
+  const rebuild = underCondition('Go on only if those members are lost for good, and cannot start again.', [
     ...copySteps,
     ...stopSteps(facts),
     step('Write a backup', `${recover} --keep-tail -o rescued.db`),
     restoreStep(facts, remaining),
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
-  ];
+  ]);
   return {
     summary: `the cluster has no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
     proof: absent.map(({ text }) => text),
@@ -145,7 +144,17 @@ export const checkPeers: HostCheck = (facts) => {
   const certain = [...absent.filter(({ isCertain }) => isCertain), ...idle];
   if (certain.length === 0)
     return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
-  const names = certain.map(({ member }) => nameOfMember(member)).join(' and ');
+  const foreign = absent.filter(({ hasAnswered }) => hasAnswered);
+  const names = (foreign.length > 0 ? foreign : certain)
+    .map(({ member }) => nameOfMember(member))
+    .join(' and ');
+  if (foreign.length > 0)
+    return {
+      summary: `another cluster answers in the place of ${names}`,
+      proof: certain.map(({ text }) => text),
+      steps: [step(askOnHosts(certain))],
+      avoid: 'Do not let clients use that cluster meanwhile: the two do not share their writes.',
+    };
   return {
     summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${idle.length > 0 ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),

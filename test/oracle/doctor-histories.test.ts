@@ -1,0 +1,122 @@
+/** Makes the hosts of one cluster of real etcd serve two histories. `doctor` must say so, and must not choose between their writes. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fullOnly } from '../support/tier.ts';
+import { skipReason } from './cache.ts';
+import { doctorOf, examine, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
+import { type Node, Site } from './host-site.ts';
+import { freePorts } from './server.ts';
+import { etcdutl, succeeded } from './tools.ts';
+
+const skip = fullOnly || skipReason('3.6');
+const UNCONDITIONAL_COMMAND = /^ {5}[^# ]/m;
+
+const backupOf = ({ folder }: Site): string => join(folder, 'backup.db');
+const printedOn = async (node: Node): Promise<string> =>
+  (await node.shell(doctorOf(node))).stdout.split(/^WARNING/m)[0]!;
+
+/** Replaces the data of a stopped member with a backup. */
+async function restore(
+  { name, dataDir, peerUrl, site }: Node,
+  initialCluster: string,
+  backup = backupOf(site),
+): Promise<void> {
+  rmSync(dataDir, { recursive: true });
+  const flags = [
+    `--name=${name}`,
+    `--initial-cluster=${initialCluster}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+  ];
+  await succeeded(etcdutl('3.6', ['snapshot', 'restore', backup, `--data-dir=${dataDir}`, ...flags]));
+}
+
+async function startAll(...nodes: Node[]): Promise<void> {
+  for (const node of nodes) node.start();
+  for (const node of nodes) await node.untilServing();
+}
+
+async function write(node: Node, count: number): Promise<void> {
+  for (let at = 0; at < count; at++) await succeeded(node.etcdctl('put', `from-${node.name}`, String(at)));
+}
+
+test('replaces a restored member that has taken writes only under a condition', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await write(b, 5);
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  await restore(a, `a=${a.peerUrl}`);
+  a.configure({ 'initial-cluster': site.initialCluster });
+  await startAll(a);
+  await write(a, 1);
+  await startAll(b, c);
+  assert.deepEqual((await examine(a)).causes, ['other-cluster']);
+  assert.match(
+    await b.shell(doctorOf(b)).then(({ stdout }) => stdout),
+    /another cluster answers in the place of a/,
+  );
+  const printed = await printedOn(a);
+  assert.doesNotMatch(printed, UNCONDITIONAL_COMMAND);
+  await runAsPrinted(a, withConditionsMet(printed));
+  await site.assertHealthy();
+});
+
+test('replaces a wiped first node although it has taken writes', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  await a.stop();
+  rmSync(join(a.dataDir, 'member'), { recursive: true });
+  await startAll(a);
+  await write(a, 1);
+  await a.untilLogged(/cluster ID mismatch/);
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+});
+
+test('joins a rebuilt host whose new address gives it another cluster id', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  const url = `https://127.0.0.1:${(await freePorts(1))[0]}`;
+  await a.stop();
+  rmSync(join(a.dataDir, 'member'), { recursive: true });
+  a.configure({
+    'listen-peer-urls': url,
+    'initial-advertise-peer-urls': url,
+    'initial-cluster': site.initialCluster.replace(a.peerUrl, url),
+  });
+  a.start();
+  await a.untilLogged(/cluster ID mismatch/);
+  assert.deepEqual((await examine(a)).causes, ['other-cluster']);
+  await runAsPrinted(a, withConditionsMet(await printedOn(a)).replace(/^ +etcdkit doctor.*/m, ''));
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+});
+
+test('names members that were restored from different backups, on every host', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  const later = join(site.folder, 'later.db');
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await write(a, 5);
+  // The hashes then have no common revision.
+  await succeeded(a.etcdctl('compact', '--physical', '25'));
+  await succeeded(a.etcdctl('snapshot', 'save', later));
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  await restore(a, site.initialCluster, later);
+  for (const node of [b, c]) await restore(node, site.initialCluster);
+  await startAll(a, b, c);
+  for (const node of site.nodes) {
+    assert.deepEqual((await examine(node)).causes, ['diverged']);
+    assert.doesNotMatch(await printedOn(node), UNCONDITIONAL_COMMAND);
+  }
+});
+
+test('does not take the lag of a busy cluster for another history', { skip }, async (t) => {
+  const [a, b] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  const examined = (async () => {
+    for (let count = 0; count < 5; count++) assert.deepEqual((await examine(a)).causes, []);
+  })();
+  await Promise.all([examined, write(a, 100), write(b, 100)]);
+});
