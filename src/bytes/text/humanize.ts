@@ -29,3 +29,6 @@ export function withCommas(count: number): string {
 export function plural(count: number, noun: string, nouns = `${noun}s`): string {
   return `${withCommas(count)} ${count === 1 ? noun : nouns}`;
 }
+
+/** Returns a list for a sentence: `a`, `a and b`, `a, b and c`. */
+export const joinWithAnd = (items: readonly string[]): string => new Intl.ListFormat('en-GB').format(items);

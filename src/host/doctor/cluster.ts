@@ -1,4 +1,5 @@
 /** Derives from the answers of the peers which clusters exist, and what they know about this member. */
+import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { settingList, settingText } from '../settings/launch.ts';
@@ -195,7 +196,7 @@ function evidenceOfForce(
     : storedUrls.filter((url) => members.every(({ peerUrls }) => !peerUrls.includes(url)));
   const isProvenPrefix = comparable.length > 0 && own!.hashRevision >= (data.revision ?? Infinity);
   return gone.length > 1 && !isProvenPrefix
-    ? `${gone.join(' and ')} were all removed, as by --force-new-cluster`
+    ? `${joinWithAnd(gone)} were all removed, as by --force-new-cluster`
     : undefined;
 }
 

@@ -1,6 +1,6 @@
 /** Checks of the data: damage, differences between the members, and the quota. */
 import { basename, join } from 'node:path';
-import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
+import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import { affectedBy } from '../../../errors.ts';
@@ -213,7 +213,7 @@ export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' |
 /** Returns the names of the members that have answered only on their peer ports, or an empty text. */
 function namesWithoutClientPort(facts: HostFacts): string {
   const silent = (ownClusterOf(facts)?.peers ?? []).filter(({ metrics }) => !metrics);
-  return silent.map(({ member }) => nameOfMember(member!)).join(' and ');
+  return joinWithAnd(silent.map(({ member }) => nameOfMember(member!)));
 }
 
 function revisionGapFault({ ahead, behind }: NonNullable<HostFacts['revisionGap']>): CheckResult {
@@ -309,7 +309,7 @@ export const checkDivergence: HostCheck = (facts) => {
       : [
           minority.length > 0
             ? step(
-                `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${minority.map(nameOf).join(' and ')}.`,
+                `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${joinWithAnd(minority.map(nameOf))}.`,
               )
             : unresolved,
         ],

@@ -1,5 +1,6 @@
 /** Checks of the identity of this member, against what its peers know. */
 import { join } from 'node:path';
+import { joinWithAnd } from '../../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { clusterId, formatId, memberId } from '../../../format/ids.ts';
 import { addressOf } from '../../../format/urls.ts';
@@ -46,7 +47,7 @@ import { withoutMachine } from './machine.ts';
 const FIRST_START_MS_MAX = 10 * 60_000;
 
 const namesOf = ({ peers }: ClusterView): string =>
-  peers.map(({ member }) => nameOfMember(member!)).join(' and ');
+  joinWithAnd(peers.map(({ member }) => nameOfMember(member!)));
 
 /** Returns the reason why the peers could not be compared with, or undefined if there are none. */
 function withoutPeers(facts: HostFacts): CheckResult {

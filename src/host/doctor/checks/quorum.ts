@@ -1,5 +1,5 @@
 /** Checks of the other members: which of them take part in the cluster, and whether they are a quorum. */
-import { plural } from '../../../bytes/text/humanize.ts';
+import { joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
@@ -21,8 +21,8 @@ import { withoutMachine } from './machine.ts';
 
 function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
   // A member gets its name at its first start.
-  const names = others.map(({ member }) => member.name || member.peerUrls[0]);
-  return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${names.join(' and ')}.`;
+  const names = others.map(({ member }) => member.name || member.peerUrls[0]!);
+  return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${joinWithAnd(names)}.`;
 }
 
 interface LostQuorum {
@@ -145,9 +145,9 @@ export const checkPeers: HostCheck = (facts) => {
   if (certain.length === 0)
     return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
   const foreign = absent.filter(({ hasAnswered }) => hasAnswered);
-  const names = (foreign.length > 0 ? foreign : certain)
-    .map(({ member }) => nameOfMember(member))
-    .join(' and ');
+  const names = joinWithAnd(
+    (foreign.length > 0 ? foreign : certain).map(({ member }) => nameOfMember(member)),
+  );
   if (foreign.length > 0)
     return {
       summary: `another cluster answers in the place of ${names}`,
