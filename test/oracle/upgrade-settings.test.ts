@@ -48,6 +48,22 @@ const FILES: readonly { yaml: string; refused: readonly Target[]; passedOver?: r
     refused: ['3.6'],
     passedOver: ['3.5', '3.7'],
   },
+  {
+    yaml: 'experimental-compaction-batch-limit: 9\ncompaction-batch-limit: 9',
+    refused: ['3.6'],
+    passedOver: ['3.5', '3.7'],
+  },
+  {
+    yaml: 'experimental-enable-lease-checkpoint-persist: true',
+    refused: ['3.5', '3.6'],
+    passedOver: ['3.7'],
+  },
+  { yaml: 'feature-gates: LeaseCheckpointPersist=true', refused: ['3.6', '3.7'], passedOver: ['3.5'] },
+  {
+    yaml: 'feature-gates: LeaseCheckpointPersist=true,LeaseCheckpoint=true',
+    refused: [],
+    passedOver: ['3.5'],
+  },
   { yaml: "auto-compaction-mode: ''", refused: ['3.6', '3.7'] },
   { yaml: 'logger: capnslog', refused: ['3.5', '3.6', '3.7'] },
 ];

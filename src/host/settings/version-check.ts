@@ -208,6 +208,7 @@ const V2_VALUES: ReadonlyArray<readonly [ServeFlag, string]> = [
 
 function refusalsOf(settings: Settings, to: Version): Refusal[] {
   const refusals: Refusal[] = [];
+  const isSet = (name: ServeFlag): boolean => settings.has(name) && isKnownTo(to, name);
   const gates = isKnownTo(to, 'feature-gates') ? gateNames(settings.get('feature-gates')) : [];
   for (const gate of gates) {
     if (gatesOf(to).includes(gate)) continue;
@@ -216,9 +217,18 @@ function refusalsOf(settings: Settings, to: Version): Refusal[] {
   }
   for (const name of settings.keys()) {
     const { treatment } = SERVE_FLAGS[name];
-    if (treatment.kind !== 'gate' || !gates.includes(treatment.of) || !isKnownTo(to, name)) continue;
-    const message = `etcd ${to} does not start with both ${name} and the feature gate ${treatment.of}`;
-    refusals.push({ name, message, hint: `take ${name} out` });
+    const successor =
+      treatment.kind === 'gate' && gates.includes(treatment.of)
+        ? `the feature gate ${treatment.of}`
+        : treatment.kind === 'alias' && isSet(treatment.of as ServeFlag) && treatment.of;
+    if (!successor || !isKnownTo(to, name)) continue;
+    const message = `etcd ${to} does not start with both ${name} and ${successor}`;
+    refusals.push({ name, message, hint: `remove ${name}` });
+  }
+  const persists = settingThatEnables('LeaseCheckpointPersist', settings, to);
+  if (persists && !settingThatEnables('LeaseCheckpoint', settings, to)) {
+    const message = `etcd ${to} does not start with persisted lease checkpoints, unless lease checkpoints are on`;
+    refusals.push({ name: persists, message, hint: 'turn on both, or neither' });
   }
   if (FLAG_RULES[to].requiresCompactionMode && settings.get('auto-compaction-mode')?.text === '') {
     const message = `etcd ${to} does not start with an empty auto-compaction-mode`;
@@ -230,6 +240,19 @@ function refusalsOf(settings: Settings, to: Version): Refusal[] {
     refusals.push({ name: 'logger', message, hint: 'remove logger' });
   }
   return refusals;
+}
+
+/** Returns the setting that turns on a feature which is off by default: its own flag, or `feature-gates`. */
+function settingThatEnables(gate: string, settings: Settings, to: Version): ServeFlag | undefined {
+  const enables = ([name, { text }]: [ServeFlag, Setting]): boolean => {
+    const { treatment } = SERVE_FLAGS[name];
+    const value =
+      name === 'feature-gates'
+        ? new RegExp(`(?:^|,) *${gate} *= *(\\w+)`).exec(text)?.[1]
+        : treatment.kind === 'gate' && treatment.of === gate && text;
+    return isKnownTo(to, name) && parseGoBoolean(value || '') === true;
+  };
+  return [...settings].find(enables)?.[0];
 }
 
 function gateNames(setting: Setting | undefined): string[] {
