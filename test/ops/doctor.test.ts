@@ -129,7 +129,6 @@ const METRICS = {
   id: 1n,
   hasLeader: true,
   commitIndex: 9,
-  appliedIndex: 9,
   revision: 5,
   compactRevision: 0,
   sizeBytes: 1,

@@ -12,8 +12,7 @@ import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
-import { findStrayEntry } from '../../member/paths.ts';
-import { memberDatabaseOf } from '../../member/paths.ts';
+import { findStrayEntry, memberDatabaseOf } from '../../member/paths.ts';
 import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
@@ -231,7 +230,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const copiedFrom = findOtherOwner(host, summary);
   const { memberId: _, ...anonymous } = summary;
   const data: MemberSummary = copiedFrom ? anonymous : summary;
-  const listed = data.schema?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
+  const listed = urlsOf(data.schema?.members);
   const storedUrls = listed.length > 0 ? listed : listPastPeerUrls(paths);
 
   const stored = data.schema?.members.find(({ id }) => id === data.memberId)?.peerUrls ?? [];
@@ -245,6 +244,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const times = readFileTimes(host, {
     isSkeleton: data.wal === 'absent' || (data.wal === 'unused' && data.isBootstrapped === true),
   });
+  const { formerUrls, ...nearby } = readNearby(times, data);
   const local = {
     hasCaKey: existsSync(host.root.resolve(`${PKI}/ca.key`)),
     denials: findDenials(host, pairs),
@@ -258,11 +258,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     strayEntry:
       data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
     times,
-    siblingMembers: times.newerSiblings.map((dataDir) => ({
-      dataDir,
-      id: readSummaryAt(join(dataDir, MEMBER_DIRECTORY)).memberId,
-    })),
-    formerData: data.isBootstrapped ? findFormerData(times.olderMemberDirs, data) : undefined,
+    ...nearby,
     copiedFrom,
   };
 
@@ -274,7 +270,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const serving = withLoadedPorts(host, local.loaded?.host);
   const ownPeer = mayRun ? askOwnPeerPort(serving, access.peer) : undefined;
   const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
-  const guessedUrls = isAlone ? [...listFormerPeerUrls(times), ...(machine?.callerUrls ?? [])] : undefined;
+  const guessedUrls = isAlone ? [...formerUrls, ...(machine?.callerUrls ?? [])] : undefined;
   const known = { host, data, ownUrls, storedUrls, guessedUrls, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
@@ -311,27 +307,33 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   };
 }
 
-/** Returns the peer URLs in the data that lies near the data directory. It may be this member's, from before a restore. */
-function listFormerPeerUrls({ nearbyMemberDirs }: FileTimes): string[] {
-  return nearbyMemberDirs.flatMap((memberDir) => {
-    const { schema } = readSummaryAt(memberDir);
-    return schema?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
-  });
-}
-
 const readSummaryAt = (memberDir: string): MemberSummary =>
   readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
 
-function findFormerData(memberDirs: readonly string[], own: MemberSummary): HostFacts['formerData'] {
-  const found = memberDirs.flatMap((memberDir) => {
-    const { memberId, schema, revision = 0 } = readSummaryAt(memberDir);
+/** Reads the data near the data directory. It may be this member's, from before a restore, and so name its former peers. */
+function readNearby(
+  times: FileTimes,
+  own: MemberSummary,
+): Pick<HostFacts, 'siblingMembers' | 'formerData'> & { formerUrls: string[] } {
+  const summaries = new Map(times.nearbyMemberDirs.map((path) => [path, readSummaryAt(path)]));
+  const former = times.olderMemberDirs.flatMap((memberDir) => {
+    const { memberId, schema, revision = 0 } = summaries.get(memberDir)!;
     // A restore gives the member another id, but keeps its name.
     const name = schema?.members.find(({ id }) => id === memberId)?.name;
     const isOwn = memberId === own.memberId || own.schema?.members.some((one) => one.name === name);
-    return isOwn ? { memberDir, revision } : [];
+    return isOwn && own.isBootstrapped ? { memberDir, revision } : [];
   });
-  return found.sort((a, b) => b.revision - a.revision)[0];
+  return {
+    siblingMembers: times.newerSiblings.map((dataDir) => ({
+      dataDir,
+      id: summaries.get(join(dataDir, MEMBER_DIRECTORY))?.memberId,
+    })),
+    formerData: former.sort((a, b) => b.revision - a.revision)[0],
+    formerUrls: [...summaries.values()].flatMap(({ schema }) => urlsOf(schema?.members)),
+  };
 }
+
+const urlsOf = (members: readonly Member[] = []): string[] => members.flatMap(({ peerUrls }) => peerUrls);
 
 /** A CA file that has changed since the start of the process is left out, because its earlier content is unknown. */
 function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
@@ -445,7 +447,6 @@ async function askPeers(
         ),
       )
       .get(url)!;
-  const urlsOf = (members: readonly Member[] = []): string[] => members.flatMap(({ peerUrls }) => peerUrls);
   const askListed = async (answer: PeerAnswer | undefined): Promise<unknown> =>
     Promise.all(urlsOf(answer?.members).map(ask));
   const initial = [...initialMembersOf(host.settings).values()].flat();

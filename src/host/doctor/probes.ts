@@ -241,7 +241,6 @@ export interface MemberMetrics {
   release?: string | undefined;
   hasLeader: boolean;
   commitIndex: number;
-  appliedIndex: number;
   revision: number;
   /** 0 if the member has not compacted since its start. */
   compactRevision: number;
@@ -270,7 +269,6 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
     hasLeader: valueOf('server_has_leader') === 1,
     hasUsers: valueOf('debugging_auth_revision') > 1,
     commitIndex: valueOf('server_proposals_committed_total'),
-    appliedIndex: valueOf('server_proposals_applied_total'),
     revision: valueOf('debugging_mvcc_current_revision'),
     compactRevision: valueOf('debugging_mvcc_compact_revision'),
     sizeBytes: valueOf('mvcc_db_total_size_in_bytes'),
@@ -375,7 +373,6 @@ async function askStatus(channel: Channel, timeoutMs: number): Promise<MemberMet
     release: status.version,
     hasLeader: status.leader !== 0n,
     commitIndex: status.raftIndex,
-    appliedIndex: status.raftAppliedIndex,
     revision: status.header?.revision ?? 0,
     sizeBytes: status.dbSize,
     quotaBytes: Number(status.dbSizeQuota),
