@@ -7,7 +7,7 @@ import * as quorum from './checks/quorum.ts';
 import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
 import type { HostFacts } from './facts.ts';
-import { stepsFor, strandedWalSteps } from './remedies.ts';
+import { holdSteps, step, stepsFor, strandedWalSteps, wouldFoundCluster } from './remedies.ts';
 
 /**
  * - `start`: etcd cannot start with the fault. While it still serves, the fault is only a warning.
@@ -163,13 +163,34 @@ export interface Diagnosis {
   notChecked: Array<{ id: CauseId; reason: string }>;
 }
 
+/**
+ * Runs the checks. Only the first cause gets commands, because they change the state for which any others were built.
+ * A service that must not start as it is gets stopped first, since systemd and the kubelet start it once they can.
+ */
 export function diagnose(facts: HostFacts): Diagnosis {
   const diagnosis = runChecks(facts);
-  const at = diagnosis.causes.findIndex(({ id }) => (REPLACED as readonly string[]).includes(id));
-  if (at <= 0) return diagnosis;
-  // The remedies before a replacement must not start etcd on its old data.
-  const earlier = runChecks({ ...facts, isStartDeferred: true }).causes.slice(0, at);
-  return { ...diagnosis, causes: [...earlier, ...diagnosis.causes.slice(at)] };
+  const [first, ...later] = diagnosis.causes;
+  if (!first) return diagnosis;
+  const isReplacedLater = later.some(({ id }) => isReplaced(id));
+  const isStartDeferred = isReplacedLater || later.some(({ id }) => effectOf(id) === 'start' || endsEtcd(id));
+  const hold = isReplacedLater || wouldFoundCluster(facts) ? holdSteps(facts) : [];
+  const { host } = facts;
+  const held = hold.length > 0 ? { ...host, service: { ...host.service!, stop: [] } } : host;
+  const { steps } = runChecks({ ...facts, host: held, isStartDeferred }).causes[0]!;
+  return {
+    ...diagnosis,
+    causes: [{ ...first, steps: [...hold, ...steps] }, ...later.map(postponed)],
+    warnings: diagnosis.warnings.map(postponed),
+  };
+}
+
+const isReplaced = (id: CauseId): boolean => (REPLACED as readonly string[]).includes(id);
+const effectOf = (id: CauseId): Effect => CHECKS.find((row) => row[0] === id)![1];
+
+function postponed(cause: Cause): Cause {
+  const hasCommands = cause.steps.some((one) => one.commands.length > 0 || one.conditionalCommands);
+  const steps = [step('Remove the first cause, and run etcdkit doctor again for the commands.')];
+  return hasCommands ? { ...cause, steps } : cause;
 }
 
 function runChecks(facts: HostFacts): Diagnosis {
@@ -218,7 +239,9 @@ function isUnloaded(facts: HostFacts, id: string, check: HostCheck): boolean {
 }
 
 /** Returns whether the causes show why etcd exits, so that its files need no full check. */
-export function explainsExit({ causes }: Diagnosis): boolean {
+export const explainsExit = ({ causes }: Diagnosis): boolean => causes.some(({ id }) => endsEtcd(id));
+
+function endsEtcd(id: CauseId): boolean {
   const others: readonly CauseId[] = [
     'manifest-invalid',
     'wal-damaged',
@@ -230,7 +253,5 @@ export function explainsExit({ causes }: Diagnosis): boolean {
   ];
   // etcd may get past these, or they come with damage.
   const uncertain: readonly CauseId[] = ['manifest-moved', 'disk-full', 'disk-read-only'];
-  const endsStart = (id: CauseId): boolean =>
-    !uncertain.includes(id) && CHECKS.some((row) => row[0] === id && row[1] === 'start');
-  return causes.some(({ id }) => others.includes(id) || endsStart(id));
+  return others.includes(id) || (effectOf(id) === 'start' && !uncertain.includes(id));
 }

@@ -87,6 +87,17 @@ export function stopSteps({ host: { service }, machine }: HostFacts): RemedyStep
   ];
 }
 
+/** Returns the step that ends the restarts of a failing etcd. There is none if the service may still run a member. */
+export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[] {
+  if (!machine || !host.service || host.manifestFault || isRunning) return [];
+  const mayRun = [...machine.portHolders, machine.lockHolder].some(
+    (one) => one && (one.isMember || one.pid === undefined),
+  );
+  // The later commands of a stop wait for the lock, which may be the cause.
+  const stop = machine.lockHolder ? host.service.stop.slice(0, 1) : host.service.stop;
+  return mayRun ? [] : [step('Stop etcd, so that it does not start by itself meanwhile', ...stop)];
+}
+
 const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
@@ -143,7 +154,8 @@ export function restartSteps(facts: HostFacts): RemedyStep[] {
 /** Returns the place where the operator changes a setting. */
 export function settingsPlace(host: Host): string {
   if (isRancher(host)) return `etcd-arg in ${host.root.resolve(`/etc/rancher/${host.kind}/config.yaml`)}`;
-  const files = host.service?.files.map(({ path }) => path).join(' or ');
+  const isStopped = host.service?.stop.length === 0;
+  const files = host.service?.files.map((file) => (isStopped ? file.stoppedPath : file.path)).join(' or ');
   return host.settings.file ?? files ?? 'the command that starts etcd';
 }
 
@@ -209,7 +221,7 @@ export function promoteStep(
   const command = `until ${row} | grep -q 'false$'; do ${ctl} member promote "$(${row} | cut -d, -f1)" || sleep 2; done`;
   return mayBeStandby
     ? conditionalStep('Only if this learner is to vote, promote it', command)
-    : step('Give it a vote once it has caught up', command);
+    : step('Give it a vote once it has caught up. If this does not end, run etcdkit doctor again', command);
 }
 
 /** Returns the step that goes before any remedy for a lost WAL, if the WAL may only be in its former place. */

@@ -95,7 +95,10 @@ export const checkQuorum: HostCheck = (facts) => {
       `${name} may have later writes. Stop its etcd, and copy its data directory with its WAL to ${copies[at]} here.`,
     ),
   );
-  const rebuild = underCondition('Go on only if those members are lost for good, and cannot start again.', [
+  const rebuild = underCondition('Go on only if the data of those members is lost for good.', [
+    step(
+      'Stop etcd on their hosts first, or keep those off. Wiped members found an empty cluster once this one stops.',
+    ),
     ...copySteps,
     ...stopSteps(facts),
     step('Write a backup', `${recover} --keep-tail -o rescued.db`),

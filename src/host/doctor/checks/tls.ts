@@ -17,7 +17,7 @@ import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { initialMembersOf, isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf, quorumOf } from '../cluster.ts';
 import type { HostFacts, Peer } from '../facts.ts';
-import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
+import { type RemedyStep, restartSteps, settingsPlace, startSteps, step } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
@@ -72,10 +72,10 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
     return [
       step(
         'Issue the certificates again',
-        service!.stop[0]!,
+        ...service!.stop.slice(0, 1),
         `${kind} certificate rotate --service etcd`,
-        ...service!.start,
       ),
+      ...startSteps(facts),
     ];
   const names = unique.map(({ role }) => KUBEADM_PAIRS[role][1]);
   const foreign = kind === 'kubeadm' ? pairs.find((pair) => !isOfKubeadm(pair)) : undefined;
