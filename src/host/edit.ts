@@ -11,8 +11,6 @@ import { type ServeFlag, variableOf } from './settings/flags.ts';
 export type SettingChanges = ReadonlyMap<ServeFlag, string | undefined>;
 
 type TextFile = Service['files'][number] & { text: string };
-/** A command, and the file that it changes. */
-type Edit = { command: string; file: Pick<TextFile, 'form'> };
 
 /** Values that need no quoting in YAML, in a unit and in sed. */
 const PLAIN_VALUE = /^[\w=,:/.[\]-]+$/;
@@ -25,7 +23,7 @@ export function editCommands(host: Host, changes: SettingChanges): string[] | un
     ...file,
     text: (root.read(file.path) ?? '').replaceAll(/^\s*#.*$/gm, ''),
   }));
-  const edits: Edit[] = [];
+  const commands: string[] = [];
   // A new flag of a pod is placed beside an old one, so removals come last.
   for (const [name, value] of [...changes].sort(
     ([, a], [, b]) => Number(a === undefined) - Number(b === undefined),
@@ -40,10 +38,9 @@ export function editCommands(host: Host, changes: SettingChanges): string[] | un
         ? changeKey(host, name, value)
         : changeOther(files, { name, old, value });
     if (found.length === 0) return undefined;
-    edits.push(...found);
+    commands.push(...found);
   }
-  const reload = edits.some(({ file }) => file.form === 'unit') ? ['systemctl daemon-reload'] : [];
-  return [...edits.map(({ command }) => command), ...reload];
+  return commands;
 }
 
 interface Change {
@@ -52,19 +49,15 @@ interface Change {
   value: string | undefined;
 }
 
-const sed = (script: string, file: Pick<TextFile, 'form' | 'stoppedPath'>): Edit => ({
-  command: `sed -i ${argument(script)} ${pathArgument(file.stoppedPath)}`,
-  file,
-});
+const sed = (script: string, file: Pick<TextFile, 'stoppedPath'>): string =>
+  `sed -i ${argument(script)} ${pathArgument(file.stoppedPath)}`;
 
-const append = (line: string, file: Pick<TextFile, 'form' | 'stoppedPath'>): Edit => ({
-  command: `printf '\\n%s\\n' ${argument(line)} >> ${pathArgument(file.stoppedPath)}`,
-  file,
-});
+const append = (line: string, file: Pick<TextFile, 'stoppedPath'>): string =>
+  `printf '\\n%s\\n' ${argument(line)} >> ${pathArgument(file.stoppedPath)}`;
 
 const literal = (text: string): string => text.replaceAll(/[[\]*^$\\#]/g, '\\$&');
 
-function changeFlag(files: readonly TextFile[], { name, old, value }: Change): Edit[] {
+function changeFlag(files: readonly TextFile[], { name, old, value }: Change): string[] {
   const forms = ['=', ' '].flatMap((gap) =>
     ['', '"', "'"].map((quote) => `--${name}${gap}${quote}${old}${quote}`),
   );
@@ -94,8 +87,8 @@ function changeFlag(files: readonly TextFile[], { name, old, value }: Change): E
 const isListItem = ({ text }: TextFile, word: string): boolean =>
   text.split('\n').some((line) => /^\s*- +(["']?)(.*?)\1\s*$/.exec(line)?.[2] === word);
 
-function changeKey({ root, settings }: Host, name: ServeFlag, value: string | undefined): Edit[] {
-  const file = { form: 'variables', stoppedPath: settings.file! } as const;
+function changeKey({ root, settings }: Host, name: ServeFlag, value: string | undefined): string[] {
+  const file = { stoppedPath: settings.file! };
   const text = root.read(settings.file!) ?? '';
   const isOneLine = new RegExp(`^${name}: +[^\\s>|].*\\n(?![ \\t]+[^\\s#])`, 'm').test(`${text}\n`);
   const isUnindentedBlock = /^["'\w]/.test(
@@ -108,7 +101,7 @@ function changeKey({ root, settings }: Host, name: ServeFlag, value: string | un
 }
 
 /** Changes a variable, or adds a setting. */
-function changeOther(files: readonly TextFile[], { name, old, value }: Change): Edit[] {
+function changeOther(files: readonly TextFile[], { name, old, value }: Change): string[] {
   const last = files.at(-1)!;
   const variable = variableOf(name);
   if (last.form === 'manifest') {

@@ -289,7 +289,7 @@ export class Node {
     if (certificate !== undefined) await this.issue(certificate);
     else if (request === 'stop etcd') await this.stop();
     else if (request === 'start etcd') this.start();
-    else assert.equal(request, 'daemon-reload');
+    else assert.match(request, /^(?:daemon-reload|reset-failed etcd)$/);
   }
 }
 

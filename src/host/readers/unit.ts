@@ -22,7 +22,9 @@ const SHELL_START = /^\s*(?:GO[A-Z]+=\S+\s+)*(?:exec\s+)?/;
 const REDIRECTIONS = /(?:\s+[12&]?>>?\s*(?:&[12]|[\w./-]+))*\s*$/;
 const SHELL_SYNTAX = /[$`;&|<>(){}~#\n]/;
 const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])+/gs;
-const ASSIGNMENT = /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*("(?:[^"\\]|\\.)*"|'[^']*'|(?:[^\n\\]|\\.)*)/gms;
+/** A name, the quoted parts at the start of its value, and the rest, in which quotes and `#` are ordinary text. */
+const ASSIGNMENT =
+  /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*((?:(?:"(?:[^"\\]|\\.)*"|'[^']*')[ \t]*)*)((?:[^\n\\]|\\.)*)/gms;
 
 /** Returns whether a word names the program etcd, as in `/opt/bin/etcd-3.6`. */
 export const isEtcdProgram = (word: string): boolean => /^etcd(?:-v?[\d.]+)?$/.test(basename(word));
@@ -87,8 +89,8 @@ function variablesOf(root: Root, directives: ReadonlyMap<string, string[]>): Uni
     const text = root.read(path);
     if (text !== undefined) found.paths.push(path);
     else if (!listed.startsWith('-')) found.errors.push(`the EnvironmentFile ${path} is missing`);
-    for (const [, key, value] of (text ?? '').matchAll(ASSIGNMENT)) {
-      environment[key!] = valueOf(value!);
+    for (const [, key, quoted, rest] of (text ?? '').matchAll(ASSIGNMENT)) {
+      environment[key!] = wordsOf(quoted!).join('') + rest!.replaceAll(/\\\n|\\(.)/g, '$1').trim();
       found.sources.set(key!, path);
     }
   }
@@ -180,10 +182,17 @@ function readUnit(root: Root, name: string): Host | undefined {
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),
       ...(apiServerOf(root)?.clients ?? []),
     ],
-    service: { stop: [`systemctl stop ${unit}`], start: [`systemctl start ${unit}`], files },
+    service: { stop: [`systemctl stop ${unit}`], start: startCommands(unit), files },
     log: { unit: name.replace(/\.service$/, '') },
   };
 }
+
+/** systemd would otherwise use the unit as it was before an edit, and refuse to start one that has failed too often. */
+const startCommands = (unit: string): string[] => [
+  'systemctl daemon-reload',
+  `systemctl reset-failed ${unit} 2>/dev/null || true`,
+  `systemctl start ${unit}`,
+];
 
 /** Expands a `*` in the name of an EnvironmentFile. */
 function expandGlob(root: Root, listed: string): string[] {
@@ -259,10 +268,6 @@ const unquote = (word: string): string =>
   );
 
 const wordsOf = (text: string): string[] => (text.match(WORD) ?? []).map(unquote);
-
-/** Quotes count only at the start of a value. */
-const valueOf = (text: string): string =>
-  /^["']/.test(text) ? unquote(text) : text.replaceAll(/\\\n|\\(.)/g, '$1').trim();
 
 /**
  * Returns etcd and its arguments, or nothing if the line starts another program. `isPlain` is false if a shell may change
