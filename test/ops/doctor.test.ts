@@ -140,7 +140,7 @@ const METRICS = {
 const MACHINE = {
   pid: 1,
   portHolders: [],
-  lockHolder: undefined,
+  lockHolders: [],
   unboundUrls: [],
   addresses: [],
   clientUrls: [],

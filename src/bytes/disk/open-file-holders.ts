@@ -21,22 +21,26 @@ export function identityOf(path: string): FileIdentity | undefined {
  * Returns the pids of other processes that have the file open for writing. Misses processes that `/proc` hides, such as
  * those of other users or containers.
  */
-export function writersOf(file: FileIdentity): number[] {
-  const pids = attempt(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name)) ?? [];
-  return pids.map(Number).filter((pid) => pid !== process.pid && hasForWriting(pid, file));
-}
+export const writersOf = (file: FileIdentity): number[] => holdersOf(file, isWritable);
 
-function hasForWriting(pid: number, { dev, ino }: FileIdentity): boolean {
-  const names = attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? [];
-  return names.some((name) => {
-    const stat = attempt(() => statSync(`/proc/${pid}/fd/${name}`, { bigint: true, throwIfNoEntry: false }));
-    return stat?.ino === ino && stat.dev === dev && isWritable(`/proc/${pid}/fdinfo/${name}`);
-  });
+/** Like {@link writersOf}, for the processes that hold a flock on the file. A child inherits the lock of its parent. */
+export const lockersOf = (file: FileIdentity): number[] =>
+  holdersOf(file, (fdinfo) => /^lock:\s+\d+: FLOCK /m.test(fdinfo));
+
+function holdersOf({ dev, ino }: FileIdentity, matches: (fdinfo: string) => boolean): number[] {
+  const holds = (pid: number): boolean =>
+    (attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? []).some((name) => {
+      const stat = attempt(() => identityOf(`/proc/${pid}/fd/${name}`));
+      if (stat?.ino !== ino || stat.dev !== dev) return false;
+      return matches(attempt(() => readFileSync(`/proc/${pid}/fdinfo/${name}`, 'utf8')) ?? '');
+    });
+  const pids = attempt(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name)) ?? [];
+  return pids.map(Number).filter((pid) => pid !== process.pid && holds(pid));
 }
 
 /** Parses a line like `flags: 02100002`. The number is octal, and its lowest two bits are the access mode. */
 function isWritable(fdinfo: string): boolean {
-  const flags = /^flags:\s*([0-7]+)$/m.exec(attempt(() => readFileSync(fdinfo, 'utf8')) ?? '')?.[1];
+  const flags = /^flags:\s*([0-7]+)$/m.exec(fdinfo)?.[1];
   return flags !== undefined && (Number.parseInt(flags, 8) & 3) !== 0;
 }
 

@@ -208,7 +208,7 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
       ...after,
       pid: undefined,
       portHolders: [],
-      lockHolder: undefined,
+      lockHolders: [],
       detached: [],
       replacedVolumes: [],
     };
@@ -217,8 +217,8 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
 }
 
 function haveSameProcesses(a: MachineFacts, b: MachineFacts): boolean {
-  const textOf = ({ pid, portHolders, lockHolder, detached }: MachineFacts): string =>
-    JSON.stringify([pid, portHolders, lockHolder, detached]);
+  const textOf = ({ pid, portHolders, lockHolders, detached }: MachineFacts): string =>
+    JSON.stringify([pid, portHolders, lockHolders, detached]);
   return textOf(a) === textOf(b);
 }
 

@@ -3,8 +3,8 @@ import { execFile } from 'node:child_process';
 import { createServer, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
-import { lockHolderIn } from '../../bytes/disk/lock.ts';
-import { type FileIdentity, identityOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
+import { isLockedByOther } from '../../bytes/disk/lock.ts';
+import { type FileIdentity, identityOf, lockersOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
 import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -59,8 +59,10 @@ export interface MachineFacts {
   pid: number | undefined;
   /** The holders of etcd's ports, other than `pid`. */
   portHolders: Array<Holder & { url: string }>;
-  /** The holder of the database's lock, other than `pid`. */
-  lockHolder: Holder | undefined;
+  /** The visible holders of the database's lock, unless `pid` has it. */
+  lockHolders: Holder[];
+  /** Whether only `/proc/locks` suggests a lock. That table cannot tell all file systems apart. */
+  mayHaveHiddenLock?: boolean;
   /** Listen URLs whose address is on no interface. */
   unboundUrls: string[];
   addresses: string[];
@@ -109,19 +111,10 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     .find(
       (one) => one !== undefined && (writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one)),
     );
-  const locker = database && lockHolderIn(readProcessFile('/proc/locks') ?? '', database);
-  const lockPid =
-    locker === undefined
-      ? undefined
-      : readProcessFile(`/proc/${locker}/comm`)
-        ? Number(locker)
-        : writers.find((one) => one !== listening);
+  const lockers = database ? lockersOf(database) : [];
   // An etcd that has failed after its start can keep the lock without its ports.
-  const pid = listening ?? (lockPid !== undefined && hasSameSettings(lockPid, host) ? lockPid : undefined);
+  const pid = listening ?? lockers.find((one) => hasSameSettings(one, host));
   const isBound = await Promise.all(urls.map(canBind));
-  // An etcd in a crash loop can have ended meanwhile.
-  const isStillLocked =
-    locker !== undefined && lockHolderIn(readProcessFile('/proc/locks') ?? '', database!) === locker;
   const running = (pid === undefined ? undefined : readRunningHost(pid)) ?? host;
   const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
     list.map(({ address }) => address),
@@ -131,7 +124,8 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     portHolders: listeners
       .filter((one) => pid === undefined || one.pid !== pid)
       .map((one) => ({ ...one, ...holderOf(one.pid) })),
-    lockHolder: !isStillLocked || (pid !== undefined && lockPid === pid) ? undefined : holderOf(lockPid),
+    lockHolders: lockers.some((one) => one === pid) ? [] : lockers.map(holderOf),
+    mayHaveHiddenLock: lockers.length === 0 && isLockedByOther(databasePath),
     unboundUrls: urls.filter((_, at) => !isBound[at]),
     addresses,
     ...sortClientUrls({ ...host, settings: running.settings }, { addresses, sockets }),

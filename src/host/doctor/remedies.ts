@@ -90,11 +90,11 @@ export function stopSteps({ host: { service }, machine }: HostFacts): RemedyStep
 /** Returns the step that ends the restarts of a failing etcd. There is none if the service may still run a member. */
 export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[] {
   if (!machine || !host.service || host.manifestFault || isRunning) return [];
-  const mayRun = [...machine.portHolders, machine.lockHolder].some(
-    (one) => one && (one.isMember || one.pid === undefined),
+  const mayRun = [...machine.portHolders, ...machine.lockHolders].some(
+    ({ isMember, pid }) => isMember || pid === undefined,
   );
   // The later commands of a stop wait for the lock, which may be the cause.
-  const stop = machine.lockHolder ? host.service.stop.slice(0, 1) : host.service.stop;
+  const stop = machine.lockHolders.length > 0 ? host.service.stop.slice(0, 1) : host.service.stop;
   return mayRun ? [] : [step('Stop etcd, so that it does not start by itself meanwhile', ...stop)];
 }
 

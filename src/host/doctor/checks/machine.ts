@@ -7,7 +7,14 @@ import { dataDirOf, hostWalDirOf } from '../../host.ts';
 import { clustersOf, knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts, type Holder } from '../machine.ts';
-import { createSteps, type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
+import {
+  createSteps,
+  doctorCommand,
+  type RemedyStep,
+  restartSteps,
+  settingsPlace,
+  step,
+} from '../remedies.ts';
 import type { Denial, DiskSpace } from '../storage.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -18,6 +25,7 @@ const RESERVE_BYTES = 4 * SEGMENT_BYTES;
 /** Room for one large request in the database. */
 const GROWTH_BYTES = 1 << 20;
 const LINES_MAX = 4;
+const INIT_PID = 1;
 const VERBS = { r: 'read', w: 'write', x: 'enter' };
 
 export const withoutMachine = ({ host }: HostFacts): CheckResult =>
@@ -126,36 +134,39 @@ export const checkAddresses: HostCheck = (facts) => {
 };
 
 /** Another member may hold the only copy of some data, so no command ends it. */
-function endSteps(
-  { pid, description, isMember }: Holder,
-  facts: HostFacts,
-  { endsChildren = false } = {},
-): RemedyStep[] {
-  if (pid === undefined) return [step('Find that process as root, for example with lsof, and stop it.')];
-  const end = isMember
-    ? step(
-        `${description} is an etcd with other settings, perhaps this member before a change. Find out what it serves before you stop it.`,
-      )
-    : step(
-        `Stop ${description}, or the service that runs it`,
-        `kill ${pid}${endsChildren ? ` $(pgrep -P ${pid})` : ''}`,
-      );
-  return [end, ...restartSteps(facts)];
+function endSteps(holders: readonly Holder[], facts: HostFacts): RemedyStep[] {
+  const member = holders.find(({ isMember }) => isMember);
+  const pids = [...new Set(holders.map(({ pid }) => pid))];
+  if (!member && !pids.includes(INIT_PID))
+    return [
+      step(`Stop ${holders[0]!.description}, or the service that runs it`, `kill ${pids.join(' ')}`),
+      ...restartSteps(facts),
+    ];
+  return [
+    step(
+      member
+        ? `${member.description} uses the database of a member. It may be this etcd before a change, or a maintenance tool. Find out what it does before you stop it.`
+        : 'Stop the socket unit that has the port. systemctl list-sockets shows it.',
+    ),
+    step('Check again', doctorCommand(facts)),
+  ];
 }
 
 export const checkLock: HostCheck = (facts) => {
-  const holder = facts.machine?.lockHolder;
   if (!facts.machine) return withoutMachine(facts);
-  if (!holder || facts.own.peer?.members || facts.own.health?.isHealthy) return undefined;
-  const hasHiddenListener = facts.machine.portHolders.some(({ pid }) => pid === undefined);
-  if (hasHiddenListener) return notChecked('the processes are hidden; run this as root');
+  if (facts.own.peer?.members || facts.own.health?.isHealthy) return undefined;
+  const { lockHolders, mayHaveHiddenLock } = facts.machine;
+  const [holder] = lockHolders;
+  if (!holder)
+    return mayHaveHiddenLock
+      ? notChecked('a hidden process may hold the lock; run this as root on the host')
+      : undefined;
   return {
     summary: 'another process has locked the database',
     proof: [
       `${holder.description} holds the lock on member/snap/db in ${dataDirOf(facts.host)}, and has none of etcd's ports`,
     ],
-    // A child inherits the lock.
-    steps: endSteps(holder, facts, { endsChildren: true }),
+    steps: endSteps(lockHolders, facts),
     avoid: 'Do not delete or copy over the database: the lock ends with its process.',
   };
 };
@@ -171,7 +182,7 @@ export const checkPorts: HostCheck = (facts) => {
   return {
     summary: 'another process listens on a port of etcd',
     proof: visible.map(({ url, description }) => `${description} has the port of ${url}`),
-    steps: endSteps(visible[0]!, facts),
+    steps: endSteps(visible, facts),
     avoid: 'Do not move etcd to another port: its clients and peers would not find it.',
   };
 };
