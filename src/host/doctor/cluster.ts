@@ -32,7 +32,7 @@ export const nameOfMember = ({ name, id }: Member): string => name || formatId(i
  */
 function hasOtherHistory(
   { clusterId, hasRemoved, member, metrics }: Peer,
-  { data, own }: HostFacts,
+  { data, own, peers }: HostFacts,
 ): boolean {
   if (hasRemoved === false) return metrics?.hasLeader !== false;
   if (
@@ -44,7 +44,10 @@ function hasOtherHistory(
   )
     return false;
   const known = [...own.peer.members, ...data.schema.members].map(({ id }) => id);
-  return ![...known, ...data.schema.removedMembers].includes(member.id);
+  const knownToPeers = peers
+    .filter((one) => one.clusterId === clusterId && one.member && known.includes(one.member.id))
+    .flatMap(({ members }) => members!.map(({ id }) => id));
+  return ![...known, ...knownToPeers, ...data.schema.removedMembers].includes(member.id);
 }
 
 /** Returns the clusters that have answered, the one with the most answers first. */
@@ -147,6 +150,9 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
   });
 }
 
+export const hasAnsweringLeader = ({ peers }: ClusterView): boolean =>
+  peers.some(({ metrics }) => metrics?.isLeader);
+
 /**
  * Returns why this member must not be replaced now, or undefined if it may be. All other voters must have answered with
  * a leader, and must be a quorum without this member.
@@ -162,6 +168,10 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
         ? `the client port of ${nameOfMember(voter)} rejects this host, and may need ETCDCTL_CERT and ETCDCTL_KEY`
         : `${nameOfMember(voter)} has not answered on its client port`;
     if (!peer.metrics.hasLeader) return `${nameOfMember(voter)} has no leader`;
+    const { activePeerIds } = peer.metrics;
+    const cutOff = voters.find((one) => one !== voter && activePeerIds?.includes(one.id) === false);
+    if (cutOff && !hasAnsweringLeader(cluster))
+      return `${nameOfMember(voter)} has no connection to ${nameOfMember(cutOff)}, so they may need this member as their leader`;
   }
   return voters.length < quorumOf(cluster.members)
     ? 'the others are not a quorum without this member'

@@ -392,7 +392,7 @@ async function askOwn(
     const answer = await asked;
     if (!('hasLeader' in answer)) return undefined;
     const [stored] = data.schema?.alarms ?? [];
-    return mayHealthWrite(answer, loaded?.host.settings ?? settings)
+    return answer.isFromStatus || mayHealthWrite(answer, loaded?.host.settings ?? settings)
       ? await askHealthByRead(listened, stored && alarmName(stored.alarm).toLowerCase(), access)
       : await askHealth(url, access);
   };
@@ -448,7 +448,7 @@ async function askPeers(
       )
       .get(url)!;
   const askListed = async (answer: PeerAnswer | undefined): Promise<unknown> =>
-    Promise.all(urlsOf(answer?.members).map(ask));
+    Promise.all(urlsOf(answer?.members).map((url) => asked.get(url) ?? ask(url).then(askListed)));
   const initial = [...initialMembersOf(host.settings).values()].flat();
   const seeds = [...storedUrls, ...(guessedUrls ? initial : []), ...givenUrls];
   const askGuessed = async (url: string): Promise<unknown> => {

@@ -240,6 +240,11 @@ export interface MemberMetrics {
   /** Release of the server, such as `3.6.5`. */
   release?: string | undefined;
   hasLeader: boolean;
+  isLeader?: boolean;
+  /** The members to which it has a connection. */
+  activePeerIds?: bigint[];
+  /** Set if the facts come from the call Status, which has neither the connections nor the syncs. */
+  isFromStatus?: boolean;
   commitIndex: number;
   revision: number;
   /** 0 if the member has not compacted since its start. */
@@ -261,12 +266,21 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
   );
   const valueOf = (name: string): number => rows.get(name) ?? 0;
   if (!rows.has('server_has_leader'))
-    return { kind: 'silent', reason: 'it has no metrics of etcd', isAboutCertificate: false };
+    return (
+      (await withGrpc(url, access, askStatus)) ?? {
+        kind: 'silent',
+        reason: 'it has no metrics of etcd',
+        isAboutCertificate: false,
+      }
+    );
+  const active = answer.body.matchAll(/^etcd_network_active_peers\{.*Remote="(\w+)"\} [1-9]/gm);
   const syncCount = valueOf('disk_wal_fsync_duration_seconds_count');
   return {
     id: parseId(/^etcd_server_id\{server_id="(\w+)"\}/m.exec(answer.body)?.[1] ?? ''),
     release: /^etcd_server_version\{server_version="([^"]+)"/m.exec(answer.body)?.[1],
     hasLeader: valueOf('server_has_leader') === 1,
+    isLeader: valueOf('server_is_leader') === 1,
+    activePeerIds: [...active].flatMap(([, id]) => parseId(id!) ?? []),
     hasUsers: valueOf('debugging_auth_revision') > 1,
     commitIndex: valueOf('server_proposals_committed_total'),
     revision: valueOf('debugging_mvcc_current_revision'),
@@ -372,6 +386,8 @@ async function askStatus(channel: Channel, timeoutMs: number): Promise<MemberMet
     id: status.header?.memberId,
     release: status.version,
     hasLeader: status.leader !== 0n,
+    isLeader: status.leader === status.header?.memberId,
+    isFromStatus: true,
     commitIndex: status.raftIndex,
     revision: status.header?.revision ?? 0,
     sizeBytes: status.dbSize,

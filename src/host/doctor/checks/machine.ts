@@ -251,7 +251,8 @@ export const checkLowDisk: HostCheck = ({ disks, data }) => {
 };
 
 export const checkSlowDisk: HostCheck = ({ own: { metrics, health }, isRunning, host }) => {
-  if (!metrics) return isRunning ? notChecked('etcd has not sent its metrics') : undefined;
+  if (!metrics || metrics.isFromStatus)
+    return isRunning ? notChecked('etcd has not sent its metrics') : undefined;
   const { syncCount, slowSyncCount } = metrics;
   if (slowSyncCount === 0) return undefined;
   const isFrequent = slowSyncCount > 1 && slowSyncCount >= syncCount / 100;

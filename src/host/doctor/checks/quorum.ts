@@ -7,6 +7,7 @@ import { dataDirOf, settingPath } from '../../host.ts';
 import {
   type Absentee,
   absenteesOf,
+  hasAnsweringLeader,
   hasStarted,
   knownMembersOf,
   nameOfMember,
@@ -41,8 +42,18 @@ function findLostQuorum(facts: HostFacts, { needsProof = false } = {}): LostQuor
   return isLost ? { voterCount: voters.length, absent, lackingCount } : undefined;
 }
 
-const isLed = ({ ledMembers }: HostFacts, { member, hasAnswered }: Absentee): boolean =>
-  !hasAnswered && ledMembers.some(({ id }) => id === member.id);
+/** Returns the evidence that an absent member still takes part in a cluster with a leader. */
+function evidenceOfLeader(facts: HostFacts, { member, hasAnswered }: Absentee): string | undefined {
+  if (hasAnswered) return undefined;
+  if (facts.ledMembers.some(({ id }) => id === member.id)) return 'its client port reports a leader';
+  const connected = ownClusterOf(facts)?.peers.find(
+    ({ metrics }) => metrics?.hasLeader && metrics.activePeerIds?.includes(member.id),
+  );
+  return connected && `${nameOfMember(connected.member!)} has a leader and a connection to it`;
+}
+
+const isLed = (facts: HostFacts, absentee: Absentee): boolean =>
+  evidenceOfLeader(facts, absentee) !== undefined;
 
 export const checkUntrustedPeers: HostCheck = (facts) => {
   const lost = findLostQuorum(facts);
@@ -58,11 +69,14 @@ export const checkUntrustedPeers: HostCheck = (facts) => {
 };
 
 export const checkIsolation: HostCheck = (facts) => {
-  const led = findLostQuorum(facts)?.absent.filter((one) => !one.isUntrusted && isLed(facts, one)) ?? [];
+  const cluster = ownClusterOf(facts);
+  const missesLeader = facts.own.metrics?.hasLeader === false && cluster && !hasAnsweringLeader(cluster);
+  const absent = findLostQuorum(facts)?.absent ?? (missesLeader ? absenteesOf(facts) : []);
+  const led = absent.filter((one) => !one.isUntrusted && isLed(facts, one));
   if (led.length === 0 || facts.wasStalled || facts.own.metrics?.hasLeader) return undefined;
   return {
-    summary: 'this member cannot reach the peer ports of the others, which have a leader',
-    proof: led.map(({ text }) => `${text}, but its client port reports a leader`),
+    summary: 'this member cannot reach the peer ports of other members, which have a leader',
+    proof: led.map((one) => `${one.text}, but ${evidenceOfLeader(facts, one)}`),
     steps: [step('Check the network and the firewall between the peer ports, in both directions.')],
     avoid: 'Do not restore a backup or use --force-new-cluster here: the others still take writes.',
     isWarning: !facts.isRunning,
@@ -135,7 +149,8 @@ export const checkPeers: HostCheck = (facts) => {
     return notChecked(`${facts.data.accessError}; run this as root`);
   const peers = facts.own.health?.isHealthy ? (ownClusterOf(facts)?.peers ?? []) : [];
   // A firewall in front of the client ports would hide those of all members.
-  const areClientPortsOpen = !facts.wasStalled && peers.some(({ metrics }) => metrics);
+  const areClientPortsOpen =
+    !facts.wasStalled && (peers.some(({ metrics }) => metrics) || facts.ledMembers.length > 0);
   const idle = peers
     .filter(({ metrics, member }) =>
       metrics ? !metrics.hasLeader : areClientPortsOpen && hasStarted(member!),
@@ -156,7 +171,7 @@ export const checkPeers: HostCheck = (facts) => {
       summary: `another cluster answers in the place of ${names}`,
       proof: certain.map(({ text }) => text),
       steps: [step(askOnHosts(certain))],
-      avoid: 'Do not let clients use that cluster meanwhile: the two do not share their writes.',
+      avoid: 'Do not let clients use both clusters meanwhile: they do not share their writes.',
     };
   return {
     summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${idle.length > 0 ? 'take part in the cluster' : 'be reached'}`,
