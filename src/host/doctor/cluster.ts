@@ -2,6 +2,7 @@
 import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { settingList, settingText } from '../settings/launch.ts';
 import type { HostFacts, Peer } from './facts.ts';
 import type { PeerAnswer } from './probes.ts';
@@ -80,6 +81,10 @@ export function clustersOf(facts: HostFacts): ClusterView[] {
 /** Returns the cluster of this member's WAL, if another member of it has answered. */
 export const ownClusterOf = (facts: HostFacts): ClusterView | undefined =>
   clustersOf(facts).find((one) => one.id === facts.data.clusterId && !one.hasOtherHistory);
+
+/** Returns the cluster that lists this host, or else the largest one that has answered. */
+export const clusterToJoin = (facts: HostFacts): ClusterView | undefined =>
+  clustersOf(facts).find(({ own }) => own) ?? clustersOf(facts)[0];
 
 /** Returns the best known members of this member's own cluster. */
 export function knownMembersOf(facts: HostFacts): Member[] {
@@ -233,15 +238,21 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
     : undefined;
 }
 
+/** Returns whether the data is of another cluster. Without a WAL, only the members in the database show that. */
+export function isOfOtherCluster({ data }: HostFacts, cluster: ClusterView): boolean {
+  if (data.clusterId !== undefined) return data.clusterId !== cluster.id || cluster.hasOtherHistory;
+  const stored = data.schema?.members ?? [];
+  return stored.length > 0 && cluster.peers.some(({ member }) => stored.every(({ id }) => id !== member!.id));
+}
+
 /**
  * Returns whether this member has taken writes in another cluster that an operator may have meant to keep. A member that
  * has founded an empty cluster alone is not one: the first node of kubeadm does that whenever it lacks its data.
  */
 export function hasWritesOfOtherCluster(facts: HostFacts, cluster: ClusterView): boolean {
-  const { hasKeyWrites, isBootstrapped, clusterId = cluster.id } = facts.data;
-  const isOther = clusterId !== cluster.id || cluster.hasOtherHistory;
+  const { hasKeyWrites = ownRevisionOf(facts) > EMPTY_STORE_REVISION, isBootstrapped } = facts.data;
   const isAlone = knownMembersOf(facts).length === 1;
-  return isOther && hasKeyWrites === true && !(isBootstrapped && isAlone);
+  return isOfOtherCluster(facts, cluster) && hasKeyWrites && !(isBootstrapped && isAlone);
 }
 
 /** Returns the client URLs at which the other voters have answered with a leader. */

@@ -16,6 +16,8 @@ import {
   evidenceOfLaterWrites,
   hasStarted,
   hasWritesOfOtherCluster,
+  isOfOtherCluster,
+  knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
   ownNameOf,
@@ -243,7 +245,9 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
   const namesake = cluster && urlOfNamesake(facts, cluster);
   if (namesake !== undefined) return [step(`Leave that member in the cluster: it runs at ${namesake}.`)];
   const later = cluster && evidenceOfLaterWrites(facts, cluster);
-  if (later !== undefined) {
+  // The revision of a member that was restored alone can be a mere bump.
+  const isAloneElsewhere = cluster && isOfOtherCluster(facts, cluster) && knownMembersOf(facts).length === 1;
+  if (later !== undefined && !isAloneElsewhere) {
     return [
       step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
       step(
@@ -251,22 +255,8 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
       ),
     ];
   }
-  const named = cluster?.members.find(
-    (one) => one !== cluster.own && one.id !== facts.copiedFrom?.id && one.name === ownNameOf(facts),
-  );
-  if (named) {
-    const remove = `${ctlCommand(facts, endpointsOfOthers(cluster!))} member remove ${formatId(named.id)}`;
-    const isSilent = cluster!.peers.every(({ member }) => member!.id !== named.id);
-    return [
-      step(
-        `The cluster has a member named ${named.name} at ${named.peerUrls.join(', ')}. Give this one its own name in ${settingsPlace(facts.host)}.`,
-      ),
-      ...(isSilent
-        ? [conditionalStep('Only if that was the old URL of this host, remove it instead', remove)]
-        : []),
-      step('Show the remaining steps', doctorCommand(facts)),
-    ];
-  }
+  const conflict = cluster && conflictSteps(facts, cluster);
+  if (conflict) return conflict;
   const obstacle = isAwaited(facts, cluster) ? undefined : obstacleToReplacing(cluster);
   if (obstacle !== undefined) {
     return [
@@ -284,12 +274,35 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
   );
   const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
-  if (hasWritesOfOtherCluster(facts, cluster!))
+  if (later !== undefined || hasWritesOfOtherCluster(facts, cluster!))
     return underCondition(
-      'This member has writes of its own cluster, which the others may lack. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.',
+      `This member may have writes that the others lack: ${later ?? 'it has taken writes in another cluster'}. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.`,
       steps,
     );
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
+}
+
+/** Returns the steps for an entry of the cluster that has another URL, but may be meant for this host. */
+function conflictSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | undefined {
+  const others = cluster.members.filter((one) => one !== cluster.own && one.id !== facts.copiedFrom?.id);
+  const isUnlisted = !cluster.own && facts.data.wal === 'absent';
+  const named = others.find(({ name }) => name === ownNameOf(facts));
+  const entry = named ?? others.find((one) => isUnlisted && !hasStarted(one));
+  if (!entry) return undefined;
+  const [urls, endpoints] = [entry.peerUrls.join(', '), endpointsOfOthers(cluster)];
+  const remove = `${ctlCommand(facts, endpoints)} member remove ${formatId(entry.id)}`;
+  const isRemovable = endpoints.length > 0 && cluster.peers.every(({ member }) => member!.id !== entry.id);
+  return [
+    step(
+      named
+        ? `The cluster has a member named ${named.name} at ${urls}. Give this one its own name in ${settingsPlace(facts.host)}.`
+        : `The cluster waits for the first start of a member at ${urls}. Let that one join first.`,
+    ),
+    isRemovable
+      ? conditionalStep('Only if that is an old or mistyped URL of this host, remove it instead', remove)
+      : step('If that URL is wrong, run etcdkit doctor on the other hosts.'),
+    step('Show the remaining steps', doctorCommand(facts)),
+  ];
 }
 
 /** Returns whether all other members wait for the first start of this voter. They may have no leader without it. */
@@ -360,7 +373,14 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   return [
     ...loginSteps(facts),
     ...changeSteps(facts, { text: 'Make it join the cluster at its next start', changes }, [
-      ...(register.length > 0 ? [step('Register it as a new member', ...register)] : []),
+      ...(register.length > 0
+        ? [
+            step(
+              'Register it as a new member. After "unhealthy cluster", wait 5 s and repeat the command',
+              ...register,
+            ),
+          ]
+        : []),
       ...moveAsideSteps(facts),
       plainStartStep(facts),
       ...(isLearner ? [promoteStep(ctl, urls[0]!, { mayBeStandby })] : []),

@@ -7,13 +7,14 @@ import { affectedBy } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
+import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { formatMinor } from '../../../store/versions.ts';
 import { hostConnectionOf } from '../../certificates.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
 import { settingText } from '../../settings/launch.ts';
 import {
   absenteesOf,
-  clustersOf,
+  clusterToJoin,
   endpointsOfOthers,
   evidenceOfLaterWrites,
   hasStarted,
@@ -52,9 +53,8 @@ const RECENT_RUN_MS = 30 * 60_000;
 
 /** Returns the steps for a member whose own files are unusable. */
 function repairSteps(facts: HostFacts): RemedyStep[] {
-  // A damaged WAL can hide the cluster id.
-  const cluster =
-    facts.data.clusterId === undefined ? clustersOf(facts).find(({ own }) => own) : ownClusterOf(facts);
+  // A damaged WAL can hide the cluster id, and the peers can have been restored without this member.
+  const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   if (!cluster && facts.machine && facts.peers.length === 0 && facts.storedUrls.length > 0)
     return recoverSteps(facts);
 
@@ -174,12 +174,17 @@ export const checkWalDamage: HostCheck = (facts) => {
   const { data, own, host } = facts;
   const [committed = 0, applied = 0] = [own.metrics?.commitIndex, data.schema?.consistentIndex];
   // The only voter commits its whole WAL once it leads, and the database was read before the metrics.
-  const isBehind =
-    own.metrics?.hasLeader && knownMembersOf(facts).length === 1 && committed > 0 && committed < applied;
-  if (!isBehind || !data.isBootstrapped || own.health?.isHealthy) return damageIn(facts, 'WAL');
+  const isBehind = own.metrics?.hasLeader && committed > 0 && committed < applied;
+  const lacksWrites = facts.isRunning && !data.hasKeyWrites && (data.revision ?? 0) > EMPTY_STORE_REVISION;
+  const isFounder = data.isBootstrapped && knownMembersOf(facts).length === 1;
+  if (!(isBehind || lacksWrites) || !isFounder || own.health?.isHealthy) return damageIn(facts, 'WAL');
   return {
     summary: 'the WAL was lost, and etcd has begun a new one on its old database',
-    proof: [`the database has applied entry ${applied}, but ${hostWalDirOf(host)} reaches only ${committed}`],
+    proof: [
+      isBehind
+        ? `the database has applied entry ${applied}, but ${hostWalDirOf(host)} reaches only ${committed}`
+        : `the database is at revision ${data.revision}, but ${hostWalDirOf(host)} begins a cluster and has no write`,
+    ],
     steps: recoverSteps(facts),
     avoid: 'Do not let clients write: etcd skips every entry that the database seems to have.',
   };

@@ -9,7 +9,9 @@ import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
 import type { ServeFlag } from '../../settings/flags.ts';
 import { initialMembersOf, settingList, settingText } from '../../settings/launch.ts';
 import {
+  absenteesOf,
   clustersOf,
+  clusterToJoin,
   type ClusterView,
   endpointsOfOthers,
   hasStarted,
@@ -103,8 +105,31 @@ const FOREIGN_REQUEST_AGE_MS_MAX = 60_000;
 export const checkNewCluster: HostCheck = (facts) => {
   const { host, data, times, formerData } = facts;
   const isLate = times.sourceChangedMs > 0 && times.walCreatedMs > times.sourceChangedMs + FIRST_START_MS_MAX;
-  if (!data.isBootstrapped || knownMembersOf(facts).length > 1) return undefined;
+  if (!data.isBootstrapped) return undefined;
   const avoid = 'Do not join other members to this one, and do not let a backup of it replace an older one.';
+  const revision = Math.max(1, ownRevisionOf(facts));
+  const founders = absenteesOf(facts).flatMap(({ member, hasAnswered }) =>
+    hasAnswered && member.name !== '' && !hasStarted(member) ? member.peerUrls : [],
+  );
+  const ahead = facts.peers.find(
+    ({ url, metrics }) => founders.includes(url) && metrics && metrics.revision > revision,
+  );
+  if (ahead)
+    return {
+      summary: 'this cluster was founded empty, and one of its hosts has more data in another cluster',
+      proof: [
+        `${ahead.url} has never taken part in this cluster, and is at revision ${ahead.metrics!.revision}`,
+        `this member is at revision ${revision}`,
+      ],
+      steps: [
+        step(
+          `If that host has the right data, stop etcd on all other hosts, and rename member/ in their data directories. Then run etcdkit doctor on each, first on that of ${nameOfMember(ahead.member!)}.`,
+        ),
+      ],
+      avoid,
+      isCurrent: true,
+    };
+  if (knownMembersOf(facts).length > 1) return undefined;
   if (facts.nowMs - (facts.runs.at(-1)?.foreignRequestMs ?? Number.NaN) < FOREIGN_REQUEST_AGE_MS_MAX)
     return {
       summary: 'this member has founded a cluster of its own, but another cluster still calls it',
@@ -113,7 +138,6 @@ export const checkNewCluster: HostCheck = (facts) => {
       avoid,
       isCurrent: true,
     };
-  const revision = Math.max(1, ownRevisionOf(facts));
   if (formerData && formerData.revision > revision)
     return {
       summary: 'this member has founded a new cluster, although its former data lies in another directory',
@@ -293,9 +317,12 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
     : textOf(own) === advertised || own.concat(advertised).some(hasHostName)
       ? []
       : [`initial-cluster has ${textOf(own)} for ${name}, but it advertises ${advertised}`];
+  const isNew = settingText(settings, 'initial-cluster-state') === 'new';
+  if (!isNew && own && initial.size === 1)
+    problems.push('initial-cluster-state is existing, but initial-cluster names no other member');
   if (!cluster) return problems;
   if (!cluster.own) return [...problems, `${namesOf(cluster)} list no member with ${advertised}`];
-  if (settingText(settings, 'initial-cluster-state') === 'new')
+  if (isNew)
     return initialClusterId(facts) === cluster.id
       ? problems
       : [...problems, `initial-cluster-state is new, but cluster ${formatId(cluster.id)} exists`];
@@ -318,7 +345,7 @@ export const checkJoin: HostCheck = (facts) => {
     ([name, { text }]) => ['discovery', 'discovery-srv', 'discovery-endpoints'].includes(name) && text !== '',
   );
   if (facts.data.wal !== 'absent' || usesDiscovery || isRancher(facts.host)) return undefined;
-  const cluster = clustersOf(facts).find(({ own }) => own) ?? clustersOf(facts)[0];
+  const cluster = clusterToJoin(facts);
   const proof = joinProblems(facts, cluster);
   if (proof.length === 0) return withoutPeers(facts);
   return {
@@ -326,7 +353,10 @@ export const checkJoin: HostCheck = (facts) => {
     proof,
     steps: cluster
       ? replaceSteps(facts, cluster)
-      : [step(`Correct name or initial-cluster in ${settingsPlace(facts.host)}.`)],
+      : [
+          step(`Correct name or initial-cluster in ${settingsPlace(facts.host)}.`),
+          step('Check again', doctorCommand(facts)),
+        ],
     avoid:
       'Do not add the member a second time: each voter that never starts brings the cluster closer to losing its quorum.',
   };

@@ -10,7 +10,7 @@ import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.t
 import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
-import { clustersOf, knownMembersOf } from '../cluster.ts';
+import { clusterToJoin, knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
@@ -117,8 +117,7 @@ export const checkVersion: HostCheck = (facts) => {
   const { storageVersion, clusterVersion, downgrade } = data.schema ?? {};
   if (!version) return facts.isRunning ? undefined : notChecked('the version of etcd is unknown');
   // A member without data must join the cluster that answers.
-  const joined =
-    data.wal === 'used' ? undefined : (clustersOf(facts).find(({ own }) => own) ?? clustersOf(facts)[0]);
+  const joined = data.wal === 'used' ? undefined : clusterToJoin(facts);
   const marks = {
     [`the storage version in ${dataDirOf(host)}`]: storageVersion,
     [`the cluster version in ${dataDirOf(host)}`]: downgrade?.isEnabled
