@@ -270,7 +270,11 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const serving = withLoadedPorts(host, local.loaded?.host);
   const ownPeer = mayRun ? askOwnPeerPort(serving, access.peer) : undefined;
   const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
-  const guessedUrls = isAlone ? [...formerUrls, ...(machine?.callerUrls ?? [])] : undefined;
+  const mayBeWiped = !data.hasKeyWrites || (data.isBootstrapped && !mayRun);
+  const { callerUrls = [], neighbourUrls = [] } = machine ?? {};
+  const guessedUrls = isAlone
+    ? [...formerUrls, ...callerUrls, ...(mayBeWiped ? neighbourUrls : [])]
+    : undefined;
   const known = { host, data, ownUrls, storedUrls, guessedUrls, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();

@@ -33,6 +33,7 @@ const LISTEN_FLAGS = [
   'listen-client-http-urls',
   'listen-metrics-urls',
 ] as const;
+const ARP_INCOMPLETE = '0x0';
 const PORT_FLAGS = [...LISTEN_FLAGS, 'advertise-client-urls'] as const;
 
 /** A process other than this etcd. */
@@ -76,6 +77,8 @@ export interface MachineFacts {
   replacedVolumes: Mount[];
   /** Guessed peer URLs of the processes that are connected to the peer port. */
   callerUrls: string[];
+  /** Guessed peer URLs of the hosts that have lately exchanged packets with this one. */
+  neighbourUrls?: string[];
 }
 
 export const isUnspecified = (host: string): boolean => ['', '0.0.0.0', '::'].includes(host);
@@ -132,6 +135,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     detached: pid === undefined ? [] : findDetached(pid, host.kind === 'systemd' ? running : host, host.kind),
     replacedVolumes: findReplacedVolumes(host, running),
     callerUrls: callersOf(host, { sockets, owners }),
+    neighbourUrls: neighboursOf(host),
   };
 }
 
@@ -294,6 +298,19 @@ function callersOf(
     );
   });
   return [...new Set(urls)];
+}
+
+/** The calls of former peers to a closed port leave no socket, but keep them in the ARP table of its interface. */
+function neighboursOf({ settings }: Host): string[] {
+  const rows = (readProcessFile('/proc/net/arp') ?? '').split('\n').map((line) => line.split(/\s+/));
+  const interfaces = networkInterfaces();
+  return settingList(settings, 'initial-advertise-peer-urls').flatMap((url) => {
+    const own = URL.parse(url)?.hostname ?? '';
+    return rows.flatMap(([address, , flags, , , device = '']) => {
+      const isOnLink = interfaces[device]?.some((one) => one.address === own);
+      return isOnLink && flags !== ARP_INCOMPLETE ? url.replace(own, address!) : [];
+    });
+  });
 }
 
 /** Returns the version of the image, or runs `etcd --version`. The program of another machine is not run. */
