@@ -12,6 +12,8 @@ import { formatId } from '../format/ids.ts';
 import { dialUrlOf } from '../host/certificates.ts';
 import { hasAlarm } from '../host/doctor/checks/data.ts';
 import {
+  absenteesOf,
+  hasBareQuorum,
   knownMembersOf,
   nameOfMember,
   ownClusterOf,
@@ -98,9 +100,17 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
     await addHashes(facts, gathering, context);
   if (facts.isRunning) await addRevisionGap(facts, gathering);
+  if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return withoutKeys(reportOf(facts, diagnose(facts)));
+}
+
+/** Returns whether a running member fails a read or a hash, and no check shows why. */
+function failsWhileRunning(facts: HostFacts): boolean {
+  const { isRunning, data, own, hashes } = facts;
+  const fails = !own.health?.isHealthy || hashes?.has(ownIdOf(facts)!) === false;
+  return isRunning && fails && data.wal === 'used' && diagnose(facts).causes.length === 0;
 }
 
 /** A template can put a key in the place of its path, as PEM or as base64 of that. A slip in the YAML can add a token to a path. Any text may quote such a path. */
@@ -147,6 +157,8 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
   const [cluster, ownId, isAlarmed] = [ownClusterOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const isLarge = (facts.data.sizeBytes ?? 0) > HASHED_BYTES_MAX;
   if (!cluster || ownId === undefined || (isLarge && facts.isRunning && !isAlarmed)) return;
+  // A hash reads every page, so it can stall a member with unnoticed damage.
+  if (facts.own.health?.isHealthy && hasBareQuorum(facts) && absenteesOf(facts).length > 0) return;
   const revisions = [
     facts.own.metrics?.revision ?? facts.data.revision,
     ...cluster.peers.map(({ metrics }) => metrics?.revision),

@@ -155,6 +155,19 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
   });
 }
 
+/** Returns whether this member has a leader, and its cluster would lose the quorum without it or any other voter. */
+export function hasBareQuorum(facts: HostFacts): boolean {
+  const cluster = ownClusterOf(facts);
+  if (!cluster || cluster.own?.isLearner || !facts.own.metrics?.hasLeader) return false;
+  const voters = cluster.peers.filter(
+    ({ member, metrics }) => !member!.isLearner && metrics?.hasLeader !== false,
+  );
+  return (
+    cluster.members.filter(({ isLearner }) => !isLearner).length > 1 &&
+    voters.length < quorumOf(cluster.members)
+  );
+}
+
 export const hasAnsweringLeader = ({ peers }: ClusterView): boolean =>
   peers.some(({ metrics }) => metrics?.isLeader);
 
@@ -178,6 +191,10 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
     if (cutOff && !hasAnsweringLeader(cluster))
       return `${nameOfMember(voter)} has no connection to ${nameOfMember(cutOff)}, so they may need this member as their leader`;
   }
+  const learner = cluster.members.find((one) => one.isLearner && one !== cluster.own);
+  // A second voter that fails to start ends the quorum, and by default a cluster admits only one learner.
+  if (learner && voters.length === 1 && !cluster.own)
+    return `the learner ${nameOfMember(learner)} must first be promoted or removed`;
   return voters.length < quorumOf(cluster.members)
     ? 'the others are not a quorum without this member'
     : undefined;

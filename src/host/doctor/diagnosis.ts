@@ -7,7 +7,7 @@ import * as quorum from './checks/quorum.ts';
 import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
 import type { HostFacts } from './facts.ts';
-import { holdSteps, step, stepsFor, strandedWalSteps, wouldFoundCluster } from './remedies.ts';
+import { guardQuorum, holdSteps, step, stepsFor, strandedWalSteps, wouldFoundCluster } from './remedies.ts';
 
 /**
  * - `start`: etcd cannot start with the fault. While it still serves, the fault is only a warning.
@@ -217,7 +217,7 @@ function runChecks(facts: HostFacts): Diagnosis {
         proof: [...new Set(fault.proof)],
         steps: stepsFor(facts.host, [
           ...(WAL_LOSSES.includes(id) ? strandedWalSteps(facts) : []),
-          ...fault.steps,
+          ...guardQuorum(facts, fault.steps),
         ]),
       });
     }

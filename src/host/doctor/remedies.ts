@@ -14,6 +14,7 @@ import {
   type ClusterView,
   endpointsOfOthers,
   evidenceOfLaterWrites,
+  hasBareQuorum,
   hasStarted,
   hasWritesOfOtherCluster,
   isOfOtherCluster,
@@ -127,6 +128,15 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
     ? 'A restore begins a new cluster. Run etcdkit doctor on the other hosts. Start etcd only when all members of the old cluster are stopped, and each restored member has its data in place'
     : `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
   return [conditionalStep(text, ...(facts.host.service?.start ?? []))];
+}
+
+/** Makes the steps conditional from the one that stops etcd, if the cluster would stop with it. */
+export function guardQuorum(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
+  const at = steps.findIndex(({ commands }) => commands.some((one) => one === facts.host.service?.stop[0]));
+  if (at < 0 || !hasBareQuorum(facts)) return steps;
+  const condition =
+    'The cluster has no quorum without this member. First repair or add another member, and check again. Go on only to accept an outage.';
+  return [...steps.slice(0, at), ...underCondition(condition, steps.slice(at))];
 }
 
 /** Turns the commands that would act on this machine into text, if the files are those of another one. */

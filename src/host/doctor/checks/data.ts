@@ -83,6 +83,8 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
       : [];
   return {
     summary: `the ${part} is damaged or missing`,
+    // The files of a running member are checked only after it has failed.
+    isCurrent: true,
     proof: [...found.slice(0, FINDINGS_SHOWN).map(({ message }) => message), ...more],
     steps: [
       ...(part === 'WAL' && facts.data.wal === 'absent'
@@ -270,8 +272,14 @@ export const checkDivergence: HostCheck = (facts) => {
   if (!differs && !isAlarmed) {
     const isCompared = (id: bigint | undefined): boolean => hashes.some(([one]) => one === id);
     if (members.length === 1 || !facts.isRunning) return undefined;
-    if (!isCompared(ownId) || !cluster?.peers.every(({ member }) => isCompared(member!.id)))
-      return notChecked('the hashes of the members were not all compared');
+    const lacking = members.filter(
+      ({ id }) => !isCompared(id) && (id === ownId || cluster?.peers.some(({ member }) => member!.id === id)),
+    );
+    if (hashes.length === 0) return notChecked('the hashes of the members were not compared');
+    if (lacking.length > 0)
+      return notChecked(
+        `there is no hash of ${joinWithAnd(lacking.map(nameOfMember))}; run etcdkit doctor --timeout 10s there`,
+      );
     const silent = namesWithoutClientPort(facts);
     return silent
       ? notChecked(`the revision of ${silent} is unknown, because its client port has not answered`)
