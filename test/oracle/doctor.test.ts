@@ -446,7 +446,7 @@ for (const version of ['3.5', '3.6'] as const)
         const report = await examine(a);
         assert.deepEqual(report.causes, ['data-detached'], report.text);
         await runAsPrinted(a, (await a.shell(doctorOf(a))).stdout.split(/^WARNING/m)[0]!);
-        assert.match((await a.shell('etcdkit kv get backup.db last')).stdout, /acknowledged/);
+        assert.match((await a.shell('etcdkit kv get backup-*.db last')).stdout, /acknowledged/);
       },
     );
 

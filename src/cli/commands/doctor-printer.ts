@@ -19,7 +19,7 @@ function stepsText(steps: readonly RemedyStep[]): string {
     const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', lines.length > 0 ? `${text}:` : text);
     return heading + lines.map((line) => `     ${line}\n`).join('');
   });
-  const commandCount = steps.flatMap(({ commands }) => commands).length;
+  const commandCount = steps.flatMap((one) => one.conditionalCommands ?? one.commands).length;
   return `${commandCount > 2 ? 'Run these in order, and stop if a command fails.\n' : ''}${texts.join('')}`;
 }
 

@@ -198,9 +198,12 @@ export function changeSteps(
   ];
 }
 
-/** Returns a suffix that makes the name of a directory unique. */
-export const suffixOf = ({ nowMs }: HostFacts): string =>
-  `.old-${new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}`;
+/** Returns the time for the name of a new file, so that no command takes the file of an earlier remedy. */
+export const timeInName = ({ nowMs }: HostFacts): string =>
+  new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '');
+
+export const suffixOf = (facts: HostFacts): string => `.old-${timeInName(facts)}`;
+export const rescuedNameOf = (facts: HostFacts): string => `rescued-${timeInName(facts)}.db`;
 
 /** Renames the data within its file system. etcd ignores other names in its data directory. */
 export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
@@ -407,20 +410,21 @@ export function recoverSteps(facts: HostFacts): RemedyStep[] {
     ...stopSteps(facts),
     step(
       'Save what is left. Add any backups to the command. If it exits with 3, read what is lost, and go on',
-      `etcdkit recover ${dataDir}${flags} -o rescued.db`,
+      `etcdkit recover ${dataDir}${flags} -o ${rescuedNameOf(facts)}`,
     ),
     restoreStep(facts),
   ];
 }
 
-/** Returns the step that restores `rescued.db`, for these members or else for all of the old ones. */
-export function restoreStep({ host }: HostFacts, members?: readonly Member[]): RemedyStep {
+/** Returns the step that restores the rescued file, for these members or else for all of the old ones. */
+export function restoreStep(facts: HostFacts, members?: readonly Member[]): RemedyStep {
+  const { host } = facts;
   const listed = members?.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`));
   // k3s and RKE2 restore a single member by themselves.
   const cluster =
     listed?.length && !isRancher(host) ? ` --initial-cluster ${argument(listed.join(','))}` : '';
   return step(
     `Restore it${members ? ' as a new cluster of the remaining members' : ''}. The output has the remaining steps`,
-    `etcdkit restore rescued.db --all-members out --old-data-dir ${pathArgument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
+    `etcdkit restore ${rescuedNameOf(facts)} --all-members out-${timeInName(facts)} --old-data-dir ${pathArgument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
   );
 }

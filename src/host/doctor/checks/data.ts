@@ -41,6 +41,7 @@ import {
   step,
   stopSteps,
   suffixOf,
+  timeInName,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -120,13 +121,14 @@ export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
 
 /** Returns the step that saves the data of a running etcd whose database may have left its path. */
 function saveStep(facts: HostFacts, database: DetachedFile | undefined): RemedyStep {
+  const file = `backup-${timeInName(facts)}.db`;
   // Older releases of etcd open the path of the database again for a backup.
   return !database
-    ? step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save backup.db`)
+    ? step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save ${file}`)
     : step(
         'Stop all clients of etcd, and copy its open database. A restore of that needs --skip-hash-check',
-        `sleep 1; cp ${database.link} backup.db`,
-        'etcdkit verify backup.db',
+        `sleep 1; cp ${database.link} ${file}`,
+        `etcdkit verify ${file}`,
       );
 }
 

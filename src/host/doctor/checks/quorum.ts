@@ -16,7 +16,7 @@ import {
   quorumOf,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { restoreStep, step, stopSteps, underCondition } from '../remedies.ts';
+import { rescuedNameOf, restoreStep, step, stopSteps, underCondition } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
@@ -115,7 +115,7 @@ export const checkQuorum: HostCheck = (facts) => {
     ),
     ...copySteps,
     ...stopSteps(facts),
-    step('Write a backup', `${recover} --keep-tail -o rescued.db`),
+    step('Write a backup', `${recover} --keep-tail -o ${rescuedNameOf(facts)}`),
     restoreStep(facts, remaining),
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
   ]);
