@@ -112,11 +112,12 @@ function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promis
       const { revision } = await readKeys(client, [sample[0]?.key ?? Uint8Array.of(0)]);
       const keys = sample.map(({ key }) => key);
       const found = await inParts(keys, async (part) => (await readKeys(client, part)).found);
-      const difference = input.isDirectory
-        ? await findDifference(client, { sample, directory, state, revision })
-        : undefined;
-      const verdict =
-        difference ?? judgeByKeys(sample, found, state.revision) ?? (await judgeByMembers(client, state));
+      const byKeys = judgeByKeys(sample, found, state.revision);
+      const difference =
+        input.isDirectory || !byKeys
+          ? await findDifference(client, { sample, directory, state, revision })
+          : undefined;
+      const verdict = difference ?? byKeys ?? (await judgeByMembers(client, state));
       return {
         endpoint: client.endpoints.join(','),
         ...verdict,
@@ -136,7 +137,7 @@ interface MemberState {
 }
 
 /**
- * A member of the cluster has a state that the cluster had, so both are compared at the member's revision. Returns
+ * A member or a backup has a state that its cluster had, so both are compared at the input's revision. Returns
  * undefined if they agree, or if that revision is compacted.
  */
 async function findDifference(
