@@ -33,6 +33,8 @@ export interface PairFile extends CertificateFile {
   role: 'server' | 'peer' | 'peer client' | 'API server' | 'operator';
   keyPath: string;
   pem?: KeyPair;
+  /** The first certificate of the file, also if the key is unusable. */
+  leaf: X509Certificate | undefined;
   /** The CAs with which the user of the pair checks the other side. */
   authorities: CertificateFile | undefined;
 }
@@ -70,7 +72,8 @@ function readPairFile(
   const authorities = caPath
     ? { path: caPath, ...readWith([caPath], () => ({ certificates: readAuthorities(caPath) })) }
     : undefined;
-  return { role, path, keyPath, authorities, ...pair };
+  const [leaf] = readWith([path], () => ({ certificates: readAuthorities(path) })).certificates;
+  return { role, path, keyPath, leaf, authorities, ...pair };
 }
 
 /** Go parses only the leaf of a key pair. */

@@ -3,7 +3,7 @@
  * silent peers cost one timeout. Nothing is written or locked.
  */
 import { existsSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
@@ -22,7 +22,6 @@ import { chainTo, clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from 
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
-import { PKI } from '../readers/static-pod.ts';
 import { isKnownTo } from '../settings/known-flags.ts';
 import {
   type EtcdSettings,
@@ -246,7 +245,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   });
   const { formerUrls, ...nearby } = readNearby(times, data);
   const local = {
-    hasCaKey: existsSync(host.root.resolve(`${PKI}/ca.key`)),
+    hasCaKey: pairs.some(({ path }) => existsSync(join(dirname(path), 'ca.key'))),
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
     revocationLists: readRevocationLists(host),

@@ -201,7 +201,7 @@ export function readStoppedPod(root: Root): Host[] {
     : [];
 }
 
-const hostOfUrl = (url: string): string => URL.parse(url)?.hostname.replaceAll(/[[\]]/g, '') ?? url;
+export const hostOfUrl = (url: string): string => URL.parse(url)?.hostname.replaceAll(/[[\]]/g, '') ?? url;
 
 function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Host {
   const read = readPodProgram(root.read(path) ?? '', 'etcd', root);

@@ -1,7 +1,7 @@
 /** Checks of the certificates and keys. */
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { basename } from 'node:path';
+import { basename, dirname, join, relative } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import {
@@ -9,19 +9,22 @@ import {
   hasUnknownCriticalExtension,
   hasWeakSignature,
 } from '../../../format/tls/extensions.ts';
-import { isForHost } from '../../../format/tls/names.ts';
+import { addressesOf, dnsNamesOf, isForHost } from '../../../format/tls/names.ts';
 import { formatMinor, knownVersion } from '../../../store/versions.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { isRancher } from '../../host.ts';
+import { hostOfUrl, PKI } from '../../readers/static-pod.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { initialMembersOf, isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf, quorumOf } from '../cluster.ts';
 import type { HostFacts, Peer } from '../facts.ts';
+import { isUnspecified } from '../machine.ts';
 import { type RemedyStep, restartSteps, settingsPlace, startSteps, step } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const WARNING_DAYS = 30;
+const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '0:0:0:0:0:0:0:1'];
 
 /** The name of each pair's files in kubeadm, and its name in kubeadm's commands. */
 const KUBEADM_PAIRS: Readonly<Record<PairFile['role'], readonly [file: string, name: string]>> = {
@@ -49,18 +52,43 @@ function hasPeers(facts: HostFacts): boolean {
 const isIdle = (pair: PairFile, facts: HostFacts): boolean =>
   pair.role === 'operator' || (isOfPeers(pair) && !hasPeers(facts));
 
-/** Without a configuration, kubeadm issues certificates for the address of the default route. */
-function kubeadmConfigOf(facts: HostFacts): string {
+/** Returns kubeadm's `certificatesDir` as a path of the host, unless it is the default. */
+function customCertDirOf({ host: { root } }: HostFacts, { role, path }: PairFile): string | undefined {
+  const directory = role === 'API server' ? dirname(path) : dirname(dirname(path));
+  return directory === root.resolve(dirname(PKI)) ? undefined : join('/', relative(root.path, directory));
+}
+
+function certDirFlag(facts: HostFacts, pair: PairFile): string {
+  const directory = customCertDirOf(facts, pair);
+  return directory === undefined ? '' : ` --cert-dir ${pathArgument(directory)}`;
+}
+
+/** Without a configuration, kubeadm issues a certificate only for the host name and the address of the default route. */
+function kubeadmConfigOf(facts: HostFacts, pair: PairFile): string {
   const [url = ''] = settingList(facts.host.settings, 'initial-advertise-peer-urls');
-  const address = URL.parse(url)?.hostname.replaceAll(/[[\]]/g, '') ?? '';
-  if (isIP(address) === 0 || address.startsWith('127.')) return '';
-  const config = {
-    apiVersion: 'kubeadm.k8s.io/v1beta3',
-    kind: 'InitConfiguration',
-    localAPIEndpoint: { advertiseAddress: address },
-    nodeRegistration: { name: ownNameOf(facts) },
-  };
-  return ` --config <(echo ${argument(JSON.stringify(config))})`;
+  const [address, name, { leaf, role }] = [hostOfUrl(url), ownNameOf(facts), pair];
+  // The names of another host's certificate are not kept.
+  const isOwn = leaf && [address, name].some((one) => isForHost(leaf, one));
+  const kept = isOwn ? [...dnsNamesOf(leaf), ...addressesOf(leaf)] : [];
+  const isUsable = isIP(address) > 0 && !address.startsWith('127.');
+  const implied = [...LOOPBACK_NAMES, name, ...(isUsable ? [address] : [])];
+  const names = [...new Set([...calledHostsOf(facts, pair), ...kept])].filter(
+    (one) => !implied.includes(one),
+  );
+  if (!isUsable && names.length === 0) return certDirFlag(facts, pair);
+  const documents = [
+    {
+      kind: 'InitConfiguration',
+      ...(isUsable && { localAPIEndpoint: { advertiseAddress: address } }),
+      nodeRegistration: { name },
+    },
+    {
+      kind: 'ClusterConfiguration',
+      certificatesDir: customCertDirOf(facts, pair),
+      etcd: { local: { [role === 'server' ? 'serverCertSANs' : 'peerCertSANs']: names } },
+    },
+  ].map((one) => argument(JSON.stringify({ apiVersion: 'kubeadm.k8s.io/v1beta3', ...one })));
+  return ` --config <(printf '%s\\n' ${documents.join(' --- ')})`;
 }
 
 /** Returns the steps that issue the pairs again. `renew` keeps the names of a certificate, and `create` takes them from the host. */
@@ -97,11 +125,11 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
   }
   const commands = unique.flatMap(({ path, keyPath }, at) =>
     how === 'renew'
-      ? `kubeadm certs renew ${names[at]}`
+      ? `kubeadm certs renew ${names[at]}${certDirFlag(facts, unique[at]!)}`
       : [
           `for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do test ! -e "$file" || mv -b "$file" "$file.old"; done`,
           // A running etcd needs the old pair back if kubeadm fails.
-          `kubeadm init phase certs ${names[at]}${kubeadmConfigOf(facts)} || { for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do mv "$file.old" "$file"; done; false; }`,
+          `kubeadm init phase certs ${names[at]}${kubeadmConfigOf(facts, unique[at]!)} || { for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do mv "$file.old" "$file"; done; false; }`,
         ],
   );
   const api = unique.some(({ role }) => role === 'API server')
@@ -111,7 +139,7 @@ function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' |
     ? []
     : [
         step(
-          'This host lacks pki/etcd/ca.key, which kubeadm needs. If the CA is external, issue the files there instead.',
+          'This host lacks the file ca.key of etcd, which kubeadm needs. If the CA is external, issue the files there instead.',
         ),
       ];
   return [
@@ -320,19 +348,24 @@ function currentPeerUrls(facts: HostFacts): string[] {
   return known.some((url) => local.includes(url)) ? known : advertised;
 }
 
-function wrongNames(facts: HostFacts): Mismatch[] {
-  const { settings } = facts.host;
+/** Returns the hosts for which the certificate of a pair must be valid. */
+function calledHostsOf(facts: HostFacts, { role }: PairFile): string[] {
   const urlsByRole = {
-    server: [...settingList(settings, 'advertise-client-urls'), ...(facts.machine?.clientUrls ?? [])],
+    server: [
+      ...settingList(facts.host.settings, 'advertise-client-urls'),
+      ...(facts.machine?.clientUrls ?? []),
+    ],
     peer: hasPeers(facts) ? currentPeerUrls(facts) : [],
   };
+  const urls = role === 'server' || role === 'peer' ? urlsByRole[role] : [];
+  const hosts = urls.filter((url) => url.startsWith('https:') && URL.canParse(url)).map(hostOfUrl);
+  return [...new Set(hosts)].filter((host) => !isUnspecified(host));
+}
+
+function wrongNames(facts: HostFacts): Mismatch[] {
   return facts.pairs.flatMap((pair) => {
     const [leaf] = pair.certificates;
-    const urls = pair.role === 'server' || pair.role === 'peer' ? urlsByRole[pair.role] : [];
-    const hosts = urls.filter((url) => url.startsWith('https:')).map((url) => URL.parse(url)?.hostname ?? '');
-    const lacking = [...new Set(hosts)].filter(
-      (host) => leaf && !['0.0.0.0', '[::]', ''].includes(host) && !isForHost(leaf, host),
-    );
+    const lacking = calledHostsOf(facts, pair).filter((host) => leaf && !isForHost(leaf, host));
     return lacking.map((host) => ({
       pair,
       text: `${pair.path} is for ${leaf!.subjectAltName ?? 'no name'}, but ${pair.role === 'peer' ? 'its peers' : 'its clients'} call ${host}`,
