@@ -30,7 +30,7 @@ export interface LoggedRun {
 const START = /"msg":"Running: "|etcdmain: etcd Version: /;
 const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
 const FATAL =
-  /"level":"(?:fatal|panic)"|level=fatal|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
+  /"level":"(?:fatal|panic)"|level=fatal|failed to verify flags|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
 const FOREIGN_REQUEST = /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster/;
 const ERROR = /"level":"(?:error|warn)".*"error":"|level=error| E \| /;
 
@@ -46,10 +46,19 @@ export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun
   }
 }
 
-async function textsOf({ log, root, settings, view }: Host, timeoutMs: number): Promise<string[]> {
-  const outputs = settingList(settings, 'log-outputs').filter((output) => output.includes('/'));
-  const file = outputs.map((output) => localPathIn(view, output)).find(isFile);
-  if (file !== undefined) return [tailOf(file)];
+/** Returns the existing files in `log-outputs`. */
+export function logFilesOf({ settings, view }: Host): string[] {
+  const outputs = settingList(settings, 'log-outputs').filter(
+    (output) => output.includes('/') && !/^\/(?:dev|proc)\//.test(output),
+  );
+  return outputs.map((output) => localPathIn(view, output)).filter(isFile);
+}
+
+async function textsOf(host: Host, timeoutMs: number): Promise<string[]> {
+  const { log, root } = host;
+  const [file] = logFilesOf(host);
+  const tail = file && tailOf(file);
+  if (tail) return [tail];
   if (!log) return [];
   if ('unit' in log) {
     const args = ['-u', log.unit, '-o', 'cat', '-n', `${JOURNAL_LINES}`, '--no-pager'];

@@ -82,7 +82,8 @@ export class Root {
   }
 }
 
-function linkAt(path: string): string | undefined {
+/** Returns the target of a symbolic link, or undefined for any other path. */
+export function linkAt(path: string): string | undefined {
   try {
     return lstatSync(path).isSymbolicLink() ? readlinkSync(path) : undefined;
   } catch {

@@ -57,6 +57,7 @@ import {
   type Denial,
   type DiskSpace,
   type FileTimes,
+  findBrokenLinks,
   findDenials,
   findMissingFiles,
   findUncreatable,
@@ -106,6 +107,7 @@ export interface HostFacts {
   hasCaKey: boolean;
   denials: Denial[];
   missingFiles: string[];
+  brokenLinks: ReturnType<typeof findBrokenLinks>;
   revocationLists: RevocationList[];
   /** The same for the running process, which ignores later edits of its settings and CA files. */
   loaded:
@@ -246,6 +248,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const { formerUrls, ...nearby } = readNearby(times, data);
   const local = {
     hasCaKey: pairs.some(({ path }) => existsSync(join(dirname(path), 'ca.key'))),
+    brokenLinks: findBrokenLinks(host),
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
     revocationLists: readRevocationLists(host),

@@ -1,12 +1,21 @@
 /** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, readFileSync, type Stats, statfsSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { listensWithTls, type PairFile } from '../certificates.ts';
-import { dataDirOf, type Host, hostWalDirOf, localPathIn, settingPath } from '../host.ts';
-import type { Account } from '../root.ts';
+import {
+  dataDirOf,
+  etcdDataDirOf,
+  type Host,
+  hostWalDirOf,
+  localPathIn,
+  mountOf,
+  settingPath,
+} from '../host.ts';
+import { logFilesOf } from '../log.ts';
+import { type Account, linkAt } from '../root.ts';
 import { settingList } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
@@ -27,6 +36,7 @@ export interface Denial {
   owner: string;
   /** Whether the mode gives the group any permission. */
   isShared: boolean;
+  ownerUid: number;
 }
 
 function statIfVisible(path: string): Stats | undefined {
@@ -63,6 +73,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     ['data', ['r', 'w', 'x'], directories],
     ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
     ['file', ['r'], files],
+    ['file', ['w'], logFilesOf(host)],
   ];
   const isHandedOver = (path: string): boolean =>
     stateDirectory !== undefined &&
@@ -80,6 +91,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
             part,
             permission,
             owner: `${stat.uid}:${stat.gid} with mode ${(stat.mode & 0o777).toString(8)}`,
+            ownerUid: stat.uid,
             isShared: (stat.mode & 0o070) !== 0,
           }
         : [];
@@ -96,6 +108,20 @@ export function findUncreatable(host: Host): string[] {
     if (stateDirectory !== undefined && `${path}/`.startsWith(`${stateDirectory}/`)) return [];
     const parent = nearestExisting(path);
     return isGranted(statSync(parent), account, 'w') || isGrantedByAcl(parent, account, 'w') ? [] : path;
+  });
+}
+
+/** Returns the links among the files of a pod whose targets its container lacks. */
+export function findBrokenLinks({ view, settings }: Host): Array<{ path: string; target: string }> {
+  const member = join(etcdDataDirOf(settings), 'member');
+  const files = [...settings.values].flatMap(([name, { text }]) => (name.endsWith('-file') ? text : []));
+  return [member, join(member, 'snap'), join(member, 'wal'), ...files].flatMap((inside) => {
+    if (!mountOf(view, dirname(inside))) return [];
+    const path = join(localPathIn(view, dirname(inside)), basename(inside));
+    const target = linkAt(path);
+    const isBroken =
+      target !== undefined && !mountOf(view, resolve(view.workingDirectory, dirname(inside), target));
+    return isBroken ? { path, target } : [];
   });
 }
 

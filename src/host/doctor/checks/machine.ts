@@ -53,8 +53,6 @@ export const checkPermissions: HostCheck = (facts) => {
       ? undefined
       : notChecked(`${facts.data.accessError}; run this as root`);
   const { uid, gids } = host.account!;
-  const pathsOf = (part: string): string[] =>
-    denials.filter((one) => one.part === part).map(({ path }) => pathArgument(path));
   // The data directory can also hold the files of other programs.
   const dataDir = dataDirOf(host);
   const denied = denials.filter(({ part }) => part === 'data').map(({ path }) => `${path}/`);
@@ -63,17 +61,19 @@ export const checkPermissions: HostCheck = (facts) => {
     .filter((tree) => denied.some((path) => path.startsWith(`${tree}/`)))
     .map(pathArgument)
     .join(' ');
-  const files = pathsOf('file').join(' ');
-  // A mode for all users could expose the keys that only such a directory protects.
-  const enter = ({ path, isShared }: Denial): string[] =>
-    isShared
-      ? [`setfacl -m u:${uid}:x ${pathArgument(path)}`]
-      : [`chgrp ${gids[0]} ${pathArgument(path)}`, `chmod g+x ${pathArgument(path)}`];
+  // Another user keeps its file. A mode for all users could expose keys.
+  const grant = ({ path, part, permission, isShared, ownerUid }: Denial): string[] => {
+    const file = pathArgument(path);
+    if (ownerUid === uid || (part === 'file' && ownerUid === 0))
+      return [`chown ${uid} ${file}`, `chmod u+${permission} ${file}`];
+    return isShared
+      ? [`setfacl -m u:${uid}:${permission} ${file}`]
+      : [`chgrp ${gids[0]} ${file}`, `chmod g+${permission} ${file}`];
+  };
   const commands = [
-    ...denials.filter(({ part }) => part === 'parent').flatMap(enter),
+    ...denials.filter(({ part }) => part !== 'data').flatMap(grant),
     ...(top ? [`chown ${uid}:${gids[0]} ${top}`, `chmod u+rwx ${top}`] : []),
     ...(trees ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`] : []),
-    ...(files ? [`chown ${uid} ${files}`, `chmod u+r ${files}`] : []),
   ];
   return {
     summary: 'the user of etcd may not use its files',

@@ -176,6 +176,9 @@ export const checkSettings: HostCheck = (facts) => {
   const proof = [
     ...(fatal?.map(({ message }) => message) ?? launchErrorsOf(host.settings)),
     ...unmountedPaths(host, ['cert-file', 'key-file', 'peer-cert-file', 'peer-key-file']),
+    ...facts.brokenLinks.map(
+      ({ path, target }) => `${path} is a link to ${target}, which is on no volume of the pod`,
+    ),
     ...(['data-dir', 'wal-dir'] as const)
       .filter((name) => settingText(host.settings, name) !== '')
       .filter((name) => mountOf(host.view, settingText(host.settings, name))?.isReadOnly)
