@@ -127,7 +127,7 @@ const CHECKS = [
     'nested-restore',
     'entries-lost',
   ],
-  ['not-loaded', 'warning', settings.checkUnloadedPorts],
+  ['not-loaded', 'warning', settings.checkUnloadedSettings],
   [
     'peer-down',
     'warning',

@@ -31,6 +31,7 @@ import {
   settingText,
 } from '../settings/launch.ts';
 import {
+  findOutdatedProcess,
   type MachineFacts,
   readHostVersion,
   readMachine,
@@ -100,6 +101,8 @@ export interface MemberRevision {
 
 export interface HostFacts {
   host: Host;
+  /** The files of the unit, if they no longer describe its etcd. `host` is then the running process. */
+  editedHost?: Host;
   nowMs: number;
   version: MinorVersion | undefined;
   pairs: PairFile[];
@@ -202,7 +205,7 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
   const endMs = Date.now() + REPEAT_MS_MAX;
   for (;;) {
     const facts = await gatherOnce(host, options);
-    const after = facts.machine && (await readMachine(host));
+    const after = facts.machine && (await readMachine(facts.host));
     if (!after || haveSameProcesses(facts.machine!, after)) return facts;
     if (Date.now() < endMs && !options.signal?.aborted) continue;
     const machine = {
@@ -225,6 +228,9 @@ function haveSameProcesses(a: MachineFacts, b: MachineFacts): boolean {
 
 async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts> {
   const machine = host.root.isForeign ? undefined : await readMachine(host);
+  const running = findOutdatedProcess(host, machine);
+  if (running)
+    return { ...(await gatherOnce({ ...running, clients: host.clients }, options)), editedHost: host };
   const pairs = readPairFiles(host);
   const paths = { memberDir: join(dataDirOf(host), MEMBER_DIRECTORY), walDir: hostWalDirOf(host) };
   const summary = readMemberSummary(paths);

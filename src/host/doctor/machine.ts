@@ -23,7 +23,7 @@ import {
 import { findProgram, passesArguments } from '../program.ts';
 import { readMemberProcess } from '../readers/process.ts';
 import { apiServerOf } from '../readers/static-pod.ts';
-import { Root } from '../root.ts';
+import { linkAt, Root } from '../root.ts';
 import type { ServeFlag } from '../settings/flags.ts';
 import { type EtcdSettings, settingList, settingText } from '../settings/launch.ts';
 
@@ -216,6 +216,20 @@ export function readRunningHost(pid: number): Host | undefined {
     if (error instanceof ToolError) return undefined;
     throw error;
   }
+}
+
+/** Returns the etcd that the host's unit runs, if it has other data or other ports than the files now name. */
+export function findOutdatedProcess(
+  { root, log }: Host,
+  machine: MachineFacts | undefined,
+): Host | undefined {
+  if (!machine || machine.pid !== undefined || !log || !('unit' in log)) return undefined;
+  // systemd gives each start of a unit an id, and passes it to the process.
+  const id = linkAt(`${root.resolve('/run/systemd/units')}/invocation:${log.unit}.service`);
+  const isOfUnit = ({ pid }: Holder): boolean =>
+    readProcessFile(`/proc/${pid}/environ`)?.split('\0').includes(`INVOCATION_ID=${id}`) ?? false;
+  const holder = [...machine.portHolders, ...machine.lockHolders].find(isOfUnit);
+  return holder && readRunningHost(holder.pid!);
 }
 
 /** Returns the flags of ports that were edited since the start of the running etcd. */

@@ -253,15 +253,22 @@ export const checkForcedCluster: HostCheck = (facts) => {
   };
 };
 
-export const checkUnloadedPorts: HostCheck = ({ host, loaded }) => {
-  const flags = loaded ? listUnloadedPorts(host, loaded.host) : [];
-  if (flags.length === 0) return undefined;
+export const checkUnloadedSettings: HostCheck = (facts) => {
+  const { editedHost: host = facts.host, loaded } = facts;
+  if (!loaded) return undefined;
   const valueIn = ({ settings }: Host, flag: ServeFlag): string => settingText(settings, flag) || 'none';
+  const edits = listUnloadedPorts(host, loaded.host).map((flag) => [
+    flag,
+    valueIn(host, flag),
+    valueIn(loaded.host, flag),
+  ]);
+  const hasMoved = dataDirOf(host) !== dataDirOf(facts.host);
+  if (hasMoved) edits.unshift(['data-dir', dataDirOf(host), dataDirOf(facts.host)]);
+  if (edits.length === 0) return undefined;
   return {
-    summary: 'etcd will use other ports after its next start',
-    proof: flags.map(
-      (flag) => `${flag} is now ${valueIn(host, flag)}, but it runs with ${valueIn(loaded!.host, flag)}`,
-    ),
+    summary: `etcd will use ${hasMoved ? 'another data directory' : 'other ports'} after its next start`,
+    proof: edits.map(([flag, edited, used]) => `${flag} is now ${edited}, but it runs with ${used}`),
+    ...(hasMoved && { avoid: 'Do not start etcd on that directory before its current data is there.' }),
     steps: [step(`Unless that is intended, undo the edit in ${settingsPlace(host)}.`)],
   };
 };
