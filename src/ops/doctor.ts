@@ -21,7 +21,7 @@ import {
   ownNameOf,
   ownRevisionOf,
 } from '../host/doctor/cluster.ts';
-import { diagnose, type Diagnosis, explainsExit } from '../host/doctor/diagnosis.ts';
+import { diagnose, type Diagnosis, explainsExit, unexplainedErrorOf } from '../host/doctor/diagnosis.ts';
 import {
   accessOf,
   askHashes,
@@ -65,6 +65,8 @@ export interface DoctorReport extends Diagnosis {
   clusterId: string | undefined;
   /** Number of members, or 0 if it is unknown. */
   memberCount: number;
+  /** The error at which etcd has exited, if none of the causes would end it. */
+  unexplainedError?: string | undefined;
   /** Set for the verdict `UNDECIDED`: what is known, the last error of the log, and what to do next. */
   undecided?: { facts: string[]; lastError: string | undefined; steps: RemedyStep[] };
 }
@@ -249,6 +251,7 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
     memberId,
     clusterId,
     memberCount: knownMembersOf(facts).length,
+    unexplainedError: unexplainedErrorOf(facts, diagnosis),
     ...(diagnosis.verdict === 'UNDECIDED' && { undecided: undecidedOf(facts) }),
   };
 }

@@ -60,6 +60,8 @@ export function doctorText(report: DoctorReport): string {
   }
   for (const [at, cause] of causes.entries())
     text += (at === 0 ? '' : `\n${wrapped('ALSO: ', cause.summary)}`) + causeText(cause);
+  if (report.unexplainedError !== undefined)
+    text += `\nALSO: etcd has exited, and no check shows why\n${labelled('last error', [report.unexplainedError])}`;
   for (const warning of warnings) text += `\n${wrapped('WARNING: ', warning.summary)}${causeText(warning)}`;
   const reasons = [...new Set(notChecked.map(({ reason }) => reason))];
   const lines = reasons.map(
@@ -95,7 +97,11 @@ export function doctorEntry(report: DoctorReport): ReportEntry {
     { json: 'running', field: 'Running', value: report.isRunning ?? null },
     { json: 'memberId', field: 'Member', value: report.memberId ?? null },
     { json: 'clusterId', field: 'Cluster', value: report.clusterId ?? null },
-    { json: 'lastError', field: 'Last error', value: undecided?.lastError ?? null },
+    {
+      json: 'lastError',
+      field: 'Last error',
+      value: undecided?.lastError ?? report.unexplainedError ?? null,
+    },
     { json: 'nextSteps', value: undecided?.steps.map((one) => ({ ...one })) ?? [] },
   ];
 }

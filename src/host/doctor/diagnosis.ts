@@ -172,7 +172,7 @@ export function diagnose(facts: HostFacts): Diagnosis {
   const [first, ...later] = diagnosis.causes;
   if (!first) return diagnosis;
   const isReplacedLater = later.some(({ id }) => isReplaced(id));
-  const isStartDeferred = isReplacedLater || later.some(({ id }) => effectOf(id) === 'start' || endsEtcd(id));
+  const isStartDeferred = isReplacedLater || later.some(({ id }) => mayEndEtcd(id));
   const hold = isReplacedLater || wouldFoundCluster(facts) ? holdSteps(facts) : [];
   const { host } = facts;
   const held = hold.length > 0 ? { ...host, service: { ...host.service!, stop: [] } } : host;
@@ -240,6 +240,18 @@ function isUnloaded(facts: HostFacts, id: string, check: HostCheck): boolean {
 
 /** Returns whether the causes show why etcd exits, so that its files need no full check. */
 export const explainsExit = ({ causes }: Diagnosis): boolean => causes.some(({ id }) => endsEtcd(id));
+
+/** Returns the error at which etcd has exited, if there are only causes with which it would run. */
+export function unexplainedErrorOf(
+  { isRunning, runs }: HostFacts,
+  { causes }: Diagnosis,
+): string | undefined {
+  const { isFatal, lastError } = runs.at(-1) ?? {};
+  const isExplained = causes.some(({ id }) => mayEndEtcd(id) || isReplaced(id));
+  return !isRunning && isFatal && causes.length > 0 && !isExplained ? lastError : undefined;
+}
+
+const mayEndEtcd = (id: CauseId): boolean => effectOf(id) === 'start' || endsEtcd(id);
 
 function endsEtcd(id: CauseId): boolean {
   const others: readonly CauseId[] = [
