@@ -30,6 +30,7 @@ import {
   settingList,
   settingText,
 } from '../settings/launch.ts';
+import { createLookup } from './lookup.ts';
 import {
   findOutdatedProcess,
   type MachineFacts,
@@ -194,9 +195,10 @@ export function accessOf(
   const authorities = own?.authorities?.certificates.length ? own.authorities : undefined;
   // With one CA for both sides, a client's pair opens the peer port too.
   const forPeers = [...new Set([...(own?.pem ? [own] : []), ...clients.slice(0, 2)])];
+  const lookup = createLookup(options.timeoutMs);
   return {
-    peer: { ...options, pairs: forPeers, authorities },
-    client: { ...options, pairs: clients.slice(0, 3) },
+    peer: { ...options, lookup, pairs: forPeers, authorities },
+    client: { ...options, lookup, pairs: clients.slice(0, 3) },
   };
 }
 

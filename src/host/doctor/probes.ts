@@ -5,6 +5,7 @@
 import { X509Certificate } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
+import type { LookupFunction } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { onDispose } from '../../bytes/closing.ts';
 import { Channel, GO_TRUST } from '../../client/channel.ts';
@@ -30,6 +31,7 @@ export interface ProbeAccess {
   authorities?: CertificateFile | undefined;
   timeoutMs: number;
   signal: AbortSignal | undefined;
+  lookup: LookupFunction;
 }
 
 interface Answer {
@@ -93,6 +95,7 @@ async function askOnce(
     path: question.path,
     headers: { ...question.headers, 'content-length': Buffer.byteLength(question.body ?? '') },
     agent: false,
+    lookup: access.lookup,
     signal: deadline.signal,
   };
   // An untrusted answer still shows that the member runs, and what is wrong with its certificate.
