@@ -13,15 +13,24 @@ import { dialUrlOf } from '../host/certificates.ts';
 import { hasAlarm } from '../host/doctor/checks/data.ts';
 import {
   absenteesOf,
+  clusterToJoin,
+  type ClusterView,
   hasBareQuorum,
   knownMembersOf,
   nameOfMember,
+  obstacleToReplacing,
   ownClusterOf,
   ownIdOf,
   ownNameOf,
   ownRevisionOf,
 } from '../host/doctor/cluster.ts';
-import { diagnose, type Diagnosis, explainsExit, unexplainedErrorOf } from '../host/doctor/diagnosis.ts';
+import {
+  diagnose,
+  type Diagnosis,
+  explainsExit,
+  isReplaced,
+  unexplainedErrorOf,
+} from '../host/doctor/diagnosis.ts';
 import {
   accessOf,
   askHashes,
@@ -29,7 +38,7 @@ import {
   type GatherOptions,
   type HostFacts,
 } from '../host/doctor/facts.ts';
-import { askCurrentRevision } from '../host/doctor/probes.ts';
+import { askCurrentRevision, type HashPoint } from '../host/doctor/probes.ts';
 import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import { type ClientFiles, dataDirOf, type HostKind, hostWalDirOf, settingPath } from '../host/host.ts';
@@ -103,6 +112,7 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
     await addHashes(facts, gathering, context);
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
+  if (diagnose(facts).causes.some(({ id }) => isReplaced(id))) await addHashesOfOthers(facts, gathering);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return withoutKeys(reportOf(facts, diagnose(facts)));
@@ -154,32 +164,53 @@ async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise
   if (behind.length > 0) facts.revisionGap = { ahead, behind };
 }
 
-/** Compares the members at a revision that all have reached. A difference counts only if it shows twice. */
+const peerUrlsOf = ({ peers }: ClusterView): Map<bigint, string> =>
+  new Map(peers.map(({ member, url }) => [member!.id, url]));
+
+/** Returns the highest revision that all members have reached, or undefined if none has reported one. */
+function commonPoint({ id, peers }: ClusterView, ownRevision?: number): HashPoint | undefined {
+  const revisions = [ownRevision, ...peers.map(({ metrics }) => metrics?.revision)].flatMap(
+    (one) => one || [],
+  );
+  if (revisions.length === 0) return undefined;
+  return { clusterId: id, revision: Math.min(...revisions), isLatest: new Set(revisions).size === 1 };
+}
+
+/** A compaction that is still running changes the hash of some versions. */
+async function askTwiceIfDifferent(
+  ask: () => Promise<Map<bigint, RevisionHash>>,
+): Promise<Map<bigint, RevisionHash>> {
+  const first = await ask();
+  return new Set([...first.values()].map(({ hash }) => hash)).size > 1 ? await ask() : first;
+}
+
+/** Compares the other members before a replacement, which would copy the data of their leader. */
+async function addHashesOfOthers(facts: HostFacts, options: GatherOptions): Promise<void> {
+  const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
+  const point = cluster && commonPoint(cluster);
+  if (!point || cluster.peers.length < 2 || obstacleToReplacing(cluster) !== undefined) return;
+  if (cluster.peers.some(({ metrics }) => metrics && metrics.sizeBytes > HASHED_BYTES_MAX)) return;
+  const access = accessOf(facts.pairs, options).peer;
+  facts.hashesOfOthers = await askTwiceIfDifferent(() => askHashes(peerUrlsOf(cluster), point, access));
+}
+
+/** Compares this member with the others. */
 async function addHashes(facts: HostFacts, options: GatherOptions, context: Context): Promise<void> {
   const [cluster, ownId, isAlarmed] = [ownClusterOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const isLarge = (facts.data.sizeBytes ?? 0) > HASHED_BYTES_MAX;
   if (!cluster || ownId === undefined || (isLarge && facts.isRunning && !isAlarmed)) return;
   // A hash reads every page, so it can stall a member with unnoticed damage.
   if (facts.own.health?.isHealthy && hasBareQuorum(facts) && absenteesOf(facts).length > 0) return;
-  const revisions = [
-    facts.own.metrics?.revision ?? facts.data.revision,
-    ...cluster.peers.map(({ metrics }) => metrics?.revision),
-  ];
-  const revision = Math.min(...revisions.flatMap((one) => one || []));
-  if (revision === Infinity) return;
-  const point = {
-    clusterId: cluster.id,
-    revision,
-    isLatest: revisions.every((one) => !one || one === revision),
-  };
+  const point = commonPoint(cluster, facts.own.metrics?.revision ?? facts.data.revision);
+  if (!point) return;
   const access = accessOf(
     facts.pairs,
     isLarge ? { ...options, timeoutMs: ALARM_HASH_TIMEOUT_MS } : options,
   ).peer;
-  const peers = new Map(cluster.peers.map(({ member, url }) => [member!.id, url]));
+  const peers = peerUrlsOf(cluster);
   const { settings } = facts.loaded?.host ?? facts.host;
   const own = new Map([[ownId, dialUrlOf(settingList(settings, 'listen-peer-urls')[0]!)]]);
-  const stored = facts.isRunning ? undefined : await hashStored(facts, revision, context);
+  const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
   const ask = async (): Promise<Map<bigint, RevisionHash>> => {
     const askOwn = facts.isRunning
       ? askHashes(own, point, { ...access, authorities: undefined })
@@ -190,9 +221,7 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
       (await Promise.all([askOwn, askHashes(peers, point, access)])).flatMap((hashes) => [...hashes]),
     );
   };
-  const first = await ask();
-  // A compaction that is still running changes the hash of some versions.
-  facts.hashes = new Set([...first.values()].map(({ hash }) => hash)).size > 1 ? await ask() : first;
+  facts.hashes = await askTwiceIfDifferent(ask);
   if (!isOutvoted(facts.hashes, ownId) || (isLarge && facts.isRunning)) return;
   // Members with one history apply the same entries, so one that has applied its own correctly is not corrupt.
   const { damageCount, facts: found } = facts.verify ?? (await verifyFiles(facts, context));

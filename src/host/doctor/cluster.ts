@@ -200,6 +200,19 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
     : undefined;
 }
 
+/** Returns whether a member contradicts the data of the leader, and no quorum confirms it. */
+export function isLeaderDisputed({ hashesOfOthers }: HostFacts, { peers, members }: ClusterView): boolean {
+  const all = [...(hashesOfOthers?.values() ?? [])];
+  const leader = peers.find(({ metrics }) => metrics?.isLeader);
+  // If this member leads, any other one can follow it.
+  const candidates = leader ? all.filter((one) => one === hashesOfOthers!.get(leader.member!.id)) : all;
+  return candidates.some(({ hash, compactRevision }) => {
+    const comparable = all.filter((one) => one.compactRevision === compactRevision);
+    const sharerCount = comparable.filter((one) => one.hash === hash).length;
+    return sharerCount < Math.min(comparable.length, quorumOf(members));
+  });
+}
+
 /** Returns the URL at which another process answers as this member, as after a copy of its settings or its disk. */
 export function urlOfNamesake(facts: HostFacts, { id, own }: ClusterView): string | undefined {
   const { machine, isRunning, registered, host } = facts;

@@ -184,7 +184,8 @@ export function diagnose(facts: HostFacts): Diagnosis {
   };
 }
 
-const isReplaced = (id: CauseId): boolean => (REPLACED as readonly string[]).includes(id);
+/** Returns whether the remedy for a cause is to replace the member. */
+export const isReplaced = (id: CauseId): boolean => (REPLACED as readonly string[]).includes(id);
 const effectOf = (id: CauseId): Effect => CHECKS.find((row) => row[0] === id)![1];
 
 function postponed(cause: Cause): Cause {

@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
 import { dataDirOf, type Host, isRancher, settingPath } from '../host.ts';
 import type { ServeFlag } from '../settings/flags.ts';
@@ -17,10 +18,12 @@ import {
   hasBareQuorum,
   hasStarted,
   hasWritesOfOtherCluster,
+  isLeaderDisputed,
   isOfOtherCluster,
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
+  ownIdOf,
   ownNameOf,
   quorumOf,
   urlOfNamesake,
@@ -282,6 +285,13 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
       ),
     ];
   }
+  if (isLeaderDisputed(facts, cluster!))
+    return [
+      step(
+        'Keep the files of this member. The hashes of the other members differ, and a replacement would copy the data of their leader.',
+      ),
+      step('Find the right data first, as in docs/recovery/corrupt-member.md.'),
+    ];
   // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
   const caution = step(
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
@@ -292,6 +302,13 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
       `This member may have writes that the others lack: ${later ?? 'it has taken writes in another cluster'}. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.`,
       steps,
     );
+  if (cluster!.peers.every(({ metrics }) => metrics?.revision === EMPTY_STORE_REVISION))
+    return [
+      step(
+        'That cluster has no keys. If it should have some, stop here, and look for a member that has them.',
+      ),
+      ...steps,
+    ];
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
 }
 
@@ -419,7 +436,8 @@ export function recoverSteps(facts: HostFacts): RemedyStep[] {
 /** Returns the step that restores the rescued file, for these members or else for all of the old ones. */
 export function restoreStep(facts: HostFacts, members?: readonly Member[]): RemedyStep {
   const { host } = facts;
-  const listed = members?.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`));
+  const nameOf = (one: Member): string => (one.id === ownIdOf(facts) ? ownNameOf(facts) : nameOfMember(one));
+  const listed = members?.flatMap((one) => one.peerUrls.map((url) => `${nameOf(one)}=${url}`));
   // k3s and RKE2 restore a single member by themselves.
   const cluster =
     listed?.length && !isRancher(host) ? ` --initial-cluster ${argument(listed.join(','))}` : '';

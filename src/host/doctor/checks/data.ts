@@ -306,7 +306,7 @@ export const checkDivergence: HostCheck = (facts) => {
   );
   const unresolved = step(
     differs || hashes.length < members.length
-      ? 'No majority shows the right data. Start any member that is down, and check again. Otherwise follow docs/recovery/corrupt-member.md.'
+      ? 'No majority shows the right data. Start any member that is down, and check again. If most exit at their initial hash check, stop the one that runs first. Otherwise follow docs/recovery/corrupt-member.md.'
       : 'The hashes agree now. If the member that raised the alarm was replaced, clear it with etcdkit ctl --host alarm disarm.',
   );
   return {
