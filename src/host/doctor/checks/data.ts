@@ -42,6 +42,7 @@ import {
   stopSteps,
   suffixOf,
   timeInName,
+  underCondition,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -349,7 +350,8 @@ function voterCommand(facts: HostFacts): string {
   return ctlCommand(facts, cluster?.own?.isLearner ? endpointsOfOthers(cluster) : []);
 }
 
-function shrinkSteps(facts: HostFacts): RemedyStep[] {
+/** Returns the steps that free space in the databases, and continues with `then`. */
+function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
   const { metrics } = facts.own;
   if (!metrics?.hasLeader)
     return [step('When etcd runs and has a leader, show the commands that free space', doctorCommand(facts))];
@@ -367,9 +369,8 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
     metrics.compactRevision < metrics.revision
       ? [step('Drop the history of the keys', `${ctl} compaction --physical ${metrics.revision}`)]
       : [];
-  return [
-    ...loginSteps(facts),
-    ...compaction,
+  const absent = joinWithAnd(absenteesOf(facts).map(({ member }) => nameOfMember(member)));
+  const steps = [
     step('Shrink the databases. Each member pauses meanwhile', defrag),
     ...learners.map((one) =>
       step(
@@ -379,6 +380,21 @@ function shrinkSteps(facts: HostFacts): RemedyStep[] {
     ...(silent
       ? [step(`The client port of ${silent} does not answer here, so run etcdkit doctor on that host.`)]
       : []),
+    then,
+    ...(absent
+      ? [
+          step(
+            `The database of ${absent} stays large, and can raise the alarm. Check again as soon as it runs.`,
+          ),
+        ]
+      : []),
+  ];
+  const { freeBytes = Infinity } = facts.disks.find(({ holdsWal }) => !holdsWal) ?? {};
+  const lack = `The next step copies the live data, up to ${humanizeBytes(metrics.sizeBytes)}, and the disk has less room. Free that space first.`;
+  return [
+    ...loginSteps(facts),
+    ...compaction,
+    ...(freeBytes < metrics.sizeBytes ? underCondition(lack, steps) : steps),
   ];
 }
 
@@ -394,21 +410,19 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
       ? {
           summary: 'the database exceeds its quota, so the next write raises NOSPACE',
           proof: [line],
-          steps: [...shrinkSteps(facts), growStep(facts)],
+          steps: shrinkSteps(facts, growStep(facts)),
         }
       : undefined;
-  const disarm = facts.own.metrics?.hasLeader
-    ? [
-        step(
-          'Clear the alarm. If it returns, follow docs/recovery/nospace.md',
-          `${voterCommand(facts)} alarm disarm`,
-        ),
-      ]
-    : [];
+  const disarm = step(
+    'Clear the alarm. If it returns, follow docs/recovery/nospace.md',
+    `${voterCommand(facts)} alarm disarm`,
+  );
   return {
-    summary: 'the alarm NOSPACE is active, so the cluster rejects writes',
+    summary: facts.isRunning
+      ? 'the alarm NOSPACE is active, so the cluster rejects writes'
+      : 'the alarm NOSPACE was active when this member stopped',
     proof: ['a member has reached its quota', line],
-    steps: [...shrinkSteps(facts), ...disarm],
+    steps: shrinkSteps(facts, disarm),
     avoid: 'Do not only clear the alarm: the next write raises it again.',
     isWarning: !facts.isRunning,
   };
@@ -420,7 +434,7 @@ export const checkQuota: HostCheck = (facts) => {
   return {
     summary: `the database is at ${Math.round((100 * sizeBytes) / quotaBytes)} % of its quota`,
     proof: [line],
-    steps: [...shrinkSteps(facts), growStep(facts)],
+    steps: shrinkSteps(facts, growStep(facts)),
   };
 };
 
