@@ -12,10 +12,9 @@ import { formatId } from '../format/ids.ts';
 import { dialUrlOf } from '../host/certificates.ts';
 import { hasAlarm } from '../host/doctor/checks/data.ts';
 import {
-  absenteesOf,
   clusterToJoin,
   type ClusterView,
-  hasBareQuorum,
+  isHashUnsafe,
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
@@ -199,8 +198,7 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
   const [cluster, ownId, isAlarmed] = [ownClusterOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const isLarge = (facts.data.sizeBytes ?? 0) > HASHED_BYTES_MAX;
   if (!cluster || ownId === undefined || (isLarge && facts.isRunning && !isAlarmed)) return;
-  // A hash reads every page, so it can stall a member with unnoticed damage.
-  if (facts.own.health?.isHealthy && hasBareQuorum(facts) && absenteesOf(facts).length > 0) return;
+  if (isHashUnsafe(facts)) return;
   const point = commonPoint(cluster, facts.own.metrics?.revision ?? facts.data.revision);
   if (!point) return;
   const access = accessOf(

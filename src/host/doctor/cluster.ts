@@ -80,7 +80,9 @@ export function clustersOf(facts: HostFacts): ClusterView[] {
 
 /** Returns the cluster of this member's WAL, if another member of it has answered. */
 export const ownClusterOf = (facts: HostFacts): ClusterView | undefined =>
-  clustersOf(facts).find((one) => one.id === facts.data.clusterId && !one.hasOtherHistory);
+  clustersOf(facts).find(
+    (one) => one.id === (facts.data.clusterId ?? facts.own.peer?.clusterId) && !one.hasOtherHistory,
+  );
 
 /** Returns the cluster that lists this host, or else the largest one that has answered. */
 export const clusterToJoin = (facts: HostFacts): ClusterView | undefined =>
@@ -168,6 +170,10 @@ export function hasBareQuorum(facts: HostFacts): boolean {
   );
 }
 
+/** A hash reads every page, so it can stall a member with unnoticed damage. A degraded cluster that serves is spared. */
+export const isHashUnsafe = (facts: HostFacts): boolean =>
+  facts.own.health?.isHealthy === true && hasBareQuorum(facts) && absenteesOf(facts).length > 0;
+
 export const hasAnsweringLeader = ({ peers }: ClusterView): boolean =>
   peers.some(({ metrics }) => metrics?.isLeader);
 
@@ -186,10 +192,6 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
         ? `the client port of ${nameOfMember(voter)} rejects this host, and may need ETCDCTL_CERT and ETCDCTL_KEY`
         : `${nameOfMember(voter)} has not answered on its client port`;
     if (!peer.metrics.hasLeader) return `${nameOfMember(voter)} has no leader`;
-    const { activePeerIds } = peer.metrics;
-    const cutOff = voters.find((one) => one !== voter && activePeerIds?.includes(one.id) === false);
-    if (cutOff && !hasAnsweringLeader(cluster))
-      return `${nameOfMember(voter)} has no connection to ${nameOfMember(cutOff)}, so they may need this member as their leader`;
   }
   const learner = cluster.members.find((one) => one.isLearner && one !== cluster.own);
   // A second voter that fails to start ends the quorum, and by default a cluster admits only one learner.

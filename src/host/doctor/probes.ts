@@ -244,7 +244,7 @@ export interface MemberMetrics {
   release?: string | undefined;
   hasLeader: boolean;
   isLeader?: boolean;
-  /** The members to which it has a connection. */
+  /** The members to which it has a connection. One whose packets are dropped can stay listed. */
   activePeerIds?: bigint[];
   /** Set if the facts come from the call Status, which has neither the connections nor the syncs. */
   isFromStatus?: boolean;

@@ -7,6 +7,7 @@ import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { hostConnectionOf } from '../certificates.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
 import { dataDirOf, type Host, isRancher, settingPath } from '../host.ts';
 import type { ServeFlag } from '../settings/flags.ts';
@@ -15,6 +16,7 @@ import {
   type ClusterView,
   endpointsOfOthers,
   evidenceOfLaterWrites,
+  hasAnsweringLeader,
   hasBareQuorum,
   hasStarted,
   hasWritesOfOtherCluster,
@@ -366,6 +368,21 @@ function rancherSteps(facts: HostFacts): RemedyStep[] {
   ];
 }
 
+/** While this member leads, nothing shows that the others reach each other. Their member list needs a quorum. */
+function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
+  if (!facts.own.metrics?.isLeader || hasAnsweringLeader(cluster)) return [];
+  const others = endpointsOfOthers(cluster);
+  const next = cluster.peers.find(({ member }) => !member!.isLearner)!.member!;
+  const all = ctlCommand(facts, [hostConnectionOf(facts.host).endpoint, ...others]);
+  return [
+    step(
+      'Hand over the leadership, and check that the others follow the new leader',
+      `${all} move-leader ${formatId(next.id)}`,
+      ...others.map((url) => `${ctlCommand(facts, [url])} member list`),
+    ),
+  ];
+}
+
 /** The settings change before the data moves. The first node of kubeadm would otherwise found a cluster at any start. */
 function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   const { settings } = facts.host;
@@ -402,6 +419,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   ];
   return [
     ...loginSteps(facts),
+    ...handOverSteps(facts, cluster),
     ...changeSteps(facts, { text: 'Make it join the cluster at its next start', changes }, [
       ...(register.length > 0
         ? [

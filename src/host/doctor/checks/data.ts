@@ -18,6 +18,7 @@ import {
   endpointsOfOthers,
   evidenceOfLaterWrites,
   hasStarted,
+  isHashUnsafe,
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
@@ -275,6 +276,7 @@ export const checkDivergence: HostCheck = (facts) => {
   if (!differs && !isAlarmed) {
     const isCompared = (id: bigint | undefined): boolean => hashes.some(([one]) => one === id);
     if (members.length === 1 || !facts.isRunning) return undefined;
+    if (isHashUnsafe(facts)) return notChecked('a hash could stall a member that the quorum needs');
     const lacking = members.filter(
       ({ id }) => !isCompared(id) && (id === ownId || cluster?.peers.some(({ member }) => member!.id === id)),
     );
