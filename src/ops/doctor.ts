@@ -15,6 +15,7 @@ import {
   clusterToJoin,
   type ClusterView,
   isHashUnsafe,
+  isJoining,
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
@@ -293,7 +294,10 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
         ? 'a read through the quorum fails or is slow'
         : `it does not answer: ${own.failure?.reason}`);
     return {
-      facts: [state],
+      facts: [
+        state,
+        ...(isJoining(facts) ? ['it has joined, and probably still receives the data of the leader'] : []),
+      ],
       lastError,
       steps: [
         // A busy etcd closes a connection too.

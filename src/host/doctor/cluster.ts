@@ -32,10 +32,10 @@ export const nameOfMember = ({ name, id }: Member): string => name || formatId(i
  * settings give the same id to a cluster that a wiped or restored member founds. A member without a leader may only be behind.
  */
 function hasOtherHistory(
-  { clusterId, hasRemoved, member, metrics }: Peer,
+  { clusterId, hasRemoved, member, members, metrics }: Peer,
   { data, own, peers }: HostFacts,
 ): boolean {
-  if (hasRemoved === false) return metrics?.hasLeader !== false;
+  if (hasRemoved === false) return metrics?.hasLeader ?? members!.length === 1;
   if (
     !member ||
     !own.metrics?.hasLeader ||
@@ -285,6 +285,14 @@ export function hasWritesOfOtherCluster(facts: HostFacts, cluster: ClusterView):
   const { hasKeyWrites = ownRevisionOf(facts) > EMPTY_STORE_REVISION, isBootstrapped } = facts.data;
   const isAlone = knownMembersOf(facts).length === 1;
   return isOfOtherCluster(facts, cluster) && hasKeyWrites && !(isBootstrapped && isAlone);
+}
+
+/** Returns whether this member runs beside a leader, and has no entry yet. A leader would have ended one that has lost entries. */
+export function isJoining(facts: HostFacts): boolean {
+  const { isRunning, data } = facts;
+  const cluster = ownClusterOf(facts);
+  const isEmpty = data.wal === 'unused' && data.isBootstrapped === true;
+  return isRunning && isEmpty && cluster !== undefined && endpointsOfOthers(cluster).length > 0;
 }
 
 /** Returns the client URLs at which the other voters have answered with a leader. */

@@ -15,6 +15,7 @@ import {
   type ClusterView,
   endpointsOfOthers,
   hasStarted,
+  isJoining,
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
@@ -194,7 +195,7 @@ export const checkDuplicate: HostCheck = (facts) => {
       proof: [`${found.url} answers as that member, and is not a process of these settings`],
       steps: [
         step(
-          `To make this host a further member, stop its etcd, and give it its own name and URLs in ${settingsPlace(facts.host)}. Move any data out of ${dataDirOf(facts.host)}.`,
+          `To make this host a further member, stop its etcd, and move any data out of ${dataDirOf(facts.host)}. It needs its own name and URLs in ${settingsPlace(facts.host)}.`,
         ),
         step('Show the remaining steps', doctorCommand(facts)),
       ],
@@ -229,7 +230,7 @@ export const checkRemoval: HostCheck = (facts) => {
 export const checkWipedData: HostCheck = (facts) => {
   const { data, host } = facts;
   // That etcd may be this member, which still runs on the data directory of its earlier settings.
-  if (hasMemberOnPorts(facts.machine)) return undefined;
+  if (hasMemberOnPorts(facts.machine) || isJoining(facts)) return undefined;
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
   const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
   if (!cluster) return withoutPeers(facts);

@@ -343,7 +343,10 @@ function currentPeerUrls(facts: HostFacts): string[] {
   const known = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? ownUrls;
   if (!host.settings.values.has('initial-advertise-peer-urls')) return known;
   const advertised = settingList(host.settings, 'initial-advertise-peer-urls');
-  const reached = registered.flatMap(({ url, members }) => (members ? url : []));
+  const own = facts.pairs.find(({ role }) => role === 'peer')?.leaf;
+  const reached = registered.flatMap(({ url, certificate }) =>
+    own && certificate?.raw.equals(own.raw) ? url : [],
+  );
   const local = [...advertised, ...settingList(host.settings, 'listen-peer-urls'), ...reached];
   return known.some((url) => local.includes(url)) ? known : advertised;
 }
