@@ -34,8 +34,17 @@ export async function readHostConnection(
   const { findHost } = await import('../host/find.ts');
   const { hostConnectionOf: connectionOf } = await import('../host/certificates.ts');
   const host = findHost(hostOptionsOf(call));
+  // Its endpoint, such as 127.0.0.1, would lead to the etcd of this machine.
+  if (host.root.isForeign)
+    throw new UsageError(
+      'usage',
+      `${host.root.path} holds the files of another machine, so its etcd does not run here`,
+      {
+        hint: `leave out ${flagText('root')}, and pass ${flagText('endpoints')} with the TLS files`,
+      },
+    );
   const { readMachine, readRunningHost, withLoadedPorts } = await import('../host/doctor/machine.ts');
-  const pid = host.root.isForeign ? undefined : (await readMachine(host))?.pid;
+  const pid = (await readMachine(host))?.pid;
   const connection = connectionOf(
     withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
   );

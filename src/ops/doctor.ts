@@ -287,6 +287,12 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
 function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const { isRunning, own, data, verify: checked, machine } = facts;
   const lastError = facts.runs.at(-1)?.lastError;
+  if (machine?.sharesNetwork === false && !own.metrics)
+    return {
+      facts: ['it runs in a network namespace of its own'],
+      lastError,
+      steps: [step('Check again from there', `nsenter -n -t ${machine.pid} ${doctorCommand(facts)}`)],
+    };
   if (isRunning) {
     const state =
       own.health?.reason ||

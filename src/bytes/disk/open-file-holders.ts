@@ -17,6 +17,9 @@ export function identityOf(path: string): FileIdentity | undefined {
   return stat && { dev: stat.dev, ino: stat.ino };
 }
 
+/** Like {@link identityOf}, but returns undefined for any error. */
+export const identityIfVisible = (path: string): FileIdentity | undefined => attempt(() => identityOf(path));
+
 /**
  * Returns the pids of other processes that have the file open for writing. Misses processes that `/proc` hides, such as
  * those of other users or containers.
@@ -30,7 +33,7 @@ export const lockersOf = (file: FileIdentity): number[] =>
 function holdersOf({ dev, ino }: FileIdentity, matches: (fdinfo: string) => boolean): number[] {
   const holds = (pid: number): boolean =>
     (attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? []).some((name) => {
-      const stat = attempt(() => identityOf(`/proc/${pid}/fd/${name}`));
+      const stat = identityIfVisible(`/proc/${pid}/fd/${name}`);
       if (stat?.ino !== ino || stat.dev !== dev) return false;
       return matches(attempt(() => readFileSync(`/proc/${pid}/fdinfo/${name}`, 'utf8')) ?? '');
     });

@@ -143,6 +143,8 @@ export interface HostFacts {
     health?: MemberHealth | undefined;
     /** The advertised client URLs that do not answer. */
     clientFailures?: Array<ProbeFailure & { url: string }>;
+    /** The URLs of the API server that answer, although no socket listens there, as with a redirection. */
+    redirectedUrls?: string[];
     /** The reason why a client that trusts the CA of the server still rejects its chain. */
     chainFault?: string | undefined;
     /** The reason why there are no metrics. */
@@ -290,14 +292,15 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const known = { host, data, ownUrls, storedUrls, guessedUrls, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
-  const [version, runs, own, { peers, registered }, ledMembers] = await Promise.all([
+  const [version, runs, own, { peers, registered }, ledMembers, redirectedUrls] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
     mayRun ? askOwn(serving, { data, pairs, loaded: local.loaded }, access.client) : {},
     machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
     machine ? findLedMembers(data, access.client) : [],
+    findAnswering(machine?.deadClientUrls.urls ?? [], access.client),
   ]);
-  const answers: HostFacts['own'] = { ...own, peer: await ownPeer };
+  const answers: HostFacts['own'] = { ...own, redirectedUrls, peer: await ownPeer };
   delays.disable();
   const isIdentified =
     answers.metrics !== undefined && answers.metrics.id === (data.memberId ?? answers.metrics.id);
@@ -313,7 +316,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     isRunning,
     ownUrls,
     storedUrls,
-    own: isRunning ? answers : {},
+    own: isRunning && (isIdentified || machine?.sharesNetwork !== false) ? answers : {},
     peers,
     registered,
     ledMembers,
@@ -482,6 +485,11 @@ async function askPeers(
   const all = await Promise.all(asked.values());
   const isOwn = ({ url }: Peer): boolean => ownUrls.includes(url);
   return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn) };
+}
+
+async function findAnswering(urls: readonly string[], access: ProbeAccess): Promise<string[]> {
+  const failures = await Promise.all(urls.map((url) => askClientPort(url, access)));
+  return urls.filter((_, at) => !failures[at]);
 }
 
 /** The client ports can be open although the peer ports are blocked. */

@@ -4,7 +4,7 @@ import { createServer, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
-import { type FileIdentity, identityOf, lockersOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
+import { identityIfVisible, lockersOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
 import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -16,6 +16,7 @@ import {
   listOpenFiles,
   listSockets,
   readProcessFile,
+  readProcessLink,
   type SocketEnd,
   socketOwners,
   type TcpSocket,
@@ -58,6 +59,8 @@ export interface DetachedFile {
 export interface MachineFacts {
   /** The process of this etcd, if it is visible. */
   pid: number | undefined;
+  /** False if that process has a network namespace of its own. */
+  sharesNetwork?: boolean;
   /** The holders of etcd's ports, other than `pid`. */
   portHolders: Array<Holder & { url: string }>;
   /** The visible holders of the database's lock, unless `pid` has it. */
@@ -122,14 +125,17 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
     list.map(({ address }) => address),
   );
+  // The ports and addresses here say nothing about a process in a network of its own.
+  const sharesNetwork = pid === undefined || networkOf(pid) === networkOf(process.pid);
   return {
     pid,
-    portHolders: listeners
+    sharesNetwork,
+    portHolders: (sharesNetwork ? listeners : [])
       .filter((one) => pid === undefined || one.pid !== pid)
       .map((one) => ({ ...one, ...holderOf(one.pid) })),
     lockHolders: lockers.some((one) => one === pid) ? [] : lockers.map(holderOf),
     mayHaveHiddenLock: lockers.length === 0 && isLockedByOther(databasePath),
-    unboundUrls: urls.filter((_, at) => !isBound[at]),
+    unboundUrls: urls.filter((_, at) => sharesNetwork && !isBound[at]),
     addresses,
     ...sortClientUrls({ ...host, settings: running.settings }, { addresses, sockets }),
     detached: pid === undefined ? [] : findDetached(pid, host.kind === 'systemd' ? running : host, host.kind),
@@ -138,6 +144,8 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     neighbourUrls: neighboursOf(host),
   };
 }
+
+const networkOf = (pid: number): string | undefined => readProcessLink(`/proc/${pid}/ns/net`);
 
 function sortClientUrls(
   { root, settings }: Host,
@@ -198,14 +206,6 @@ function findReplacedVolumes({ view, root }: Host, running: Host): Mount[] {
 function isSameFile(path: string, otherPath: string): boolean {
   const [one, other] = [path, otherPath].map(identityIfVisible);
   return one !== undefined && one.dev === other?.dev && one.ino === other.ino;
-}
-
-function identityIfVisible(path: string): FileIdentity | undefined {
-  try {
-    return identityOf(path);
-  } catch {
-    return undefined;
-  }
 }
 
 /** Returns the settings of a running etcd, or undefined if they are hidden or invalid. */

@@ -1,7 +1,8 @@
 /** Reads etcd from the arguments and the environment of a running process. */
-import { statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { isDirectory } from '../../bytes/disk/directory.ts';
-import { type Host, localPathIn } from '../host.ts';
+import { identityIfVisible } from '../../bytes/disk/open-file-holders.ts';
+import { etcdDataDirOf, type Host, localPathIn, type ProcessView } from '../host.ts';
 import { hasMemberOpen, listPids, readProcessFile, readProcessLink } from '../processes.ts';
 import { Root } from '../root.ts';
 import { readLaunch, startsMember } from '../settings/launch.ts';
@@ -28,16 +29,19 @@ export function readMemberProcess(root: Root, pid: number): Host | undefined {
     string,
     string
   >;
-  const view = {
-    root: rootOf(root, source),
-    workingDirectory: readProcessLink(`${source}/cwd`) ?? '/',
+  const workingDirectory = readProcessLink(`${source}/cwd`) ?? '/';
+  const viewFor = (path: string): ProcessView => ({
+    root: rootOf(root, source, resolve(workingDirectory, path)),
+    workingDirectory,
     mounts: [],
-  };
+  });
+  const settings = readLaunch({ args, environment }, (file) => localPathIn(viewFor(file), file));
+  const view = viewFor(etcdDataDirOf(settings));
   return {
     kind: 'process',
     root,
     source,
-    settings: readLaunch({ args, environment }, (file) => localPathIn(view, file)),
+    settings,
     view,
     version: undefined,
     account: undefined,
@@ -47,10 +51,13 @@ export function readMemberProcess(root: Root, pid: number): Host | undefined {
   };
 }
 
-/** A process in a container has a root of its own. */
-function rootOf(root: Root, source: string): Root {
+/** A process in a container has a root of its own. One with private mounts can have another file at `path`. */
+function rootOf(root: Root, source: string, path: string): Root {
   const own = `${source}/root/`;
   if (!isDirectory(own)) return root;
-  const [inner, outer] = [statSync(own), statSync(root.path)];
-  return inner.dev === outer.dev && inner.ino === outer.ino ? root : new Root(own);
+  const isShared = (one: string): boolean => {
+    const [inner, outer] = [own, root.path].map((top) => identityIfVisible(join(top, one)));
+    return inner?.dev === outer?.dev && inner?.ino === outer?.ino;
+  };
+  return isShared('/') && isShared(path) ? root : new Root(own);
 }

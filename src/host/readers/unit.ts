@@ -21,7 +21,7 @@ const WRAPPERS = ['nice', 'ionice', 'chrt', 'taskset', 'numactl'];
 const SHELL_START = /^\s*(?:GO[A-Z]+=\S+\s+)*(?:exec\s+)?/;
 const REDIRECTIONS = /(?:\s+[12&]?>>?\s*(?:&[12]|[\w./-]+))*\s*$/;
 const SHELL_SYNTAX = /[$`;&|<>(){}~#\n]/;
-const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])+/gs;
+const WORD = /(?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.?|[^\s"'\\])+/gs;
 /** A name, the quoted parts at the start of its value, and the rest, in which quotes and `#` are ordinary text. */
 const ASSIGNMENT =
   /^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*((?:(?:"(?:[^"\\]|\\.)*"|'[^']*')[ \t]*)*)((?:[^\n\\]|\\.)*)/gms;
@@ -157,9 +157,14 @@ function readUnit(root: Root, name: string): Host | undefined {
   const setsOwner = (directives.get('ExecStartPre') ?? []).some(
     (line) => isPreparedAsRoot(line) && /\bchown\b/.test(line),
   );
+  const writesSettings = (directives.get('EnvironmentFile') ?? []).some(
+    (listed) => last('ExecStartPre') && /^-?(?:\/var)?\/run\//.test(listed),
+  );
   const programPath = findProgram(root, program);
   const obstacles = [
     [last('RootDirectory') ?? last('RootImage'), 'gives etcd a root of its own'],
+    [last('NetworkNamespacePath'), 'gives etcd a network of its own'],
+    [writesSettings, 'writes settings of etcd at each start'],
     [!isPlain, 'starts etcd through a shell'],
     [programPath !== undefined && isWrapperScript(programPath), `starts etcd through the script ${program}`],
   ] as const;

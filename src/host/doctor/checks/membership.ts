@@ -466,15 +466,16 @@ export const checkPeerUrl: HostCheck = (facts) => {
 export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
   if (!own.health?.isHealthy) return undefined;
   const { urls = [], areAll } = machine?.deadClientUrls ?? {};
-  const unused = urls.length > 0 && {
-    summary: 'the API server calls a URL on which etcd does not listen',
-    proof: [
-      `kube-apiserver.yaml has ${urls.join(', ')} in --etcd-servers`,
-      `etcd listens on ${settingText(host.settings, 'listen-client-urls')}`,
-    ],
-    steps: [step(`Correct listen-client-urls in ${settingsPlace(host)}, or --etcd-servers.`)],
-    isWarning: !areAll,
-  };
+  const unused = urls.length > 0 &&
+    !own.redirectedUrls?.length && {
+      summary: 'the API server calls a URL on which etcd does not listen',
+      proof: [
+        `kube-apiserver.yaml has ${urls.join(', ')} in --etcd-servers`,
+        `etcd listens on ${settingText(host.settings, 'listen-client-urls')}`,
+      ],
+      steps: [step(`Correct listen-client-urls in ${settingsPlace(host)}, or --etcd-servers.`)],
+      isWarning: !areAll,
+    };
   if (unused && areAll) return unused;
   const isServedAt = (url: string, flag: ServeFlag): boolean =>
     settingList(host.settings, flag).some((one) => isServedBy(url, one));
