@@ -130,6 +130,7 @@ function withoutKeys<T>(value: T): T {
   if (typeof value === 'string')
     return value
       .replaceAll(/(--(?:initial-cluster|discovery)-token=)[^\s'"]+/g, '$1***')
+      .replaceAll(/\/\/[^\s/:@]*:[^\s/]+@/g, '//***@')
       .replace(
         /(?:-----BEGIN|LS0tLS1CRUdJT).*/s,
         '*** (a key or a certificate in the place of its path)',

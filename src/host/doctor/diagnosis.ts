@@ -22,7 +22,7 @@ const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const REPLACED = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'] as const;
 const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const TLS_FILES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
-const CERTIFICATES = [...TLS_FILES, 'volume-replaced'] as const;
+const CERTIFICATES = [...TLS_FILES, 'volume-replaced', 'certificate-not-loaded'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
 const SETUP = [
   'binary-too-old',
@@ -50,10 +50,12 @@ const CHECKS = [
   ['disk-full', 'start', machine.checkFullDisk],
   ['certificate-expired', 'cause', tls.checkExpiry],
   ['volume-replaced', 'cause', machine.checkVolumes, ...SETUP, 'tls-file', 'certificate-expired'],
+  ['certificate-not-loaded', 'cause', tls.checkLoadedPairs, 'volume-replaced'],
   [
     'certificate-mismatch',
     'cause',
     tls.checkCertificateMatch,
+    'certificate-not-loaded',
     'volume-replaced',
     'bad-setting',
     'tls-file',

@@ -20,7 +20,7 @@ import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf, quorumOf } from '../c
 import type { HostFacts, Peer } from '../facts.ts';
 import { isUnspecified } from '../machine.ts';
 import { type RemedyStep, restartSteps, settingsPlace, startSteps, step } from '../remedies.ts';
-import { type CheckResult, type HostCheck, notChecked } from './check.ts';
+import { type CheckResult, type HostCheck, type HostFault, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const WARNING_DAYS = 30;
@@ -541,6 +541,28 @@ export const checkAllowedNames: HostCheck = (facts) => {
     ],
     steps: [step(`Add those names to ${flag} in ${settingsPlace(facts.host)}, and restart etcd.`)],
     avoid: 'Do not replace this member: its data is not the cause.',
+  };
+};
+
+/** The other checks of TLS judge the files in the settings. A running etcd may still use other ones. */
+export const checkLoadedPairs: HostCheck = (facts) => {
+  const { loaded, pairs } = facts;
+  const isReplaced = ({ role, leaf, pem }: PairFile): boolean =>
+    pairs.some(
+      (one) => one.role === role && one.pem && !(pem && one.leaf?.fingerprint256 === leaf?.fingerprint256),
+    );
+  if (!loaded?.pairs.some(isReplaced)) return undefined;
+  const faultIn = (judged: HostFacts): HostFault | undefined =>
+    [checkTlsFiles, checkExpiry, checkCertificateMatch]
+      .map((check) => check(judged))
+      .find((one): one is HostFault => one !== undefined && 'proof' in one && !one.isWarning);
+  const fault = faultIn({ ...facts, ...loaded });
+  if (!fault || faultIn({ ...facts, own: { ...facts.own, chainFault: undefined } })) return undefined;
+  return {
+    summary: 'etcd still uses its former certificate, which does not work',
+    proof: [...fault.proof, 'the settings now name sound files'],
+    steps: restartSteps(facts),
+    avoid: 'Do not restart several members at once, or this one while another is down.',
   };
 };
 
