@@ -3,6 +3,7 @@ import { realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
 import { ToolError } from '../../errors.ts';
+import { readHostVersion } from '../../host/doctor/machine.ts';
 import { type HostOptions, listServices } from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath } from '../../host/host.ts';
 import {
@@ -13,9 +14,12 @@ import {
 } from '../../host/readers/rancher.ts';
 import { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
+import { formatMinor, knownVersion } from '../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
 import type { RestoreOptions } from './restore.ts';
 import type { HostService } from './restore/next-steps.ts';
+
+const VERSION_TIMEOUT_MS = 2000;
 
 type Options = RestoreOptions & HostOptions & Pick<HandoverOptions, 'environment'>;
 
@@ -56,7 +60,7 @@ export async function prepareHost(
   const [host] = hosts;
   const isUsable =
     hosts.length === 1 && !isRancher(host!) && !host!.unresolved && host!.settings.values.size > 0;
-  return isUsable ? serviceOf(host!) : undefined;
+  return isUsable ? await serviceOf(host!) : undefined;
 }
 
 function hasServer(root: Root, kind: RancherKind): boolean {
@@ -90,9 +94,11 @@ function realPathOf(path: string): string {
   }
 }
 
-function serviceOf(host: Host): HostService {
+async function serviceOf(host: Host): Promise<HostService> {
+  const version = await readHostVersion(host, VERSION_TIMEOUT_MS);
   const { account, service, settings } = host;
   return {
+    version: version && knownVersion(formatMinor(version)),
     stop: service!.stop,
     start: service!.start,
     name: settings.values.get('name')?.text,

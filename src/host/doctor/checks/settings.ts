@@ -2,7 +2,13 @@
 import { basename } from 'node:path';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { isNewer } from '../../../member/upgrade.ts';
-import { formatMinor, isSupportedVersion, knownVersion, type Version } from '../../../store/versions.ts';
+import {
+  formatMinor,
+  isSupportedVersion,
+  knownVersion,
+  TRAITS,
+  type Version,
+} from '../../../store/versions.ts';
 import type { SettingChanges } from '../../edit.ts';
 import { dataDirOf, etcdDataDirOf, type Host, mountOf } from '../../host.ts';
 import { freePathFor, POD_MANIFEST_NAME } from '../../readers/static-pod.ts';
@@ -119,8 +125,10 @@ export const checkVersion: HostCheck = (facts) => {
   if (!version) return facts.isRunning ? undefined : notChecked('the version of etcd is unknown');
   // A member without data must join the cluster that answers.
   const joined = data.wal === 'used' ? undefined : clusterToJoin(facts);
+  const known = knownVersion(formatMinor(version));
+  const readsStorageVersion = !known || TRAITS[known].hasStorageVersion;
   const marks = {
-    [`the storage version in ${dataDirOf(host)}`]: storageVersion,
+    [`the storage version in ${dataDirOf(host)}`]: readsStorageVersion ? storageVersion : undefined,
     [`the cluster version in ${dataDirOf(host)}`]: downgrade?.isEnabled
       ? downgrade.targetVersion
       : clusterVersion,
@@ -128,7 +136,6 @@ export const checkVersion: HostCheck = (facts) => {
   };
   const newer = Object.entries(marks).find(([, mark]) => mark !== undefined && isNewer(mark, version));
   if (!newer) return undefined;
-  const known = knownVersion(formatMinor(version));
   const needed = newer[1]!.replace(/\.\d+$/, '');
   return {
     summary: `etcd ${formatMinor(version)} is too old for its ${joined ? 'cluster' : 'data'}`,

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
-import { TRAITS, type Version } from '../../../store/versions.ts';
+import { compareVersions, TRAITS, type Version } from '../../../store/versions.ts';
 
 export interface RestoredMember {
   id: bigint;
@@ -33,6 +33,8 @@ export interface HostService {
   walDir: string | undefined;
   /** `uid:gid`, unless etcd runs as root. */
   owner: string | undefined;
+  /** The version that it starts, if that is known. */
+  version?: Version | undefined;
 }
 
 interface Data {
@@ -126,8 +128,17 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   ];
 }
 
-function serviceSteps({ members }: Restored, service: HostService, own: RestoredMember): NextStep[] {
+function serviceSteps(
+  { members, targetVersion }: Restored,
+  service: HostService,
+  own: RestoredMember,
+): NextStep[] {
+  const { version = targetVersion } = service;
   const everywhere = members.length > 1 ? ' on every host' : '';
+  if (TRAITS[version].hasStorageVersion && compareVersions(version, targetVersion) < 0) {
+    const text = `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`;
+    return [{ text, commands: [] }];
+  }
   const [dataDir, walDir] = [service.dataDir, service.walDir].map((path) => path && pathArgument(path));
   const isInPlace = resolve(own.dataDir!) === service.dataDir;
   const aside = (path: string): string => `test ! -e ${path} || mv ${path} ${path}.old-$(date +%s)`;
