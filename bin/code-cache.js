@@ -1,7 +1,15 @@
 'use strict';
 // Runs the bundled program with V8's code cache, which saves parsing 2 MB on each start. The build writes the cache for
 // its own runtime. Other runtimes parse the program.
-const { closeSync, existsSync, fstatSync, openSync, readFileSync, readSync, writeFileSync } = require('node:fs');
+const {
+  closeSync,
+  existsSync,
+  fstatSync,
+  openSync,
+  readFileSync,
+  readSync,
+  writeFileSync,
+} = require('node:fs');
 const { createRequire } = require('node:module');
 const { basename, join } = require('node:path');
 const { Script } = require('node:vm');
@@ -16,7 +24,8 @@ function readWrapped(filename) {
   const fd = openSync(filename);
   const end = HEAD.length + fstatSync(fd).size;
   const bytes = Buffer.allocUnsafe(end + TAIL.length);
-  for (let at = HEAD.copy(bytes), count = 1; at < end && count > 0; at += count) count = readSync(fd, bytes, at, end - at);
+  for (let at = HEAD.copy(bytes), count = 1; at < end && count > 0; at += count)
+    count = readSync(fd, bytes, at, end - at);
   closeSync(fd);
   TAIL.copy(bytes, end);
   // The program is ASCII, and latin1 is the fastest way to decode it.
@@ -27,7 +36,10 @@ function readWrapped(filename) {
 function run(program) {
   const [filename, cache] = [`${program}.cjs`, program + CACHE_SUFFIX];
   const source = readWrapped(filename);
-  const script = new Script(source, { filename, cachedData: existsSync(cache) ? readFileSync(cache) : undefined });
+  const script = new Script(source, {
+    filename,
+    cachedData: existsSync(cache) ? readFileSync(cache) : undefined,
+  });
   script.runInThisContext()(createRequire(filename), filename);
   return script;
 }

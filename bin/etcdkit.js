@@ -5,8 +5,10 @@
   var parts = version.split('.').map(Number);
   if (parts[0] > 20 || (parts[0] === 20 && parts[1] >= 19)) return;
   process.stderr.write(
-    'Error: etcdkit needs Node.js 20.19 or later, but this is Node.js ' + version + '\n' +
-      '  hint: use the etcdkit binary, which needs no Node.js (docs/install.md)\n'
+    'Error: etcdkit needs Node.js 20.19 or later, but this is Node.js ' +
+      version +
+      '\n' +
+      '  hint: use the etcdkit binary, which needs no Node.js (docs/install.md)\n',
   );
   process.exit(5);
 })(process.versions.node);
