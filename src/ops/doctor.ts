@@ -118,10 +118,12 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   return withoutKeys(reportOf(facts, diagnose(facts)));
 }
 
-/** Returns whether a running member fails a read or a hash, and no check shows why. */
+/** Returns whether a running member fails a read, a write or a hash, and no check shows why. */
 function failsWhileRunning(facts: HostFacts): boolean {
   const { isRunning, data, own, hashes } = facts;
-  const fails = !own.health?.isHealthy || hashes?.has(ownIdOf(facts)!) === false;
+  // etcd 3.5 serves reads from a database that is ahead of its WAL, and drops all writes.
+  const isAheadOfWal = (data.schema?.consistentIndex ?? 0) > (own.metrics?.commitIndex || Infinity);
+  const fails = !own.health?.isHealthy || isAheadOfWal || hashes?.has(ownIdOf(facts)!) === false;
   return isRunning && fails && data.wal === 'used' && diagnose(facts).causes.length === 0;
 }
 

@@ -285,7 +285,11 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
     isLeader: valueOf('server_is_leader') === 1,
     activePeerIds: [...active].flatMap(([, id]) => parseId(id!) ?? []),
     hasUsers: valueOf('debugging_auth_revision') > 1,
-    commitIndex: valueOf('server_proposals_committed_total'),
+    // The first gauge lags during a slow sync.
+    commitIndex: Math.max(
+      valueOf('server_proposals_committed_total'),
+      valueOf('server_proposals_applied_total'),
+    ),
     revision: valueOf('debugging_mvcc_current_revision'),
     compactRevision: valueOf('debugging_mvcc_compact_revision'),
     sizeBytes: valueOf('mvcc_db_total_size_in_bytes'),

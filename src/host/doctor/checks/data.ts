@@ -181,9 +181,10 @@ export const checkWalDamage: HostCheck = (facts) => {
   const [committed = 0, applied = 0] = [own.metrics?.commitIndex, data.schema?.consistentIndex];
   // The only voter commits its whole WAL once it leads, and the database was read before the metrics.
   const isBehind = own.metrics?.hasLeader && committed > 0 && committed < applied;
-  const lacksWrites = facts.isRunning && !data.hasKeyWrites && (data.revision ?? 0) > EMPTY_STORE_REVISION;
+  const fails = facts.isRunning && !own.health?.isHealthy;
+  const lacksWrites = fails && !data.hasKeyWrites && (data.revision ?? 0) > EMPTY_STORE_REVISION;
   const isFounder = data.isBootstrapped && knownMembersOf(facts).length === 1;
-  if (!(isBehind || lacksWrites) || !isFounder || own.health?.isHealthy) return damageIn(facts, 'WAL');
+  if (!(isBehind || lacksWrites) || !isFounder) return damageIn(facts, 'WAL');
   return {
     summary: 'the WAL was lost, and etcd has begun a new one on its old database',
     proof: [

@@ -448,7 +448,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
   const endpoints = cluster ? endpointsOfOthers(cluster) : [];
   const update =
     wanted &&
-    endpoints.length > 0 &&
+    (endpoints.length > 0 || facts.own.metrics?.hasLeader) &&
     `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(wanted)}`;
   return {
     summary: 'the other members call this one at a URL on which it does not listen',
