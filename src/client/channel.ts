@@ -4,12 +4,13 @@
  */
 import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
-import { connect as connectSocket, isIP, type Socket } from 'node:net';
+import { connect as connectSocket, type Socket } from 'node:net';
 import { basename } from 'node:path';
 import { connect as connectTls, DEFAULT_CIPHERS, TLSSocket } from 'node:tls';
 import { isFile } from '../bytes/disk/directory.ts';
 import { UsageError } from '../errors.ts';
 import { systemAuthorities } from '../format/tls/files.ts';
+import { indicatedNameOf } from '../format/tls/names.ts';
 import { certificatesIn, isIssuedForServer, mayGoTrust } from '../format/tls/trust.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { formatTimeout } from '../rpc/timeout.ts';
@@ -276,7 +277,7 @@ function openSocket(target: Target, tls: ChannelTls = {}): Socket {
   return connectTls({
     ...to,
     host,
-    ...(isIP(host) === 0 ? { servername: host } : {}),
+    servername: indicatedNameOf(host),
     ALPNProtocols: ['h2'],
     ca: ca ?? (isInsecure ? undefined : defaultAuthorities()),
     ...GO_TRUST,

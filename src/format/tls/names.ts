@@ -17,6 +17,9 @@ export function hasAddresses({ subjectAltName = '' }: X509Certificate): boolean 
   return /(?:^|, )IP Address:/.test(subjectAltName);
 }
 
+/** Returns the server name for a handshake, which is empty for an address. Go rejects a name that ends with a dot. */
+export const indicatedNameOf = (host: string): string => (isIP(host) === 0 ? host.replace(/\.+$/, '') : '');
+
 /** Returns whether a certificate is valid for an IP address or host name. The common name is ignored. */
 export function isForHost(certificate: X509Certificate, host: string): boolean {
   const address = host.replace(/^\[(.*)\]$/, '$1');

@@ -15,6 +15,7 @@ import { ToolError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { parseJson, stringifyJson } from '../../format/proto/json-ids.ts';
 import { decodeMember, type Member } from '../../format/proto/member-json.ts';
+import { indicatedNameOf } from '../../format/tls/names.ts';
 import { isIssuedForServer, mayGoTrust } from '../../format/tls/trust.ts';
 import { addressOf } from '../../format/urls.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
@@ -98,9 +99,11 @@ async function askOnce(
     lookup: access.lookup,
     signal: deadline.signal,
   };
+  const host = address.kind === 'tcp' ? address.host : '';
   // An untrusted answer still shows that the member runs, and what is wrong with its certificate.
   const tls = {
     ...GO_TRUST,
+    servername: indicatedNameOf(host),
     ...pair?.pem,
     // OpenSSL completes a lone certificate from `ca`, and Go does not. A second copy prevents that.
     ...(pair?.certificates.length === 1 && { cert: String(pair.certificates[0]).repeat(2) }),
@@ -115,7 +118,6 @@ async function askOnce(
   });
   const raw = response.socket instanceof TLSSocket ? response.socket.getPeerCertificate().raw : undefined;
   const certificate = raw && new X509Certificate(raw);
-  const host = address.kind === 'tcp' ? address.host : '';
   const distrust =
     authorities && response.socket instanceof TLSSocket
       ? distrustOf(response.socket, { host, authorities: authorities.certificates })
