@@ -3,7 +3,7 @@ import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
-import { settingList, settingText } from '../settings/launch.ts';
+import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import type { HostFacts, Peer } from './facts.ts';
 import type { PeerAnswer } from './probes.ts';
 
@@ -91,6 +91,11 @@ export const clusterToJoin = (facts: HostFacts): ClusterView | undefined =>
 /** Returns the best known members of this member's own cluster. */
 export function knownMembersOf(facts: HostFacts): Member[] {
   return facts.own.peer?.members ?? ownClusterOf(facts)?.members ?? facts.data.schema?.members ?? [];
+}
+
+export function hasPeers(facts: HostFacts): boolean {
+  const members = knownMembersOf(facts);
+  return members.length > 0 ? members.length > 1 : initialMembersOf(facts.host.settings).size > 1;
 }
 
 export const ownIdOf = ({ data, own }: HostFacts): bigint | undefined => own.metrics?.id ?? data.memberId;

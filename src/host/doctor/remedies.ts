@@ -204,11 +204,11 @@ export function changeSteps(
 }
 
 /** Returns the time for the name of a new file, so that no command takes the file of an earlier remedy. */
-export const timeInName = ({ nowMs }: HostFacts): string =>
+export const timestampOf = ({ nowMs }: HostFacts): string =>
   new Date(nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '');
 
-export const suffixOf = (facts: HostFacts): string => `.old-${timeInName(facts)}`;
-export const rescuedNameOf = (facts: HostFacts): string => `rescued-${timeInName(facts)}.db`;
+export const suffixOf = (facts: HostFacts): string => `.old-${timestampOf(facts)}`;
+export const rescuedNameOf = (facts: HostFacts): string => `rescued-${timestampOf(facts)}.db`;
 
 /** Renames the data within its file system. etcd ignores other names in its data directory. */
 export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
@@ -461,6 +461,6 @@ export function restoreStep(facts: HostFacts, members?: readonly Member[]): Reme
     listed?.length && !isRancher(host) ? ` --initial-cluster ${argument(listed.join(','))}` : '';
   return step(
     `Restore it${members ? ' as a new cluster of the remaining members' : ''}. The output has the remaining steps`,
-    `etcdkit restore ${rescuedNameOf(facts)} --all-members out-${timeInName(facts)} --old-data-dir ${pathArgument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
+    `etcdkit restore ${rescuedNameOf(facts)} --all-members out-${timestampOf(facts)} --old-data-dir ${pathArgument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
   );
 }

@@ -42,7 +42,7 @@ import {
   step,
   stopSteps,
   suffixOf,
-  timeInName,
+  timestampOf,
   underCondition,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
@@ -123,7 +123,7 @@ export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
 
 /** Returns the step that saves the data of a running etcd whose database may have left its path. */
 function saveStep(facts: HostFacts, database: DetachedFile | undefined): RemedyStep {
-  const file = `backup-${timeInName(facts)}.db`;
+  const file = `backup-${timestampOf(facts)}.db`;
   // Older releases of etcd open the path of the database again for a backup.
   return !database
     ? step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save ${file}`)

@@ -29,7 +29,7 @@ import {
   settingsPlace,
   startSteps,
   step,
-  timeInName,
+  timestampOf,
   wouldFoundCluster,
 } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
@@ -156,7 +156,7 @@ export const checkDataVolume: HostCheck = (facts) => {
   const proof = unmountedPaths(facts.host, ['data-dir', 'wal-dir']);
   if (proof.length === 0) return undefined;
   const mayRun = facts.isRunning || (facts.machine?.portHolders.length ?? 0) > 0;
-  const save = `${ctlCommand(facts)} snapshot save backup-${timeInName(facts)}.db`;
+  const save = `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`;
   return {
     summary: 'etcd keeps its data in its container, which is new at each start',
     proof,

@@ -1,154 +1,31 @@
 /** Checks of the certificates and keys. */
 import type { X509Certificate } from 'node:crypto';
-import { isIP } from 'node:net';
-import { basename, dirname, join, relative } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import {
   allowsChain,
   hasUnknownCriticalExtension,
   hasWeakSignature,
 } from '../../../format/tls/extensions.ts';
-import { addressesOf, dnsNamesOf, isForHost } from '../../../format/tls/names.ts';
+import { isForHost } from '../../../format/tls/names.ts';
 import { formatMinor, knownVersion } from '../../../store/versions.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
-import { isRancher } from '../../host.ts';
-import { hostOfUrl, PKI } from '../../readers/static-pod.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
-import { initialMembersOf, isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
-import { knownMembersOf, ownClusterOf, ownIdOf, ownNameOf, quorumOf } from '../cluster.ts';
+import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
+import { hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
 import type { HostFacts, Peer } from '../facts.ts';
-import { isUnspecified } from '../machine.ts';
-import { type RemedyStep, restartSteps, settingsPlace, startSteps, step } from '../remedies.ts';
+import { calledHostsOf, issueSteps } from '../reissue.ts';
+import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import { type CheckResult, type HostCheck, type HostFault, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const WARNING_DAYS = 30;
-const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '0:0:0:0:0:0:0:1'];
-
-/** The name of each pair's files in kubeadm, and its name in kubeadm's commands. */
-const KUBEADM_PAIRS: Readonly<Record<PairFile['role'], readonly [file: string, name: string]>> = {
-  server: ['server', 'etcd-server'],
-  peer: ['peer', 'etcd-peer'],
-  'peer client': ['peer', 'etcd-peer'],
-  operator: ['healthcheck-client', 'etcd-healthcheck-client'],
-  'API server': ['apiserver-etcd-client', 'apiserver-etcd-client'],
-};
-
-/** Returns whether kubeadm writes both files of the pair. Any other file may belong to another program. */
-function isOfKubeadm({ role, path, keyPath }: PairFile): boolean {
-  const [file] = KUBEADM_PAIRS[role];
-  return basename(path) === `${file}.crt` && keyPath === path.replace(/crt$/, 'key');
-}
 
 const isOfPeers = ({ role }: PairFile): boolean => role === 'peer' || role === 'peer client';
-
-function hasPeers(facts: HostFacts): boolean {
-  const members = knownMembersOf(facts);
-  return members.length > 0 ? members.length > 1 : initialMembersOf(facts.host.settings).size > 1;
-}
 
 /** Returns whether no running program depends on the pair. */
 const isIdle = (pair: PairFile, facts: HostFacts): boolean =>
   pair.role === 'operator' || (isOfPeers(pair) && !hasPeers(facts));
-
-/** Returns kubeadm's `certificatesDir` as a path of the host, unless it is the default. */
-function customCertDirOf({ host: { root } }: HostFacts, { role, path }: PairFile): string | undefined {
-  const directory = role === 'API server' ? dirname(path) : dirname(dirname(path));
-  return directory === root.resolve(dirname(PKI)) ? undefined : join('/', relative(root.path, directory));
-}
-
-function certDirFlag(facts: HostFacts, pair: PairFile): string {
-  const directory = customCertDirOf(facts, pair);
-  return directory === undefined ? '' : ` --cert-dir ${pathArgument(directory)}`;
-}
-
-/** Without a configuration, kubeadm issues a certificate only for the host name and the address of the default route. */
-function kubeadmConfigOf(facts: HostFacts, pair: PairFile): string {
-  const [url = ''] = settingList(facts.host.settings, 'initial-advertise-peer-urls');
-  const [address, name, { leaf, role }] = [hostOfUrl(url), ownNameOf(facts), pair];
-  // The names of another host's certificate are not kept.
-  const isOwn = leaf && [address, name].some((one) => isForHost(leaf, one));
-  const kept = isOwn ? [...dnsNamesOf(leaf), ...addressesOf(leaf)] : [];
-  const isUsable = isIP(address) > 0 && !address.startsWith('127.');
-  const implied = [...LOOPBACK_NAMES, name, ...(isUsable ? [address] : [])];
-  const names = [...new Set([...calledHostsOf(facts, pair), ...kept])].filter(
-    (one) => !implied.includes(one),
-  );
-  if (!isUsable && names.length === 0) return certDirFlag(facts, pair);
-  const documents = [
-    {
-      kind: 'InitConfiguration',
-      ...(isUsable && { localAPIEndpoint: { advertiseAddress: address } }),
-      nodeRegistration: { name },
-    },
-    {
-      kind: 'ClusterConfiguration',
-      certificatesDir: customCertDirOf(facts, pair),
-      etcd: { local: { [role === 'server' ? 'serverCertSANs' : 'peerCertSANs']: names } },
-    },
-  ].map((one) => argument(JSON.stringify({ apiVersion: 'kubeadm.k8s.io/v1beta3', ...one })));
-  return ` --config <(printf '%s\\n' ${documents.join(' --- ')})`;
-}
-
-/** Returns the steps that issue the pairs again. `renew` keeps the names of a certificate, and `create` takes them from the host. */
-function issueSteps(facts: HostFacts, pairs: readonly PairFile[], how: 'renew' | 'create'): RemedyStep[] {
-  const { kind, service } = facts.host;
-  const restart = facts.isRunning ? [] : restartSteps(facts);
-  const unique = [...new Map(pairs.map((pair) => [pair.path, pair])).values()];
-  if (isRancher(facts.host))
-    return [
-      step(
-        'Issue the certificates again',
-        ...service!.stop.slice(0, 1),
-        `${kind} certificate rotate --service etcd`,
-      ),
-      ...startSteps(facts),
-    ];
-  const names = unique.map(({ role }) => KUBEADM_PAIRS[role][1]);
-  const foreign = kind === 'kubeadm' ? pairs.find((pair) => !isOfKubeadm(pair)) : undefined;
-  if (foreign) {
-    const [file] = KUBEADM_PAIRS[foreign.role];
-    const place = foreign.role === 'API server' ? 'kube-apiserver.yaml' : settingsPlace(facts.host);
-    return [
-      step(
-        `${place} names ${foreign.path} with the key ${foreign.keyPath}, where kubeadm has ${file}.crt and ${file}.key. Correct those flags. Only if they are intended, issue that pair again from the CA of etcd.`,
-      ),
-    ];
-  }
-  if (kind !== 'kubeadm') {
-    const files = unique.map(({ path }) => path).join(' and ');
-    return [
-      step(`Issue ${files} again from the CA of the cluster. A running etcd loads the new files by itself.`),
-      ...restart,
-    ];
-  }
-  const commands = unique.flatMap(({ path, keyPath }, at) =>
-    how === 'renew'
-      ? `kubeadm certs renew ${names[at]}${certDirFlag(facts, unique[at]!)}`
-      : [
-          `for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do test ! -e "$file" || mv -b "$file" "$file.old"; done`,
-          // A running etcd needs the old pair back if kubeadm fails.
-          `kubeadm init phase certs ${names[at]}${kubeadmConfigOf(facts, unique[at]!)} || { for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do mv "$file.old" "$file"; done; false; }`,
-        ],
-  );
-  const api = unique.some(({ role }) => role === 'API server')
-    ? [step('If the API server still fails, restart it.')]
-    : [];
-  const external = facts.hasCaKey
-    ? []
-    : [
-        step(
-          'This host lacks the file ca.key of etcd, which kubeadm needs. If the CA is external, issue the files there instead.',
-        ),
-      ];
-  return [
-    ...external,
-    step('Issue the certificates again. A running etcd loads them by itself', ...commands),
-    ...restart,
-    ...api,
-  ];
-}
 
 const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
   step(
@@ -336,34 +213,6 @@ export const checkComingExpiry: HostCheck = (facts) => {
 
 /** `isRejection` is set if only a peer objects, and the files of this host show no fault. */
 type Mismatch = { pair: PairFile; text: string; isRejection?: boolean };
-
-/** Returns the peer URLs that lead to this host. The cluster can still have those of an old address, or of copied data. */
-function currentPeerUrls(facts: HostFacts): string[] {
-  const { host, registered, ownUrls } = facts;
-  const known = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? ownUrls;
-  if (!host.settings.values.has('initial-advertise-peer-urls')) return known;
-  const advertised = settingList(host.settings, 'initial-advertise-peer-urls');
-  const own = facts.pairs.find(({ role }) => role === 'peer')?.leaf;
-  const reached = registered.flatMap(({ url, certificate }) =>
-    own && certificate?.raw.equals(own.raw) ? url : [],
-  );
-  const local = [...advertised, ...settingList(host.settings, 'listen-peer-urls'), ...reached];
-  return known.some((url) => local.includes(url)) ? known : advertised;
-}
-
-/** Returns the hosts for which the certificate of a pair must be valid. */
-function calledHostsOf(facts: HostFacts, { role }: PairFile): string[] {
-  const urlsByRole = {
-    server: [
-      ...settingList(facts.host.settings, 'advertise-client-urls'),
-      ...(facts.machine?.clientUrls ?? []),
-    ],
-    peer: hasPeers(facts) ? currentPeerUrls(facts) : [],
-  };
-  const urls = role === 'server' || role === 'peer' ? urlsByRole[role] : [];
-  const hosts = urls.filter((url) => url.startsWith('https:') && URL.canParse(url)).map(hostOfUrl);
-  return [...new Set(hosts)].filter((host) => !isUnspecified(host));
-}
 
 function wrongNames(facts: HostFacts): Mismatch[] {
   return facts.pairs.flatMap((pair) => {
