@@ -68,6 +68,11 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
     ['systemd', 'a b', '/srv/etcd'],
   ],
   [
+    'text after the quotes of a variable',
+    { [UNIT]: UNIT_TEXT, 'etc/default/etcd': 'ETCD_NAME="a" \'b\'c\nETCD_DATA_DIR="/srv" # data\n' },
+    ['systemd', 'abc', '/srv# data'],
+  ],
+  [
     'a drop-in with flags',
     {
       [UNIT]: UNIT_TEXT,

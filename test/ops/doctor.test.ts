@@ -2,32 +2,32 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
 import { CAUSE_IDS, diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
-import { gatherFacts, type HostFacts, type Peer } from '../../src/host/doctor/facts.ts';
+import type { HostFacts, Peer } from '../../src/host/doctor/facts.ts';
 import { restartSteps } from '../../src/host/doctor/remedies.ts';
 import { findHost } from '../../src/host/find.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
-import { diagnoseHost, type DoctorReport } from '../../src/ops/doctor.ts';
+import { diagnoseHost } from '../../src/ops/doctor.ts';
 import { Authority } from '../support/authority.ts';
+import {
+  diagnoseCluster,
+  examine,
+  factsOf,
+  MACHINE,
+  MANIFEST,
+  MEMBERS,
+  METRICS,
+  pod,
+  unit,
+} from '../support/doctor-facts.ts';
 import { fixture } from '../support/fixtures.ts';
-import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
+import { hostTree, podManifest } from '../support/host-trees.ts';
 import { projectRoot } from '../support/project.ts';
 
-const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
 const SECRET = 'hunter2';
-
-const examine = (t: TestContext, files: Record<string, string>): Promise<DoctorReport> =>
-  diagnoseHost({ root: hostTree(t, { 'etc/machine-id': 'another', ...files }) }, plainContext());
-const pod = (...args: string[]): Record<string, string> => ({
-  [MANIFEST]: podManifest({ args: ['--data-dir=/var/lib/etcd', ...args] }),
-});
-const unit = (variables: string): Record<string, string> => ({
-  'lib/systemd/system/etcd.service': UNIT_TEXT,
-  'etc/default/etcd': variables,
-});
 
 const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]> = [
   [pod(`--tokn=${SECRET}`), /has no flag --tokn/],
@@ -110,72 +110,6 @@ test('refuses to ask a peer about the files of another machine', async (t) => {
     code: 'usage',
   });
 });
-
-/** Returns the facts of a single member that serves, after a change. */
-async function factsOf(t: TestContext, over: Partial<HostFacts>): Promise<HostFacts> {
-  const host = findHost({ root: hostTree(t, { 'etc/machine-id': 'another', ...pod() }) });
-  const facts = await gatherFacts(host, { timeoutMs: 1000, signal: undefined });
-  return { ...facts, data: { ...facts.data, isBootstrapped: true }, isRunning: true, ...over };
-}
-
-const MEMBERS = ['a', 'b', 'c'].map((name, at) => ({
-  id: BigInt(at + 1),
-  name,
-  peerUrls: [`http://${name}:2380`],
-  clientUrls: [`http://${name}:2379`],
-  isLearner: false,
-}));
-const METRICS = {
-  id: 1n,
-  hasLeader: true,
-  commitIndex: 9,
-  revision: 5,
-  compactRevision: 0,
-  sizeBytes: 1,
-  quotaBytes: 9,
-  syncCount: 0,
-  slowSyncCount: 0,
-  hasUsers: false,
-};
-const MACHINE = {
-  pid: 1,
-  portHolders: [],
-  lockHolders: [],
-  unboundUrls: [],
-  addresses: [],
-  clientUrls: [],
-  deadClientUrls: { urls: [], areAll: false },
-  detached: [],
-  replacedVolumes: [],
-  callerUrls: [],
-};
-
-/** Diagnoses member a of three. `answer` changes the answer of each other member. */
-async function diagnoseCluster(
-  t: TestContext,
-  answer: (peer: Peer) => Peer,
-  over: Partial<HostFacts> & { hasLeader: boolean },
-): Promise<Diagnosis> {
-  const { hasLeader } = over;
-  const port = { url: 'http://a:2380', clusterId: 7n, members: MEMBERS };
-  const peers = MEMBERS.slice(1).map((member) =>
-    answer({
-      ...port,
-      url: member.peerUrls[0]!,
-      member,
-      metrics: { ...METRICS, id: member.id, clientUrl: member.clientUrls[0]! },
-    }),
-  );
-  const own = {
-    peer: port,
-    metrics: { ...METRICS, hasLeader },
-    health: { isHealthy: hasLeader, alarm: undefined, reason: '' },
-  };
-  const data = { wal: 'used', memberId: 1n, clusterId: 7n } as const;
-  return diagnose(
-    await factsOf(t, { machine: MACHINE, ownUrls: [port.url], wasStalled: false, data, own, peers, ...over }),
-  );
-}
 
 test('tells an isolated member from a lost quorum, and from a stalled check', async (t) => {
   const silent = ({ url }: Peer): Peer => ({

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
-import { doctorOf, examine, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
+import { doctorOf, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
 import { type Node, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
 import { etcdutl, succeeded } from './tools.ts';
@@ -14,8 +14,6 @@ const skip = fullOnly || skipReason('3.6');
 const UNCONDITIONAL_COMMAND = /^ {5}[^# ]/m;
 
 const backupOf = ({ folder }: Site): string => join(folder, 'backup.db');
-const printedOn = async (node: Node): Promise<string> =>
-  (await node.shell(doctorOf(node))).stdout.split(/^WARNING/m)[0]!;
 
 /** Replaces the data of a stopped member with a backup. */
 async function restore(
@@ -119,4 +117,16 @@ test('does not take the lag of a busy cluster for another history', { skip }, as
     for (let count = 0; count < 5; count++) assert.deepEqual((await examine(a)).causes, []);
   })();
   await Promise.all([examined, write(a, 100), write(b, 100)]);
+});
+
+test('names an empty cluster of wiped members beside the restored one', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  for (const { dataDir } of [b, c]) rmSync(join(dataDir, 'member'), { recursive: true });
+  await startAll(b, c);
+  await restore(a, `a=${a.peerUrl}`);
+  await startAll(a);
+  assert.deepEqual((await examine(b)).causes, ['new-cluster']);
 });

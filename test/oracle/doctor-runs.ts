@@ -15,6 +15,10 @@ interface Report {
 /** The default timeout is too short for a busy machine. */
 export const doctorOf = (node: Node): string => `etcdkit doctor --root ${node.root} --timeout 15s`;
 
+/** Returns the text of `doctor` without its warnings. */
+export const printedOn = async (node: Node): Promise<string> =>
+  (await node.shell(doctorOf(node))).stdout.split(/^WARNING/m)[0]!;
+
 export async function examine(node: Node, variables?: Record<string, string>): Promise<Report> {
   const { code, stdout, output } = await node.shell(`${doctorOf(node)} --json`, variables);
   const [json] = [JSON.parse(stdout)].flat() as [

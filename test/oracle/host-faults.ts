@@ -45,10 +45,10 @@ const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
 const needsRoot = process.getuid?.() !== 0 && 'needs root';
 const canRun = (file: string, ...args: string[]): boolean => spawnSync(file, args).status === 0;
 
-const databaseOf = (a: Node): string => join(a.dataDir, 'member/snap/db');
-const wipe = (a: Node): void => rmSync(join(a.dataDir, 'member'), { recursive: true });
+export const databaseOf = (a: Node): string => join(a.dataDir, 'member/snap/db');
+export const wipe = (a: Node): void => rmSync(join(a.dataDir, 'member'), { recursive: true });
 
-function overwrite(path: string, old: string, replacement: string): void {
+export function overwrite(path: string, old: string, replacement: string): void {
   const text = readFileSync(path, 'latin1');
   assert.ok(text.includes(old));
   writeFileSync(path, text.replaceAll(old, replacement), 'latin1');

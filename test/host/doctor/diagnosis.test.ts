@@ -1,0 +1,144 @@
+import assert from 'node:assert/strict';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { type Cause, diagnose, unexplainedErrorOf } from '../../../src/host/doctor/diagnosis.ts';
+import type { Peer } from '../../../src/host/doctor/facts.ts';
+import { findBrokenLinks } from '../../../src/host/doctor/storage.ts';
+import { findHost } from '../../../src/host/find.ts';
+import { Authority } from '../../support/authority.ts';
+import {
+  diagnoseCluster,
+  examine,
+  factsOf,
+  MACHINE,
+  MANIFEST,
+  MEMBERS,
+  METRICS,
+  pod,
+  unit,
+} from '../../support/doctor-facts.ts';
+import { hostTree } from '../../support/host-trees.ts';
+
+const DOWN = { machine: { ...MACHINE, pid: undefined }, isRunning: false, own: {} };
+const DENIAL = {
+  path: '/a.key',
+  part: 'file',
+  permission: 'r',
+  owner: '',
+  ownerUid: 0,
+  isShared: false,
+} as const;
+
+const commandsOf = (cause: Cause | undefined): string =>
+  cause!.steps.flatMap(({ commands }) => commands).join('\n');
+const idsOf = (causes: readonly Cause[]): string[] => causes.map(({ id }) => id);
+
+test('stops a service without data before it removes the obstacle to its start', async (t) => {
+  const host = findHost({ root: hostTree(t, pod()) });
+  const commandsWith = async (wal: 'absent' | 'used'): Promise<string> =>
+    commandsOf(diagnose(await factsOf(t, { ...DOWN, host, denials: [DENIAL], data: { wal } })).causes[0]);
+  assert.match(await commandsWith('absent'), /^mv \S+manifests\/etcd.yaml \S+\nchown .*\nchmod .*$/);
+  assert.match(await commandsWith('used'), /^chown /);
+});
+
+test('gives commands only to the first cause, and no start before the second is removed', async (t) => {
+  const host = findHost({ root: hostTree(t, pod()) });
+  const machine = { ...DOWN.machine, lockHolders: [{ pid: 7, description: '', isMember: false }] };
+  const facts = await factsOf(t, { ...DOWN, host, machine, denials: [DENIAL], data: { wal: 'used' } });
+  const { causes } = diagnose(facts);
+  assert.deepEqual(idsOf(causes), ['permissions', 'database-locked']);
+  assert.match(commandsOf(causes[0]), /chmod .*\netcdkit doctor.*$/);
+  assert.equal(commandsOf(causes[1]), '');
+});
+
+test('takes no file away from another user', async (t) => {
+  const host = findHost({ root: hostTree(t, pod()) });
+  const { causes } = diagnose(await factsOf(t, { host, denials: [{ ...DENIAL, ownerUid: 7 }] }));
+  assert.equal(commandsOf(causes[0]), 'chgrp 0 /a.key\nchmod g+r /a.key');
+});
+
+test('does not name a lock without a visible holder', async (t) => {
+  const machine = { ...DOWN.machine, mayHaveHiddenLock: true };
+  const { causes, notChecked } = diagnose(await factsOf(t, { ...DOWN, machine }));
+  assert.deepEqual(causes, []);
+  assert.ok(notChecked.some(({ id }) => id === 'database-locked'));
+});
+
+test('does not take a member that receives its first data for a wiped one', async (t) => {
+  const data = { wal: 'unused', isBootstrapped: true, memberId: 1n, clusterId: 7n } as const;
+  const causesWith = async (isRunning: boolean): Promise<string[]> =>
+    idsOf((await diagnoseCluster(t, (peer) => peer, { hasLeader: false, own: {}, data, isRunning })).causes);
+  assert.deepEqual([await causesWith(true), await causesWith(false)], [[], ['data-wiped']]);
+});
+
+test('names a member that is cut off only from the leader', async (t) => {
+  const answer = (peer: Peer): Peer =>
+    peer.member!.id === 2n
+      ? { url: peer.url, failure: { kind: 'silent', reason: '', isAboutCertificate: false } }
+      : { ...peer, metrics: { ...peer.metrics!, activePeerIds: [2n] } };
+  assert.deepEqual(idsOf((await diagnoseCluster(t, answer, { hasLeader: false })).causes), ['isolated']);
+});
+
+test('adds no member while the cluster waits for one at another URL', async (t) => {
+  const host = findHost({ root: hostTree(t, unit('ETCD_NAME=a')) });
+  const mistyped = { id: 9n, name: '', peerUrls: ['http://aa:2380'], clientUrls: [], isLearner: true };
+  const answer = (peer: Peer): Peer => ({ ...peer, members: [mistyped, ...MEMBERS.slice(1)] });
+  const { causes } = await diagnoseCluster(t, answer, {
+    ...DOWN,
+    host,
+    hasLeader: false,
+    data: { wal: 'absent' },
+  });
+  assert.doesNotMatch(commandsOf(causes[0]), /member/);
+  assert.match(JSON.stringify(causes[0]), /member remove 9/);
+});
+
+test('defragments only if the disk has room for a copy', async (t) => {
+  const own = {
+    metrics: { ...METRICS, sizeBytes: 2e9 },
+    health: { isHealthy: false, alarm: 'nospace', reason: '' },
+  };
+  const facts = await factsOf(t, { own, host: findHost({ root: hostTree(t, pod()) }) });
+  const defragmentsWith = (freeBytes: number): boolean => {
+    const disks = facts.disks.map((disk) => ({ ...disk, freeBytes }));
+    return commandsOf(diagnose({ ...facts, disks }).causes[0]).includes('defrag');
+  };
+  assert.deepEqual([defragmentsWith(1e9), defragmentsWith(3e9)], [false, true]);
+});
+
+test('keeps the last error if the cause would not end etcd', async (t) => {
+  const runs = [
+    { startedMs: 0, stoppedAfterMs: undefined, lastError: 'boom', isFatal: true, foreignRequestMs: 0 },
+  ];
+  const errorWith = async (flag: string): Promise<string | undefined> => {
+    const facts = await factsOf(t, { ...DOWN, runs, host: findHost({ root: hostTree(t, pod(flag)) }) });
+    return unexplainedErrorOf(facts, diagnose(facts));
+  };
+  assert.deepEqual([await errorWith('--force-new-cluster'), await errorWith('--nope')], ['boom', undefined]);
+});
+
+test('issues a certificate again with its names, in its directory', async (t) => {
+  const { cert } = await (await Authority.create('ca', 99)).issue({ names: ['10.0.0.1', 'etcd.corp'] });
+  const manifest = pod(
+    '--listen-client-urls=https://10.0.0.1:2379',
+    '--advertise-client-urls=https://db.corp:2379',
+    '--initial-advertise-peer-urls=https://10.0.0.1:2380',
+    '--cert-file=/ssl/etcd/server.crt',
+    '--key-file=/ssl/etcd/server.key',
+  )[MANIFEST]!.replaceAll('/etc/kubernetes/pki', '/ssl');
+  const { causes } = await examine(t, { [MANIFEST]: manifest, 'ssl/etcd/server.crt': cert });
+  assert.match(
+    commandsOf(causes[0]),
+    /"certificatesDir":"\/ssl".*"serverCertSANs":\["db.corp","etcd.corp"\]/,
+  );
+});
+
+test('finds a link that leaves the volumes of a pod', (t) => {
+  const countFor = (target: string): number => {
+    const root = hostTree(t, { ...pod(), 'var/lib/etcd/.keep': '' });
+    symlinkSync(target, join(root, 'var/lib/etcd/member'));
+    return findBrokenLinks(findHost({ root })).length;
+  };
+  assert.deepEqual(['/srv/member', '../member', 'current'].map(countFor), [1, 1, 0]);
+});

@@ -1,0 +1,106 @@
+/** Combines faults so that the usual remedy would do harm, and runs the commands of `doctor` on real etcd. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fullOnly } from '../support/tier.ts';
+import { skipReason } from './cache.ts';
+import { assertNoAlarm, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
+import { databaseOf, overwrite, wipe } from './host-faults.ts';
+import { type Node, PKI, Site } from './host-site.ts';
+import { succeeded } from './tools.ts';
+
+const skip = fullOnly || skipReason('3.6');
+
+async function restartAfter(node: Node, change: () => void): Promise<void> {
+  await node.stop('SIGTERM');
+  change();
+  node.start();
+  await node.untilServing();
+}
+
+async function makeCorruptLeader(node: Node): Promise<void> {
+  await restartAfter(node, () => overwrite(databaseOf(node), 'value-7', 'valuE-7'));
+  const endpoints = node.site.nodes.map(({ clientUrl }) => clientUrl).join();
+  await succeeded(node.etcdctl(`--endpoints=${endpoints}`, 'move-leader', await node.memberId()));
+}
+
+test('moves the leadership before it replaces a corrupt leader', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  await makeCorruptLeader(a);
+  const printed = await printedOn(a);
+  assert.match(printed, /move-leader[^]*systemctl stop/);
+  await runAsPrinted(a, printed);
+  await site.assertHealthy();
+});
+
+test('does not copy a corrupt leader to a wiped member', { skip }, async (t) => {
+  const [, b, c] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  await makeCorruptLeader(b);
+  await c.stop();
+  wipe(c);
+  const { causes, text } = await examine(c);
+  assert.deepEqual(causes, ['data-wiped']);
+  assert.match(text, /hashes of the other members differ/);
+  assert.doesNotMatch(text, /member add/);
+});
+
+test('stops no member that the quorum needs, and overwrites no backup', { skip }, async (t) => {
+  const [a, , c] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  await c.stop();
+  wipe(a);
+  a.write('/backup.db', 'older');
+  await runAsPrinted(a, await printedOn(a));
+  await succeeded(a.etcdctl('put', 'still', 'served'));
+  assert.equal(readFileSync(a.path('/backup.db'), 'utf8'), 'older');
+});
+
+test('judges the process of a unit whose data directory was edited', { skip }, async (t) => {
+  const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  mkdirSync(a.path('/run/systemd/units'), { recursive: true });
+  symlinkSync('abc', a.path('/run/systemd/units/invocation:etcd.service'));
+  await restartAfter(a, () => (a.wrapper = ['env', 'INVOCATION_ID=abc']));
+  a.configure({ 'data-dir': '/srv/etcd' });
+  await assertNoAlarm(a, ['not-loaded']);
+});
+
+test('restarts an etcd that still uses an expired certificate', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  await a.issue('next');
+  await a.issue('server', { from: -2, until: -1 });
+  a.configure({ 'cert-file': `${PKI}/next.crt`, 'key-file': `${PKI}/next.key` });
+  assert.deepEqual((await examine(a)).causes, ['certificate-not-loaded']);
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+});
+
+for (const [layout, version] of [
+  ['kubeadm', '3.5'],
+  ['systemd', '3.6'],
+] as const)
+  test(
+    `names the lost WAL of a running single member, with ${layout} and etcd ${version}`,
+    { skip },
+    async (t) => {
+      const [a, b, c] = (await Site.start(t, layout, version)).nodes;
+      for (const node of [c, b]) await succeeded(a.etcdctl('member', 'remove', await node.memberId()));
+      await a.stop('SIGTERM');
+      rmSync(join(a.dataDir, 'member/wal'), { recursive: true });
+      a.start();
+      await a.untilLogged(/became leader/);
+      assert.deepEqual((await examine(a)).causes, ['wal-damaged']);
+    },
+  );
+
+test('ends within ten seconds if the resolver hangs', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  const script = `#!/bin/sh\ntouch ${a.path('/asked')}\nexec sleep 60\n`;
+  writeFileSync(join(site.folder, 'getent'), script, { mode: 0o755 });
+  const began = performance.now();
+  await a.shell(`etcdkit doctor --root ${a.root} --peer https://peer.invalid:2380`);
+  assert.ok(performance.now() - began < 10_000);
+  assert.equal(readFileSync(a.path('/asked'), 'utf8'), '');
+});
