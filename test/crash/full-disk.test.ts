@@ -5,6 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { scratch } from '../support/scratch.ts';
+import { unwrapped } from '../support/text.ts';
 import { startProgram } from './child.ts';
 import { LARGE_CASES } from './large.ts';
 import { differences, plantTree, readTree, type Tree } from './tree.ts';
@@ -138,7 +139,7 @@ describe('the disk fills up during an operation', () => {
         const before = [readTree(crashCase), readTree(disk)] as const;
         const { code, stderr } = await startProgram(args({ crashCase, disk })).ending;
         assert.equal(code, FAILED, stderr);
-        assert.match(stderr, message);
+        assert.match(unwrapped(stderr), message);
         assert.deepEqual(differences(readTree(crashCase), before[0]), []);
         assert.deepEqual(differences(readTree(disk), before[1]), []);
       }),

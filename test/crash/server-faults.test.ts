@@ -22,6 +22,7 @@ import {
   serveInChild,
   Writer,
 } from '../support/served.ts';
+import { unwrapped } from '../support/text.ts';
 import { until } from '../support/wait.ts';
 
 const VICTIM = fileURLToPath(new URL('./serve-victim.js', import.meta.url));
@@ -132,7 +133,7 @@ describe('the server stops and acknowledges no more writes after', () => {
       const { code } = await served.ended;
       await writer.stop();
       assert.equal(code, 1, served.log().slice(-2000));
-      assert.match(served.log(), /^Error: .*input\/output error|^Error: .*EIO/m);
+      assert.match(unwrapped(served.log()), /^Error: .*input\/output error|^Error: .*EIO/m);
       await assertHolds(dataDir, writer.acknowledged);
     });
   }

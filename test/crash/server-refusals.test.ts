@@ -88,7 +88,7 @@ describe('the program refuses', () => {
     assert.equal(code, EXIT.damage, stderr);
     const [found] = (await verify(dataDir)).findings.filter(({ severity }) => severity !== 'note');
     assert.ok(stderr.includes(found!.message), stderr);
-    assert.match(stderr, /etcdkit snapshot verify/);
+    assert.match(stderr, /etcdkit verify/);
   });
 
   test('a directory that another server is using, without disturbing that server', async (t) => {
