@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import fs, { rmSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { after, describe, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
@@ -108,6 +109,8 @@ async function tryFault(crashCase: CrashCase, fault: Fault): Promise<void> {
   const { log, said } = rememberingLog();
   const context = plainContext({ disk: hastyDisk(), log });
   const { error, hitPath } = await withReads(fault, root, () => crashCase.case.run(root, context));
+  // A cancelled hash closes its file at its next turn.
+  await setImmediate();
   assert.equal(openDescriptors(), descriptors, 'descriptors were left open');
   // Like etcd, we skip a .snap file that does not decode.
   const isPassedOver = error === undefined && fault.kind === 'read nothing' && hitPath!.endsWith('.snap');
