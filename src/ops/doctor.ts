@@ -31,13 +31,8 @@ import {
   isReplaced,
   unexplainedErrorOf,
 } from '../host/doctor/diagnosis.ts';
-import {
-  accessOf,
-  askHashes,
-  gatherFacts,
-  type GatherOptions,
-  type HostFacts,
-} from '../host/doctor/facts.ts';
+import { accessOf, gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
+import { askHashes } from '../host/doctor/peers.ts';
 import { askCurrentRevision, type HashPoint } from '../host/doctor/probes.ts';
 import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';

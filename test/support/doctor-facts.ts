@@ -1,7 +1,8 @@
 /** Hosts and facts for the checks of `doctor`, without a running etcd. */
 import type { TestContext } from 'node:test';
 import { diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
-import { gatherFacts, type HostFacts, type Peer } from '../../src/host/doctor/facts.ts';
+import { gatherFacts, type HostFacts } from '../../src/host/doctor/facts.ts';
+import type { Peer } from '../../src/host/doctor/peers.ts';
 import { findHost } from '../../src/host/find.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { diagnoseHost, type DoctorReport } from '../../src/ops/doctor.ts';

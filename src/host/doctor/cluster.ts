@@ -4,7 +4,8 @@ import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
-import type { HostFacts, Peer } from './facts.ts';
+import type { HostFacts } from './facts.ts';
+import type { Peer } from './peers.ts';
 import type { PeerAnswer } from './probes.ts';
 
 /** A cluster, as its members other than this one describe it. */

@@ -23,13 +23,7 @@ import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
 import { isKnownTo } from '../settings/known-flags.ts';
-import {
-  type EtcdSettings,
-  initialMembersOf,
-  isSwitchedOn,
-  settingList,
-  settingText,
-} from '../settings/launch.ts';
+import { type EtcdSettings, isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 import { createLookup } from './lookup.ts';
 import {
   findOutdatedProcess,
@@ -39,17 +33,15 @@ import {
   readRunningHost,
   withLoadedPorts,
 } from './machine.ts';
+import { askPeers, findAnswering, findLedMembers, type Peer, urlsOf } from './peers.ts';
 import {
   type ProbeAccess,
   askChainFault,
   askClientPort,
-  askHash,
   askHealth,
   askHealthByRead,
   askMetrics,
   askPeer,
-  askRemoval,
-  type HashPoint,
   type MemberHealth,
   type MemberMetrics,
   type PeerAnswer,
@@ -69,21 +61,8 @@ import {
   type RevocationList,
 } from './storage.ts';
 
-/** Limit on the guessed URLs that are asked. */
-const GUESSES_MAX = 32;
 /** Time after which a member that keeps starting and ending counts as stopped. */
 const REPEAT_MS_MAX = 3000;
-
-export interface Peer extends PeerAnswer {
-  /** Its entry in its own list of members. */
-  member?: Member | undefined;
-  /** Set only if a client URL of that entry has answered with the id of the entry. */
-  metrics?: (MemberMetrics & { clientUrl: string }) | undefined;
-  /** Whether its client port has rejected the credentials of this process. */
-  hasRejectedClient?: boolean;
-  /** Set if it has the id of this member's cluster, but does not list this member. False if it has never known it. */
-  hasRemoved?: boolean | undefined;
-}
 
 /** A restored member that lies one directory too deep or too high in the data directory, and has never run. */
 export interface NestedMember {
@@ -352,8 +331,6 @@ function readNearby(
   };
 }
 
-const urlsOf = (members: readonly Member[] = []): string[] => members.flatMap(({ peerUrls }) => peerUrls);
-
 /** A CA file that has changed since the start of the process is left out, because its earlier content is unknown. */
 function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
   const [host, startedMs] = [readRunningHost(pid), startTimeOf(pid)];
@@ -442,94 +419,6 @@ function mayHealthWrite({ release = '' }: MemberMetrics, settings: EtcdSettings)
   const version = knownVersion(release);
   if (!version || !isSupportedVersion(version)) return true;
   return isKnownTo(version, 'enable-v2') && isSwitchedOn(settings, 'enable-v2');
-}
-
-interface Known extends Pick<HostFacts, 'host' | 'data' | 'ownUrls' | 'storedUrls'> {
-  /** URLs at which former peers may listen. Undefined if the data names peers. */
-  guessedUrls: readonly string[] | undefined;
-  ownPeer: Promise<PeerAnswer> | undefined;
-}
-
-async function askPeers(
-  { host, data, ownUrls, storedUrls, guessedUrls, ownPeer }: Known,
-  access: ReturnType<typeof accessOf>,
-  givenUrls: readonly string[],
-): Promise<Pick<HostFacts, 'peers' | 'registered'>> {
-  const asked = new Map<string, Promise<Peer>>();
-  const ask = (url: string): Promise<Peer> =>
-    asked.get(url) ??
-    asked
-      .set(
-        url,
-        askPeer(url, access.peer).then((answer) =>
-          ownUrls.includes(url) ? answer : askFurther(answer, data, access),
-        ),
-      )
-      .get(url)!;
-  const askListed = async (answer: PeerAnswer | undefined): Promise<unknown> =>
-    Promise.all(urlsOf(answer?.members).map((url) => asked.get(url) ?? ask(url).then(askListed)));
-  const initial = [...initialMembersOf(host.settings).values()].flat();
-  const seeds = [...storedUrls, ...(guessedUrls ? initial : []), ...givenUrls];
-  const askGuessed = async (url: string): Promise<unknown> => {
-    const answer = await askPeer(dialUrlOf(url), access.peer);
-    return urlsOf(answer.members).some((one) => ownUrls.includes(one)) && askListed(answer);
-  };
-  await Promise.all([
-    ...seeds.map((url) => ask(url).then(askListed)),
-    ...[...new Set(guessedUrls)]
-      .filter((url) => !seeds.includes(url))
-      .slice(0, GUESSES_MAX)
-      .map(askGuessed),
-    ownPeer?.then(askListed),
-  ]);
-  const all = await Promise.all(asked.values());
-  const isOwn = ({ url }: Peer): boolean => ownUrls.includes(url);
-  return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn) };
-}
-
-async function findAnswering(urls: readonly string[], access: ProbeAccess): Promise<string[]> {
-  const failures = await Promise.all(urls.map((url) => askClientPort(url, access)));
-  return urls.filter((_, at) => !failures[at]);
-}
-
-/** The client ports can be open although the peer ports are blocked. */
-async function findLedMembers({ schema, memberId }: MemberSummary, access: ProbeAccess): Promise<Member[]> {
-  const others = schema?.members.filter(({ id }) => id !== memberId) ?? [];
-  const answers = await Promise.all(
-    others.flatMap(({ clientUrls }) => clientUrls.map((url) => askMetrics(url, access))),
-  );
-  return others.filter(({ id }) => answers.some((one) => 'id' in one && one.id === id && one.hasLeader));
-}
-
-async function askFurther(
-  answer: PeerAnswer,
-  { clusterId, memberId }: MemberSummary,
-  access: ReturnType<typeof accessOf>,
-): Promise<Peer> {
-  const member = answer.members?.find(({ peerUrls }) => peerUrls.includes(answer.url));
-  const omitsOwn = answer.clusterId === clusterId && answer.members?.every(({ id }) => id !== memberId);
-  const [hasRemoved, ...all] = await Promise.all([
-    omitsOwn && memberId !== undefined ? askRemoval(answer, memberId, access.peer) : undefined,
-    ...(member?.clientUrls ?? []).map(async (clientUrl) => ({
-      ...(await askMetrics(clientUrl, access.client)),
-      clientUrl,
-    })),
-  ]);
-  const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
-  const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');
-  return { ...answer, member, metrics, hasRejectedClient, hasRemoved };
-}
-
-/** Asks the members at these peer URLs for their hashes. A member that does not answer is left out. */
-export async function askHashes(
-  members: ReadonlyMap<bigint, string>,
-  point: HashPoint,
-  access: ProbeAccess,
-): Promise<Map<bigint, RevisionHash>> {
-  const hashes = await Promise.all(
-    [...members].map(async ([id, url]) => [id, await askHash(url, point, access)] as const),
-  );
-  return new Map(hashes.flatMap(([id, hash]) => (hash ? [[id, hash] as const] : [])));
 }
 
 function findStrayIfVisible({

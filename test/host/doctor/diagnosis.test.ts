@@ -3,7 +3,7 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Cause, diagnose, unexplainedErrorOf } from '../../../src/host/doctor/diagnosis.ts';
-import type { Peer } from '../../../src/host/doctor/facts.ts';
+import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findBrokenLinks } from '../../../src/host/doctor/storage.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { Authority } from '../../support/authority.ts';

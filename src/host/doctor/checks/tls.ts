@@ -13,7 +13,8 @@ import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '.
 import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
-import type { HostFacts, Peer } from '../facts.ts';
+import type { HostFacts } from '../facts.ts';
+import type { Peer } from '../peers.ts';
 import { calledHostsOf, issueSteps } from '../reissue.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import { type CheckResult, type HostCheck, type HostFault, notChecked } from './check.ts';
