@@ -130,3 +130,15 @@ test('names an empty cluster of wiped members beside the restored one', { skip }
   await startAll(a);
   assert.deepEqual((await examine(b)).causes, ['new-cluster']);
 });
+
+test('names hosts that were each restored alone', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  await succeeded(site.nodes[0].etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  for (const { dataDir } of site.nodes) {
+    rmSync(dataDir, { recursive: true });
+    await succeeded(etcdutl('3.6', ['snapshot', 'restore', backupOf(site), `--data-dir=${dataDir}`]));
+  }
+  await startAll(...site.nodes);
+  assert.deepEqual((await examine(site.nodes[1])).causes, ['split-cluster']);
+});

@@ -95,6 +95,7 @@ const CHECKS = [
     'entries-lost',
     'diverged',
   ],
+  ['split-cluster', 'cause', quorum.checkSplit, ...SETUP, ...REPLACED, 'nested-restore'],
   ['peer-url-changed', 'cause', membership.checkPeerUrl, 'duplicate-member', ...IDENTITY],
   ['peer-untrusted', 'cause', quorum.checkUntrustedPeers, ...IDENTITY, ...CERTIFICATES],
   [

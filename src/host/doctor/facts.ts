@@ -23,7 +23,13 @@ import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
 import { isKnownTo } from '../settings/known-flags.ts';
-import { type EtcdSettings, isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
+import {
+  type EtcdSettings,
+  initialMembersOf,
+  isSwitchedOn,
+  settingList,
+  settingText,
+} from '../settings/launch.ts';
 import { createLookup } from './lookup.ts';
 import {
   findOutdatedProcess,
@@ -133,6 +139,8 @@ export interface HostFacts {
   peers: Peer[];
   /** The answers at the URLs under which the cluster knows this member. */
   registered: PeerAnswer[];
+  /** The answers at the URLs that may be those of former peers. */
+  guessed: PeerAnswer[];
   /** The other members in the data that report a leader on their client ports. */
   ledMembers: Member[];
   /** The peer URLs that the operator has passed. */
@@ -263,19 +271,19 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const serving = withLoadedPorts(host, local.loaded?.host);
   const ownPeer = mayRun ? askOwnPeerPort(serving, access.peer) : undefined;
   const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
-  const mayBeWiped = !data.hasKeyWrites || (data.isBootstrapped && !mayRun);
+  const namesNoPeer = initialMembersOf(host.settings).size === 1;
   const { callerUrls = [], neighbourUrls = [] } = machine ?? {};
   const guessedUrls = isAlone
-    ? [...formerUrls, ...callerUrls, ...(mayBeWiped ? neighbourUrls : [])]
+    ? [...formerUrls, ...callerUrls, ...(namesNoPeer ? neighbourUrls : [])]
     : undefined;
   const known = { host, data, ownUrls, storedUrls, guessedUrls, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
-  const [version, runs, own, { peers, registered }, ledMembers, redirectedUrls] = await Promise.all([
+  const [version, runs, own, answered, ledMembers, redirectedUrls] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
     mayRun ? askOwn(serving, { data, pairs, loaded: local.loaded }, access.client) : {},
-    machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [] },
+    machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [], guessed: [] },
     machine ? findLedMembers(data, access.client) : [],
     findAnswering(machine?.deadClientUrls.urls ?? [], access.client),
   ]);
@@ -296,8 +304,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     ownUrls,
     storedUrls,
     own: isRunning && (isIdentified || machine?.sharesNetwork !== false) ? answers : {},
-    peers,
-    registered,
+    ...answered,
     ledMembers,
     givenUrls: options.peerUrls ?? [],
     runs,

@@ -50,7 +50,7 @@ export async function askPeers(
   { host, data, ownUrls, storedUrls, guessedUrls, ownPeer }: Known,
   access: Access,
   givenUrls: readonly string[],
-): Promise<{ peers: Peer[]; registered: PeerAnswer[] }> {
+): Promise<{ peers: Peer[]; registered: PeerAnswer[]; guessed: PeerAnswer[] }> {
   const asked = new Map<string, Promise<Peer>>();
   const ask = (url: string): Promise<Peer> =>
     asked.get(url) ??
@@ -66,13 +66,15 @@ export async function askPeers(
     Promise.all(urlsOf(answer?.members).map((url) => asked.get(url) ?? ask(url).then(askListed)));
   const initial = [...initialMembersOf(host.settings).values()].flat();
   const seeds = [...storedUrls, ...(guessedUrls ? initial : []), ...givenUrls];
+  const guessed: PeerAnswer[] = [];
   const askGuessed = async (url: string): Promise<unknown> => {
     const answer = await askPeer(dialUrlOf(url), access.peer);
-    return urlsOf(answer.members).some((one) => ownUrls.includes(one)) && askListed(answer);
+    guessed.push(answer);
+    return guessedUrls && urlsOf(answer.members).some((one) => ownUrls.includes(one)) && askListed(answer);
   };
   await Promise.all([
     ...seeds.map((url) => ask(url).then(askListed)),
-    ...[...new Set(guessedUrls)]
+    ...[...new Set(guessedUrls ?? initial)]
       .filter((url) => !seeds.includes(url))
       .slice(0, GUESSES_MAX)
       .map(askGuessed),
@@ -80,7 +82,7 @@ export async function askPeers(
   ]);
   const all = await Promise.all(asked.values());
   const isOwn = ({ url }: Peer): boolean => ownUrls.includes(url);
-  return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn) };
+  return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn), guessed };
 }
 
 export async function findAnswering(urls: readonly string[], access: ProbeAccess): Promise<string[]> {

@@ -4,6 +4,7 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { dataDirOf, settingPath } from '../../host.ts';
+import { initialMembersOf } from '../../settings/launch.ts';
 import {
   type Absentee,
   absenteesOf,
@@ -16,7 +17,16 @@ import {
   quorumOf,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { rescuedNameOf, restoreStep, step, stopSteps, underCondition } from '../remedies.ts';
+import { urlsOf } from '../peers.ts';
+import {
+  ctlCommand,
+  rescuedNameOf,
+  restoreStep,
+  step,
+  stopSteps,
+  timestampOf,
+  underCondition,
+} from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
@@ -120,7 +130,7 @@ export const checkQuorum: HostCheck = (facts) => {
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
   ]);
   return {
-    summary: `the cluster has no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
+    summary: `this member reaches no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
     proof: absent.map(({ text }) => text),
     // A restore beside a cluster that runs would make one more.
     steps: absent.some(({ hasAnswered }) => hasAnswered)
@@ -139,6 +149,53 @@ export const checkQuorum: HostCheck = (facts) => {
     isWarning:
       !facts.isRunning &&
       facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length < 2,
+  };
+};
+
+/** Separate restores give equal ids to all members, so only their names and client URLs tell them apart. */
+const identityOf = ({ id, name, clientUrls }: Member): string => [id, name, ...clientUrls].join(' ');
+
+export const checkSplit: HostCheck = (facts) => {
+  const { host, own, peers, guessed, pairs, givenUrls } = facts;
+  const members = own.peer?.members;
+  if (!members || !own.metrics?.hasLeader) return undefined;
+  const named = [...[...initialMembersOf(host.settings).values()].flat(), ...givenUrls];
+  // kubeadm creates a CA for each cluster.
+  const hasOwnCa =
+    host.kind === 'kubeadm' && pairs.some(({ role, authorities }) => role === 'peer' && authorities);
+  const separate = [...peers, ...guessed]
+    .filter(({ url, distrust }) => named.includes(url) || (hasOwnCa && distrust === undefined))
+    .filter(({ url }) => !urlsOf(members).includes(url))
+    .filter(({ members: others }) =>
+      others?.every((one) => !members.map(identityOf).includes(identityOf(one))),
+    );
+  if (separate.length === 0) return undefined;
+  const namesIn = (list: readonly Member[]): string => joinWithAnd(list.map(nameOfMember));
+  return {
+    summary: 'the hosts of this cluster run as separate clusters',
+    proof: [
+      `the cluster of this member has only ${namesIn(members)}`,
+      ...separate.map(
+        ({ url, members: others }) =>
+          `${url} ${named.includes(url) ? 'is named as a peer' : 'has the same CA'}, but its cluster has only ${namesIn(others!)}`,
+      ),
+    ],
+    steps: [
+      step(
+        'If that is intended, name only the current members in initial-cluster, and skip the other steps.',
+      ),
+      step(
+        'Otherwise stop the clients, and save a backup on each host',
+        `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`,
+      ),
+      step(
+        'Compare them with etcdkit diff. Restore all members from the right one, with --initial-cluster, as in docs/recovery/all-members-gone.md.',
+      ),
+    ],
+    avoid: 'Do not let clients use several of them: they do not share their writes.',
+    isWarning: !separate.some(
+      ({ url, members: others }) => named.includes(url) && others!.length >= members.length,
+    ),
   };
 };
 
