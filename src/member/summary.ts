@@ -59,12 +59,12 @@ export function readMemberSummary({
 }
 
 /**
- * Returns every peer URL in the raft snapshots and in the WAL, also those of former members. It reads the whole WAL, and
+ * Returns the members in the raft snapshots and in the WAL, also former ones, some repeatedly. It reads the whole WAL, and
  * is meant for a member whose database is lost.
  */
-export function listPastPeerUrls({ memberDir, walDir }: { memberDir: string; walDir: string }): string[] {
-  const urls = new Set<string>();
-  const add = ({ peerUrls }: Member): void => peerUrls.forEach((url) => urls.add(url));
+export function listPastMembers({ memberDir, walDir }: { memberDir: string; walDir: string }): Member[] {
+  const members: Member[] = [];
+  const add = (member: Member): void => void members.push(member);
   unlessDamaged(() => {
     for (const { store } of readUsableSnaps(join(memberDir, SNAP_DIRECTORY), { warn() {} }).snaps)
       store?.members.forEach(add);
@@ -76,7 +76,7 @@ export function listPastPeerUrls({ memberDir, walDir }: { memberDir: string; wal
           add(decodeMemberChange(confChange.decode(event.data).context ?? new Uint8Array())),
         );
   });
-  return [...urls];
+  return members;
 }
 
 function unlessDamaged(read: () => void): void {

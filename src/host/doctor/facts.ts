@@ -13,7 +13,7 @@ import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/da
 import type { Member } from '../../format/proto/member-json.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import { findStrayEntry, memberDatabaseOf } from '../../member/paths.ts';
-import { listPastPeerUrls, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
+import { listPastMembers, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
@@ -230,10 +230,11 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const copiedFrom = findOtherOwner(host, summary);
   const { memberId: _, ...anonymous } = summary;
   const data: MemberSummary = copiedFrom ? anonymous : summary;
-  const listed = urlsOf(data.schema?.members);
-  const storedUrls = listed.length > 0 ? listed : listPastPeerUrls(paths);
+  const members = data.schema?.members.length ? data.schema.members : listPastMembers(paths);
+  const storedUrls = [...new Set(urlsOf(members))];
 
-  const stored = data.schema?.members.find(({ id }) => id === data.memberId)?.peerUrls ?? [];
+  const stored =
+    members.findLast(({ id, peerUrls }) => id === data.memberId && peerUrls.length > 0)?.peerUrls ?? [];
   const isAdvertised = host.settings.values.has('initial-advertise-peer-urls') || stored.length === 0;
   const ownUrls = [
     ...new Set([

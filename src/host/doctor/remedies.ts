@@ -25,7 +25,6 @@ import {
   knownMembersOf,
   nameOfMember,
   obstacleToReplacing,
-  ownIdOf,
   ownNameOf,
   quorumOf,
   urlOfNamesake,
@@ -388,9 +387,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   const { settings } = facts.host;
   const name = ownNameOf(facts);
   const isAdvertised = settings.values.has('initial-advertise-peer-urls');
-  const urls = isAdvertised
-    ? settingList(settings, 'initial-advertise-peer-urls')
-    : (cluster.own?.peerUrls ?? facts.ownUrls);
+  const urls = newPeerUrls(facts, cluster.own?.peerUrls ?? facts.ownUrls);
   const { own } = cluster;
   const isWaiting =
     own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
@@ -451,16 +448,23 @@ export function recoverSteps(facts: HostFacts): RemedyStep[] {
   ];
 }
 
-/** Returns the step that restores the rescued file, for these members or else for all of the old ones. */
-export function restoreStep(facts: HostFacts, members?: readonly Member[]): RemedyStep {
+/** Returns the peer URLs that this host has as a new member. */
+function newPeerUrls({ host: { settings } }: HostFacts, formerUrls: string[]): string[] {
+  const flag = 'initial-advertise-peer-urls';
+  return settings.values.has(flag) ? settingList(settings, flag) : formerUrls;
+}
+
+/** Returns the step that restores the rescued file, for this member and these others. The file may list no member. */
+export function restoreStep(facts: HostFacts, others: readonly Member[] = []): RemedyStep {
   const { host } = facts;
-  const nameOf = (one: Member): string => (one.id === ownIdOf(facts) ? ownNameOf(facts) : nameOfMember(one));
-  const listed = members?.flatMap((one) => one.peerUrls.map((url) => `${nameOf(one)}=${url}`));
+  const listed = [
+    ...newPeerUrls(facts, facts.ownUrls).map((url) => `${ownNameOf(facts)}=${url}`),
+    ...others.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`)),
+  ];
   // k3s and RKE2 restore a single member by themselves.
-  const cluster =
-    listed?.length && !isRancher(host) ? ` --initial-cluster ${argument(listed.join(','))}` : '';
+  const cluster = isRancher(host) ? '' : ` --initial-cluster ${argument(listed.join(','))}`;
   return step(
-    `Restore it${members ? ' as a new cluster of the remaining members' : ''}. The output has the remaining steps`,
+    'Restore it as a new cluster. The output has the remaining steps',
     `etcdkit restore ${rescuedNameOf(facts)} --all-members out-${timestampOf(facts)} --old-data-dir ${pathArgument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
   );
 }

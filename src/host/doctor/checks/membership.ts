@@ -340,6 +340,27 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
 /** etcd compares such URLs after it has resolved them. */
 const hasHostName = (url: string): boolean => /\/\/[^[:]*[a-z][^:]*:/i.test(url);
 
+/** A member without data exits unless another one sends it the list of members. */
+function silentCluster(facts: HostFacts): CheckResult {
+  const { peers, host, data, wasStalled } = facts;
+  const joins =
+    settingText(host.settings, 'initial-cluster-state') === 'existing' && !data.schema?.consistentIndex;
+  const areSilent = peers.length > 0 && peers.every(({ failure }) => failure?.kind === 'silent');
+  if (!joins || !areSilent || wasStalled) return undefined;
+  return {
+    summary: 'this member has no data, and no member of the cluster to join answers',
+    proof: [
+      `${hostWalDirOf(host)} has no WAL`,
+      ...peers.map(({ url, failure }) => `${url}: ${failure!.reason}`),
+    ],
+    steps: [
+      step(`If it had data, look for that first. It may lie elsewhere than in ${dataDirOf(host)}.`),
+      step('Run etcdkit doctor on those hosts. If etcd is healthy there, check the URLs and the firewall.'),
+    ],
+    avoid: 'Do not set initial-cluster-state to new, unless the cluster has never run: it would begin empty.',
+  };
+}
+
 export const checkJoin: HostCheck = (facts) => {
   const { settings } = facts.host;
   const usesDiscovery = [...settings.values].some(
@@ -348,7 +369,7 @@ export const checkJoin: HostCheck = (facts) => {
   if (facts.data.wal !== 'absent' || usesDiscovery || isRancher(facts.host)) return undefined;
   const cluster = clusterToJoin(facts);
   const proof = joinProblems(facts, cluster);
-  if (proof.length === 0) return withoutPeers(facts);
+  if (proof.length === 0) return silentCluster(facts) ?? withoutPeers(facts);
   return {
     summary: 'this member cannot join with its settings',
     proof,

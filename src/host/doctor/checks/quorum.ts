@@ -107,7 +107,8 @@ export const checkQuorum: HostCheck = (facts) => {
       (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
   );
   // Another survivor can have writes that this member lacks. `recover` fails until its copy is there.
-  const others = remaining.filter(({ id }) => id !== ownIdOf(facts)).map(nameOfMember);
+  const survivors = remaining.filter(({ id }) => id !== ownIdOf(facts));
+  const others = survivors.map(nameOfMember);
   const copies = others.map((name) => `copy-of-${name}`);
   const [dataDir, walDir] = [dataDirOf(facts.host), settingPath(facts.host, 'wal-dir')];
   const recover =
@@ -126,7 +127,7 @@ export const checkQuorum: HostCheck = (facts) => {
     ...copySteps,
     ...stopSteps(facts),
     step('Write a backup', `${recover} --keep-tail -o ${rescuedNameOf(facts)}`),
-    restoreStep(facts, remaining),
+    restoreStep(facts, survivors),
     step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
   ]);
   return {
