@@ -29,6 +29,7 @@ const SETUP = [
   'bad-setting',
   'data-off-volume',
   'data-detached',
+  'disk-unmounted',
   'duplicate-member',
 ] as const;
 
@@ -39,15 +40,17 @@ const CHECKS = [
   ['binary-too-old', 'start', settings.checkVersion],
   ['data-off-volume', 'cause', settings.checkDataVolume],
   ['data-detached', 'cause', data.checkDetached, 'data-off-volume'],
+  ['disk-unmounted', 'cause', machine.checkMount, 'data-detached'],
   ['bad-setting', 'start', settings.checkSettings, 'binary-too-old'],
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
   ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
-  ['permissions', 'start', machine.checkPermissions],
+  ['permissions', 'start', machine.checkPermissions, 'disk-unmounted'],
   ['address-changed', 'start', machine.checkAddresses, 'bad-setting'],
   ['database-locked', 'start', machine.checkLock],
   ['port-in-use', 'start', machine.checkPorts, 'database-locked'],
   ['disk-read-only', 'start', machine.checkDisk],
   ['disk-full', 'start', machine.checkFullDisk],
+  ['file-limit', 'cause', machine.checkOpenFiles],
   ['certificate-expired', 'cause', tls.checkExpiry],
   ['volume-replaced', 'cause', machine.checkVolumes, ...SETUP, 'tls-file', 'certificate-expired'],
   ['certificate-not-loaded', 'cause', tls.checkLoadedPairs, 'volume-replaced'],
@@ -112,6 +115,7 @@ const CHECKS = [
     'client-url',
     'cause',
     membership.checkClientUrls,
+    'file-limit',
     'permissions',
     'ca-not-loaded',
     ...CERTIFICATES,
@@ -260,6 +264,7 @@ const mayEndEtcd = (id: CauseId): boolean => effectOf(id) === 'start' || endsEtc
 function endsEtcd(id: CauseId): boolean {
   const others: readonly CauseId[] = [
     'manifest-invalid',
+    'disk-unmounted',
     'wal-damaged',
     'tls-file',
     'duplicate-member',

@@ -61,6 +61,7 @@ import {
   findDenials,
   findMissingFiles,
   findUncreatable,
+  findUnmounted,
   readDiskSpace,
   readFileTimes,
   readRevocationLists,
@@ -105,6 +106,8 @@ export interface HostFacts {
   /** Directories of the data that are absent, and that etcd's user may not create. */
   uncreatable: string[];
   disks: DiskSpace[];
+  /** A mount point of the data that `/etc/fstab` lists, and on which nothing is mounted. */
+  unmounted: string | undefined;
   data: MemberSummary;
   /** Set if the data is that of another member. `data` then has no member id. */
   copiedFrom: Member | undefined;
@@ -254,6 +257,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     revocationLists: readRevocationLists(host),
     loaded: machine?.pid === undefined ? undefined : readLoaded(machine.pid, pairs),
     uncreatable: findUncreatable(host),
+    unmounted: findUnmounted(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
     strandedWalDir: findStrandedWal(paths),

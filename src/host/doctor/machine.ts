@@ -61,6 +61,8 @@ export interface MachineFacts {
   pid: number | undefined;
   /** False if that process has a network namespace of its own. */
   sharesNetwork?: boolean;
+  /** The number of descriptors that it has open, and its limit. */
+  openFiles?: { count: number; countMax: number };
   /** The holders of etcd's ports, other than `pid`. */
   portHolders: Array<Holder & { url: string }>;
   /** The visible holders of the database's lock, unless `pid` has it. */
@@ -130,6 +132,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   return {
     pid,
     sharesNetwork,
+    ...(pid !== undefined && { openFiles: { count: listOpenFiles(pid).length, countMax: fileLimitOf(pid) } }),
     portHolders: (sharesNetwork ? listeners : [])
       .filter((one) => pid === undefined || one.pid !== pid)
       .map((one) => ({ ...one, ...holderOf(one.pid) })),
@@ -144,6 +147,9 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     neighbourUrls: neighboursOf(host),
   };
 }
+
+const fileLimitOf = (pid: number): number =>
+  Number(/^Max open files +(\d+)/m.exec(readProcessFile(`/proc/${pid}/limits`) ?? '')?.[1] ?? Infinity);
 
 const networkOf = (pid: number): string | undefined => readProcessLink(`/proc/${pid}/ns/net`);
 

@@ -1,6 +1,6 @@
 /** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, readFileSync, type Stats, statfsSync, statSync } from 'node:fs';
+import { accessSync, constants, readFileSync, realpathSync, type Stats, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
@@ -15,6 +15,7 @@ import {
   settingPath,
 } from '../host.ts';
 import { logFilesOf } from '../log.ts';
+import { readProcessFile } from '../processes.ts';
 import { type Account, linkAt } from '../root.ts';
 import { settingList } from '../settings/launch.ts';
 
@@ -192,6 +193,22 @@ function accessError(path: string, mode: number): string | undefined {
   } catch (error) {
     return (error as NodeJS.ErrnoException).code;
   }
+}
+
+/** Returns the mount point in `/etc/fstab` that holds the data or the WAL, and is not mounted. */
+export function findUnmounted(host: Host): string | undefined {
+  const { root } = host;
+  const table = readProcessFile('/proc/self/mounts');
+  if (root.isForeign || table === undefined) return undefined;
+  const pointsIn = (text = ''): string[] =>
+    Array.from(text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm), ([, point]) => point!);
+  const mounted = pointsIn(table);
+  return pointsIn(readProcessFile(root.resolve('/etc/fstab')))
+    .map((point) => root.resolve(point))
+    .filter((point) =>
+      [dataDirOf(host), hostWalDirOf(host)].some((path) => `${path}/`.startsWith(`${point}/`)),
+    )
+    .find((point) => statIfVisible(point) && !mounted.includes(realpathSync(point)));
 }
 
 export interface DiskSpace {

@@ -110,7 +110,7 @@ export function launchErrorsOf(
   ];
 }
 
-/** Returns a sentence for each address that two kinds of listener want. */
+/** Returns a sentence for each address that two listeners want. */
 function doubledPorts(settings: EtcdSettings): string[] {
   if (isSwitchedOn(settings, 'socket-reuse-port')) return [];
   const names = ['listen-peer-urls', 'listen-client-urls', 'listen-metrics-urls'] as const;
@@ -121,9 +121,20 @@ function doubledPorts(settings: EtcdSettings): string[] {
     }),
   );
   return ends.flatMap(({ name, end }, at) => {
-    const other = ends.slice(0, at).find((one) => one.end === end && one.name !== name);
-    return other ? `${other.name} and ${name} both have ${end}` : [];
+    const other = ends
+      .slice(0, at)
+      .find((one) => (one.end === end ? one.name !== name : overlap(one.end, end)));
+    if (!other) return [];
+    return other.end === end
+      ? `${other.name} and ${name} both have ${end}`
+      : `${other.end} in ${other.name} overlaps ${end} in ${name}`;
   });
+}
+
+/** The unspecified address occupies its port on every other address too. */
+function overlap(...ends: [string, string]): boolean {
+  const ports = new Set(ends.map((end) => end.split(':').at(-1)));
+  return ports.size === 1 && ends.some((end) => /^(?:0\.0\.0\.0|\[::\]):/.test(end));
 }
 
 /** Returns a sentence for each pair of settings that exclude each other. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Cause, diagnose, unexplainedErrorOf } from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
-import { findBrokenLinks } from '../../../src/host/doctor/storage.ts';
+import { findBrokenLinks, findUnmounted } from '../../../src/host/doctor/storage.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { Authority } from '../../support/authority.ts';
 import {
@@ -141,4 +141,50 @@ test('finds a link that leaves the volumes of a pod', (t) => {
     return findBrokenLinks(findHost({ root })).length;
   };
   assert.deepEqual(['/srv/member', '../member', 'current'].map(countFor), [1, 1, 0]);
+});
+
+test('names a disk that is not mounted, and replaces no member', async (t) => {
+  const fstab = '# /dev/a /var ext4\n/dev/b / ext4\n/dev/c /var/lib/etcd ext4 nofail\n';
+  const root = hostTree(t, { ...pod(), 'etc/fstab': fstab, 'var/lib/etcd/.keep': '' });
+  const unmounted = findUnmounted(findHost({ root }));
+  assert.equal(unmounted, join(root, 'var/lib/etcd'));
+  const { causes } = await diagnoseCluster(t, (peer) => peer, {
+    ...DOWN,
+    unmounted,
+    hasLeader: false,
+    data: { wal: 'absent' },
+  });
+  assert.deepEqual(idsOf(causes), ['disk-unmounted']);
+});
+
+test('names the limit of open files only if it is reached', async (t) => {
+  const causesWith = async (count: number): Promise<string[]> =>
+    idsOf(
+      diagnose(await factsOf(t, { machine: { ...MACHINE, openFiles: { count, countMax: 1024 } } })).causes,
+    );
+  assert.deepEqual([await causesWith(50), await causesWith(900)], [[], ['file-limit']]);
+});
+
+test('names a join that no member answers', async (t) => {
+  const host = findHost({
+    root: hostTree(
+      t,
+      pod(
+        '--name=a',
+        '--initial-cluster-state=existing',
+        '--initial-cluster=a=http://a:2380,b=http://b:2380',
+      ),
+    ),
+  });
+  const silent = ({ url }: Peer): Peer => ({
+    url,
+    failure: { kind: 'silent', reason: '', isAboutCertificate: false },
+  });
+  const { causes } = await diagnoseCluster(t, silent, {
+    ...DOWN,
+    host,
+    hasLeader: false,
+    data: { wal: 'absent' },
+  });
+  assert.match(causes[0]!.summary, /no member of the cluster to join answers/);
 });

@@ -14,6 +14,8 @@ import {
   restartSteps,
   settingsPlace,
   step,
+  stopSteps,
+  underCondition,
 } from '../remedies.ts';
 import type { Denial, DiskSpace } from '../storage.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
@@ -26,6 +28,8 @@ const RESERVE_BYTES = 4 * SEGMENT_BYTES;
 const GROWTH_BYTES = 1 << 20;
 const LINES_MAX = 4;
 const INIT_PID = 1;
+/** etcd keeps this many descriptors for itself, and accepts no client beyond that (embed/etcd.go). */
+const SPARE_FILES = 150;
 const VERBS = { r: 'read', w: 'write', x: 'enter' };
 
 export const withoutMachine = ({ host }: HostFacts): CheckResult =>
@@ -194,6 +198,45 @@ const spaceLine = ({ path, freeBytes, sizeBytes, lacksInodes }: DiskSpace): stri
 
 const NO_WAL_REMOVAL =
   'Do not delete WAL segments, even if etcd logs "failed to read WAL, cannot be repaired".';
+
+export const checkMount: HostCheck = (facts) => {
+  const { unmounted, data, host } = facts;
+  if (unmounted === undefined) return undefined;
+  const steps = [
+    ...stopSteps(facts),
+    step(
+      'Mount it. If the disk is lost for good, remove its line from /etc/fstab instead',
+      `mount ${pathArgument(unmounted)}`,
+    ),
+    step('Check again before you start etcd', doctorCommand(facts)),
+  ];
+  const loss = `The mount would hide the writes in ${dataDirOf(host)}. Go on only if the disk has the right data.`;
+  return {
+    summary: 'the disk of etcd is not mounted',
+    proof: [`/etc/fstab lists ${unmounted}, but nothing is mounted there`],
+    steps: data.hasKeyWrites ? underCondition(loss, steps) : steps,
+    avoid: 'Do not replace the member or restore a backup before you have looked at that disk.',
+    isWarning: data.hasKeyWrites === true,
+  };
+};
+
+export const checkOpenFiles: HostCheck = ({ machine, own }) => {
+  const { count = 0, countMax = Infinity } = machine?.openFiles ?? {};
+  if (count + SPARE_FILES < countMax) return undefined;
+  return {
+    summary: 'etcd has too many open files',
+    proof: [`process ${machine!.pid} has ${count} open files, and its limit is ${countMax}`],
+    steps: [
+      step(
+        'Raise the limit of the running process',
+        `prlimit --pid ${machine!.pid} --nofile=${Math.max(65_536, 2 * countMax)}`,
+      ),
+      step('Raise LimitNOFILE of its service too, and look for a client that leaks connections.'),
+    ],
+    avoid: 'Do not only restart etcd: its clients would use up the files again.',
+    isWarning: own.health?.isHealthy === true && own.clientFailures?.length === 0,
+  };
+};
 
 export const checkDisk: HostCheck = (facts) => {
   const { disks, host } = facts;
