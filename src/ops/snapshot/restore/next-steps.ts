@@ -94,6 +94,10 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   const own = locals.find(({ name }) => name === (restored.service?.name ?? 'default'));
   if (restored.service && own) return serviceSteps(restored, restored.service, own);
   const steps: NextStep[] = [{ text: STOP_TEXT, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
+  if (restored.service?.name !== undefined) {
+    const text = `this is not the member ${restored.service.name} of this host; for its steps, restore with --all-members and its name in --initial-cluster`;
+    steps.unshift({ text, commands: [] });
+  }
   if (isForOtherHosts(restored)) {
     const copies = locals.map(
       ({ dataDir, peerUrls }) =>
