@@ -61,6 +61,11 @@ for (const [files, proof] of BAD_SETTINGS)
     assert.doesNotMatch(doctorText(report), new RegExp(SECRET));
   });
 
+test('names a flag that YAML has appended to the path above it', async (t) => {
+  const { causes } = await examine(t, pod('--wal-dir=/var/lib/etcd/wal\n      - --name=a'));
+  assert.match(causes[0]!.proof.join(), /the line of --name is indented too far/);
+});
+
 test('names a WAL directory that lies only in the container', async (t) => {
   const { causes } = await examine(t, pod('--wal-dir=/wal'));
   assert.deepEqual(
