@@ -221,8 +221,9 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
   facts.hashes = await askTwiceIfDifferent(ask);
   if (!isOutvoted(facts.hashes, ownId) || (isLarge && facts.isRunning)) return;
   // Members with one history apply the same entries, so one that has applied its own correctly is not corrupt.
-  const { damageCount, facts: found } = facts.verify ?? (await verifyFiles(facts, context));
-  facts.isConfirmedByWal = damageCount === 0 && found.keysCompared === 'all';
+  const { verdict, facts: found } = facts.verify ?? (await verifyFiles(facts, context));
+  facts.isProvenCorrupt = verdict === 'DAMAGED';
+  facts.isConfirmedByWal = verdict === 'GOOD' && found.keysCompared === 'all';
 }
 
 /** Returns whether every other member has a comparable hash that differs from this member's. */

@@ -161,6 +161,8 @@ export interface HostFacts {
   revisionGap?: { ahead: MemberRevision; behind: MemberRevision[] };
   /** Whether the WAL confirms every key of the database. It is checked only if the hashes differ. */
   isConfirmedByWal?: boolean;
+  /** Whether that check has found damage. */
+  isProvenCorrupt?: boolean;
   /** A WAL with entries in the data directory, although `wal-dir` names another place. */
   strandedWalDir?: string | undefined;
   /** Set if a later remedy starts etcd. */

@@ -253,8 +253,12 @@ export function strandedWalSteps({ strandedWalDir, host }: HostFacts): RemedySte
   ];
 }
 
-/** Returns the steps that make this host a new member of the cluster, or that say why it must wait. */
-export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined): RemedyStep[] {
+/** Returns the steps that make this host a new member of the cluster, or that say why it must wait. A `doubt` makes them conditional. */
+export function replaceSteps(
+  facts: HostFacts,
+  cluster: ClusterView | undefined,
+  doubt?: string,
+): RemedyStep[] {
   if (hasMemberOnPorts(facts.machine))
     return [
       step('Keep this member in the cluster: the etcd on its ports may be this member, with other files.'),
@@ -298,9 +302,9 @@ export function replaceSteps(facts: HostFacts, cluster: ClusterView | undefined)
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
   );
   const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
-  if (later !== undefined || hasWritesOfOtherCluster(facts, cluster!))
+  if ((later ?? doubt) !== undefined || hasWritesOfOtherCluster(facts, cluster!))
     return underCondition(
-      `This member may have writes that the others lack: ${later ?? 'it has taken writes in another cluster'}. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.`,
+      `This member may have writes that the others lack: ${later ?? doubt ?? 'it has taken writes in another cluster'}. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.`,
       steps,
     );
   if (cluster!.peers.every(({ metrics }) => metrics?.revision === EMPTY_STORE_REVISION))
@@ -375,7 +379,7 @@ function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   const all = ctlCommand(facts, [hostConnectionOf(facts.host).endpoint, ...others]);
   return [
     step(
-      'Hand over the leadership, and check that the others follow the new leader',
+      'Hand over the leadership, and check that the others follow. Skip this if this member hangs',
       `${all} move-leader ${formatId(next.id)}`,
       ...others.map((url) => `${ctlCommand(facts, [url])} member list`),
     ),

@@ -188,3 +188,17 @@ test('names a join that no member answers', async (t) => {
   });
   assert.match(causes[0]!.summary, /no member of the cluster to join answers/);
 });
+
+test('replaces an outvoted member without a condition only if its damage is proven', async (t) => {
+  const host = findHost({ root: hostTree(t, unit('ETCD_NAME=a')) });
+  const hashes = new Map(
+    MEMBERS.map(({ id }) => [id, { hash: Number(id > 1n), hashRevision: 5, compactRevision: -1 }]),
+  );
+  const commandsWith = async (isProvenCorrupt: boolean): Promise<string> =>
+    commandsOf(
+      (await diagnoseCluster(t, (peer) => peer, { host, hasLeader: true, hashes, isProvenCorrupt }))
+        .causes[0],
+    );
+  assert.match(await commandsWith(true), /member remove/);
+  assert.equal(await commandsWith(false), '');
+});

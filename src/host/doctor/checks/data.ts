@@ -304,7 +304,8 @@ export const checkDivergence: HostCheck = (facts) => {
     isAlarmed && obstacleToReplacing(cluster) === undefined
       ? [step('Clear the alarm', `${ctlCommand(facts, endpointsOfOthers(cluster!))} alarm disarm`)]
       : [];
-  const replace = replaceSteps(facts, cluster);
+  const doubt = 'no damage of its files is proven, so the others may have been wiped or restored';
+  const replace = replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : doubt);
   const isComplete = replace.some(({ commands }) =>
     commands.some((one) => one === facts.host.service?.start[0]),
   );
