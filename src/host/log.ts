@@ -1,7 +1,7 @@
 /** Reads the end of etcd's log, and splits it into the runs of the process. */
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { isFile } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError } from '../errors.ts';
@@ -25,12 +25,14 @@ export interface LoggedRun {
   isFatal: boolean;
   /** Time of the last request from a member of another cluster, even one with the same id, or NaN. */
   foreignRequestMs: number;
+  /** Number of earlier starts of the pod's container. The kubelet keeps only the last logs. */
+  restartCount?: number | undefined;
 }
 
 const START = /"msg":"Running: "|etcdmain: etcd Version: /;
 const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
 const FATAL =
-  /"level":"(?:fatal|panic)"|level=fatal|failed to verify flags|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
+  /"level":"(?:fatal|panic)"|level=fatal|failed to verify flags|result 'oom-kill'|code=killed, status=9\/KILL|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
 const FOREIGN_REQUEST = /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster/;
 const ERROR = /"level":"(?:error|warn)".*"error":"|level=error| E \| /;
 
@@ -38,8 +40,10 @@ const ERROR = /"level":"(?:error|warn)".*"error":"|level=error| E \| /;
 export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun[]> {
   try {
     const texts = await textsOf(host, timeoutMs);
-    const runs = texts.flatMap((text) => splitRuns(text.split('\n').filter((line) => line !== '')));
-    return runs.slice(-RUNS_READ).map(summaryOf);
+    const runs = texts.flatMap(({ text, restartCount }) =>
+      splitRuns(text.split('\n').filter((line) => line !== '')).map((lines) => ({ lines, restartCount })),
+    );
+    return runs.slice(-RUNS_READ).map(({ lines, restartCount }) => ({ ...summaryOf(lines), restartCount }));
   } catch (error) {
     if (error instanceof ToolError) return [];
     throw error;
@@ -54,18 +58,23 @@ export function logFilesOf({ settings, view }: Host): string[] {
   return outputs.map((output) => localPathIn(view, output)).filter(isFile);
 }
 
-async function textsOf(host: Host, timeoutMs: number): Promise<string[]> {
+async function textsOf(
+  host: Host,
+  timeoutMs: number,
+): Promise<Array<{ text: string; restartCount?: number }>> {
   const { log, root } = host;
   const [file] = logFilesOf(host);
   const tail = file && tailOf(file);
-  if (tail) return [tail];
+  if (tail) return [{ text: tail }];
   if (!log) return [];
   if ('unit' in log) {
     const args = ['-u', log.unit, '-o', 'cat', '-n', `${JOURNAL_LINES}`, '--no-pager'];
     if (root.path !== '/') args.push(`--root=${root.path}`);
     const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 16 * TAIL_BYTES } as const;
     return [
-      await new Promise((resolve) => execFile('journalctl', args, limits, (_, stdout) => resolve(stdout))),
+      await new Promise((resolve) =>
+        execFile('journalctl', args, limits, (_, stdout) => resolve({ text: stdout })),
+      ),
     ];
   }
   const pods = root.list(log.podDirectory).filter((name) => name.startsWith('kube-system_etcd-'));
@@ -88,7 +97,10 @@ async function textsOf(host: Host, timeoutMs: number): Promise<string[]> {
   // Each line is `TIME STREAM F TEXT`. With P in place of F, the next line continues it.
   return newest
     .slice(-RUNS_READ)
-    .map((path) => tailOf(path).replaceAll(/^\S+ std(?:out|err) (?:F |P (.*)\n)/gm, '$1'));
+    .map((path) => ({
+      restartCount: Number.parseInt(basename(path)),
+      text: tailOf(path).replaceAll(/^\S+ std(?:out|err) (?:F |P (.*)\n)/gm, '$1'),
+    }));
 }
 
 function tailOf(path: string): string {

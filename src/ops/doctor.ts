@@ -305,6 +305,13 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
       ],
       lastError,
       steps: [
+        ...(own.metrics?.hasLeader
+          ? [
+              step(
+                'It has a leader. Check that its disk does not hang, and that the others can connect to its peer port.',
+              ),
+            ]
+          : []),
         // A busy etcd closes a connection too.
         ...(own.failure?.kind === 'rejected'
           ? [step('If its clients need a certificate, export ETCDCTL_CERT and ETCDCTL_KEY.')]

@@ -20,13 +20,16 @@ import {
 import type { Root } from '../root.ts';
 import { type Launch, readLaunch, settingList, settingText, startsMember } from '../settings/launch.ts';
 
-const MANIFESTS = '/etc/kubernetes/manifests';
+const KUBERNETES = '/etc/kubernetes';
+const MANIFESTS = `${KUBERNETES}/manifests`;
 export const POD_MANIFEST_NAME = 'etcd.yaml';
 const MANIFEST = `${MANIFESTS}/${POD_MANIFEST_NAME}`;
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
-const STOP_DIRECTORIES = ['/etc/kubernetes', MANIFESTS, '/etc/kubernetes/tmp', '/root', '/tmp'];
+const STOP_DIRECTORIES = [KUBERNETES, MANIFESTS, `${KUBERNETES}/tmp`, '/root', '/tmp'];
+/** The names of their folders that can hold it. Those of an upgrade by kubeadm have an old one. */
+const STOP_FOLDER = /^(?!kubeadm-).*(?:manifest|ba(?:k|ckup)|old|stop)/;
 const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
 const MANIFEST_BYTES_MAX = 1 << 20;
 
@@ -173,6 +176,14 @@ export function readStaticPods(root: Root): Host[] {
   ];
 }
 
+function listStopDirectories(root: Root): string[] {
+  if (process.getuid?.() !== 0) return STOP_DIRECTORIES.filter((directory) => directory !== '/root');
+  return STOP_DIRECTORIES.flatMap((directory) => [
+    directory,
+    ...root.list(directory).flatMap((name) => (STOP_FOLDER.test(name) ? posix.join(directory, name) : [])),
+  ]);
+}
+
 /** Returns the static pod whose manifest has left its directory, unless the API server uses another etcd. */
 export function readStoppedPod(root: Root): Host[] {
   const servers = apiServerOf(root)?.servers;
@@ -188,14 +199,14 @@ export function readStoppedPod(root: Root): Host[] {
   const changedMs = (path: string): number => statSync(root.resolve(path)).ctimeMs;
   const ownerOf = (path: string): number =>
     lstatSync(join(root.resolve(posix.dirname(path)), basename(path))).uid;
-  const moved = STOP_DIRECTORIES.filter((directory) => directory !== '/root' || process.getuid?.() === 0)
+  const isTrusted = (path: string): boolean => ownerOf(path) === ownerOf(KUBERNETES);
+  // Any user can write to /tmp, and the kubelet would run that file as root.
+  const moved = (isThere(root.resolve(KUBERNETES)) ? listStopDirectories(root) : [])
+    .filter((directory) => STOP_DIRECTORIES.includes(directory) || isTrusted(directory))
     .flatMap((directory) =>
-      isThere(root.resolve(MANIFESTS))
-        ? manifestsIn(root, directory, (name) => name.includes('etcd') && name !== OPENSHIFT_MANIFEST)
-        : [],
+      manifestsIn(root, directory, (name) => name.includes('etcd') && name !== OPENSHIFT_MANIFEST),
     )
-    // Any user can write to /tmp, and the kubelet would run that file as root.
-    .filter((path) => ownerOf(path) === ownerOf(MANIFESTS))
+    .filter(isTrusted)
     .sort((a, b) => changedMs(b) - changedMs(a));
   if (moved.length > 0)
     return [
@@ -251,9 +262,10 @@ function serviceOf(host: Host): Service {
   // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
   const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
   const wait = isFile(database) ? [`flock ${pathArgument(database)} true`] : [];
+  const create = isThere(root.resolve(MANIFESTS)) ? [] : [`mkdir ${pathArgument(root.resolve(MANIFESTS))}`];
   return {
     stop: isStopped ? [] : [move(source, stoppedPath), ...wait],
-    start: [move(stoppedPath, isStopped ? root.resolve(MANIFEST) : source)],
+    start: [...create, move(stoppedPath, isStopped ? root.resolve(MANIFEST) : source)],
     files: [{ path: source, stoppedPath, form: 'manifest' }],
   };
 }

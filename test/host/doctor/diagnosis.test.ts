@@ -6,6 +6,7 @@ import { type Cause, diagnose, unexplainedErrorOf } from '../../../src/host/doct
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findBrokenLinks, findUnmounted } from '../../../src/host/doctor/storage.ts';
 import { findHost } from '../../../src/host/find.ts';
+import { readRuns } from '../../../src/host/log.ts';
 import { Authority } from '../../support/authority.ts';
 import {
   diagnoseCluster,
@@ -202,3 +203,29 @@ test('replaces an outvoted member without a condition only if its damage is prov
   assert.match(await commandsWith(true), /member remove/);
   assert.equal(await commandsWith(false), '');
 });
+
+test('counts the runs whose logs the kubelet has removed', async (t) => {
+  const log = ['Running: ', 'received signal; shutting down'].map(
+    (msg) => `t stderr F ${JSON.stringify({ ts: '2026-01-01T00:00:00Z', msg })}\n`,
+  );
+  const causesAt = async (number: number): Promise<string[]> => {
+    const root = hostTree(t, {
+      ...pod(),
+      [`var/log/pods/kube-system_etcd-a_1/etcd/${number}.log`]: log.join(''),
+    });
+    const runs = await readRuns(findHost({ root }), 0);
+    return idsOf(
+      diagnose(await factsOf(t, { ...DOWN, runs, nowMs: runs[0]!.startedMs, data: { wal: 'used' } })).causes,
+    );
+  };
+  assert.deepEqual([await causesAt(0), await causesAt(7)], [[], ['killed']]);
+});
+
+test(
+  'finds the manifest in a renamed directory',
+  { skip: process.getuid?.() !== 0 && 'needs root' },
+  async (t) => {
+    const { causes } = await examine(t, { 'etc/kubernetes/manifests.bak/etcd.yaml': pod()[MANIFEST]! });
+    assert.deepEqual(idsOf(causes), ['manifest-moved']);
+  },
+);

@@ -450,7 +450,7 @@ export const checkKills: HostCheck = (facts) => {
   const ended = (isRunning ? runs.slice(0, -1) : runs).slice(-count);
   const isShort = ({ stoppedAfterMs = Infinity }): boolean => stoppedAfterMs < SHORT_RUN_MS;
   if (
-    ended.length < count ||
+    (ended.length < count && (ended[0]?.restartCount ?? 0) < count) ||
     !ended.every(isShort) ||
     !(facts.nowMs - ended.at(-1)!.startedMs < RECENT_RUN_MS) ||
     facts.own.health?.isHealthy ||
@@ -471,7 +471,9 @@ export const checkKills: HostCheck = (facts) => {
         );
   return {
     summary: 'something stops etcd soon after each start',
-    proof: [`in its log, the last ${count} runs end with a signal and no error, after ${times}`],
+    proof: [
+      `in its log, the last ${ended.length > 1 ? `${count} runs end` : `of ${ended[0]!.restartCount! + 1} runs ends`} with a signal and no error, after ${times}`,
+    ],
     steps: [look, ...(isRunning || host.kind === 'kubeadm' ? [] : startSteps(facts))],
     avoid: 'Do not restore a backup: etcd has not failed.',
   };

@@ -479,7 +479,14 @@ export const checkPeerUrl: HostCheck = (facts) => {
     ],
     steps: update
       ? [...loginSteps(facts), step('Register the new URL', update)]
-      : [step(`Set listen-peer-urls to ${own.peerUrls.join(',')} again in ${settingsPlace(facts.host)}.`)],
+      : [
+          step(
+            `If this host still has that address, set listen-peer-urls to ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
+          ),
+          step(
+            'To register a new URL, set initial-advertise-peer-urls, and check again when the others have a leader. If most members have new addresses, follow docs/recovery/quorum-lost.md with the new URLs.',
+          ),
+        ],
     avoid: 'Do not remove and add the member: its data is not the cause.',
   };
 };
