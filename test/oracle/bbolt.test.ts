@@ -72,7 +72,7 @@ describe('bbolt', { skip }, () => {
   async function compare(commands: readonly string[][]): Promise<void> {
     for (const words of commands) {
       const theirs = await bbolt(words);
-      const ours = await program.run(['db', ...words]);
+      const ours = await program.run(['db', ...words, ...(words[0] === 'check' ? ['--compat=3.6'] : [])]);
       const what = words.join(' ');
       assert.equal(ours.stdout.toString(), theirs.stdout, what);
       // bbolt uses one exit code for all errors.
