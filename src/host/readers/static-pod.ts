@@ -28,7 +28,7 @@ const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
 const STOP_DIRECTORIES = [KUBERNETES, MANIFESTS, `${KUBERNETES}/tmp`, '/root', '/tmp'];
-/** The names of their folders that can hold it. Those of an upgrade by kubeadm have an old one. */
+/** The folders there that can hold it. The folders of kubeadm hold the manifest from before an upgrade. */
 const STOP_FOLDER = /^(?!kubeadm-).*(?:manifest|ba(?:k|ckup)|old|stop)/;
 const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
 const MANIFEST_BYTES_MAX = 1 << 20;
