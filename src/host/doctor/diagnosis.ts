@@ -110,7 +110,7 @@ const CHECKS = [
     'peer-untrusted',
     'address-changed',
   ],
-  ['no-quorum', 'cause', quorum.checkQuorum, ...IDENTITY, ...CERTIFICATES, 'address-changed'],
+  ['no-quorum', 'cause', quorum.checkQuorum, 'wal-damaged', ...IDENTITY, ...CERTIFICATES, 'address-changed'],
   [
     'client-url',
     'cause',

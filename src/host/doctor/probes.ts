@@ -259,6 +259,8 @@ export interface MemberMetrics {
   /** Number of syncs of the WAL since the start, and of those that took more than a second. */
   syncCount: number;
   slowSyncCount: number;
+  /** Time of all syncs together. */
+  syncTotalMs?: number;
   /** Whether users or roles were ever changed, so that authentication may be on. */
   hasUsers: boolean;
 }
@@ -297,6 +299,7 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
     sizeBytes: valueOf('mvcc_db_total_size_in_bytes'),
     quotaBytes: valueOf('server_quota_backend_bytes'),
     syncCount,
+    syncTotalMs: 1000 * valueOf('disk_wal_fsync_duration_seconds_sum'),
     slowSyncCount: syncCount - valueOf(`disk_wal_fsync_duration_seconds_bucket{le="${SLOW_SYNC_BUCKET}"}`),
   };
 }

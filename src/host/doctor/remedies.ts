@@ -4,8 +4,10 @@
  */
 import { dirname, join } from 'node:path';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
+import { recoverCommand } from '../../check/advice.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
@@ -26,6 +28,7 @@ import {
   nameOfMember,
   obstacleToReplacing,
   ownNameOf,
+  ownRevisionOf,
   quorumOf,
   urlOfNamesake,
 } from './cluster.ts';
@@ -134,10 +137,10 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   return [conditionalStep(text, ...(facts.host.service?.start ?? []))];
 }
 
-/** Makes the steps conditional from the one that stops etcd, if the cluster would stop with it. */
+/** Makes the steps conditional from the one that stops etcd, if a cluster with keys would stop with it. */
 export function guardQuorum(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
   const at = steps.findIndex(({ commands }) => commands.some((one) => one === facts.host.service?.stop[0]));
-  if (at < 0 || !hasBareQuorum(facts)) return steps;
+  if (at < 0 || !hasBareQuorum(facts) || ownRevisionOf(facts) <= EMPTY_STORE_REVISION) return steps;
   const condition =
     'The cluster has no quorum without this member. First repair or add another member, and check again. Go on only to accept an outage.';
   return [...steps.slice(0, at), ...underCondition(condition, steps.slice(at))];
@@ -361,13 +364,13 @@ function rancherSteps(facts: HostFacts): RemedyStep[] {
       `On another server, remove this one: kubectl delete node ${ownNameOf(facts).replace(/-[\da-f]{8}$/, '')}`,
     ),
     step(
-      `In the configuration of ${facts.host.kind}, set server to the URL of another server, and remove cluster-init.`,
+      `In the configuration or the unit of ${facts.host.kind}, set server to the URL of another server, and remove cluster-init.`,
     ),
-    step(
-      'Move the old data aside',
+    conditionalStep(
+      'Only after that, move the old data aside and start. Without server, it would begin empty',
       `mv ${pathArgument(directory)} ${pathArgument(directory + suffixOf(facts))}`,
+      ...facts.host.service!.start,
     ),
-    plainStartStep(facts),
   ];
 }
 
@@ -438,15 +441,16 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
 }
 
 /** Returns the steps that save what is left of the only copy of the data. */
-export function recoverSteps(facts: HostFacts): RemedyStep[] {
-  const dataDir = pathArgument(dataDirOf(facts.host));
-  const walDir = settingPath(facts.host, 'wal-dir');
-  const flags = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
+export function recoverSteps(facts: HostFacts, { skipsWal = false } = {}): RemedyStep[] {
+  const dataDir = dataDirOf(facts.host);
+  const recover = skipsWal
+    ? recoverCommand(memberDatabaseOf(join(dataDir, 'member')), undefined)
+    : recoverCommand(dataDir, settingPath(facts.host, 'wal-dir'));
   return [
     ...stopSteps(facts),
     step(
       'Save what is left. Add any backups to the command. If it exits with 3, read what is lost, and go on',
-      `etcdkit recover ${dataDir}${flags} -o ${rescuedNameOf(facts)}`,
+      `${recover} -o ${rescuedNameOf(facts)}`,
     ),
     restoreStep(facts),
   ];

@@ -181,8 +181,8 @@ export const checkWalDamage: HostCheck = (facts) => {
   const [committed = 0, applied = 0] = [own.metrics?.commitIndex, data.schema?.consistentIndex];
   // The only voter commits its whole WAL once it leads, and the database was read before the metrics.
   const isBehind = own.metrics?.hasLeader && committed > 0 && committed < applied;
-  const fails = facts.isRunning && !own.health?.isHealthy;
-  const lacksWrites = fails && !data.hasKeyWrites && (data.revision ?? 0) > EMPTY_STORE_REVISION;
+  const lacksWrites =
+    !own.health?.isHealthy && !data.hasKeyWrites && (data.revision ?? 0) > EMPTY_STORE_REVISION;
   const isFounder = data.isBootstrapped && knownMembersOf(facts).length === 1;
   if (!(isBehind || lacksWrites) || !isFounder) return damageIn(facts, 'WAL');
   return {
@@ -192,7 +192,8 @@ export const checkWalDamage: HostCheck = (facts) => {
         ? `the database has applied entry ${applied}, but ${hostWalDirOf(host)} reaches only ${committed}`
         : `the database is at revision ${data.revision}, but ${hostWalDirOf(host)} begins a cluster and has no write`,
     ],
-    steps: recoverSteps(facts),
+    // After a restore or a change of the URL, the new WAL has other ids.
+    steps: recoverSteps(facts, { skipsWal: knownMembersOf(facts)[0]!.id !== data.memberId }),
     avoid: 'Do not let clients write: etcd skips every entry that the database seems to have.',
   };
 };

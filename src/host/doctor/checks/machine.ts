@@ -28,6 +28,8 @@ const RESERVE_BYTES = 4 * SEGMENT_BYTES;
 const GROWTH_BYTES = 1 << 20;
 const LINES_MAX = 4;
 const INIT_PID = 1;
+/** The default interval of etcd's heartbeats. */
+const SYNC_MEAN_MS_MAX = 100;
 /** etcd keeps this many descriptors for itself, and accepts no client beyond that (embed/etcd.go). */
 const SPARE_FILES = 150;
 const VERBS = { r: 'read', w: 'write', x: 'enter' };
@@ -296,16 +298,18 @@ export const checkLowDisk: HostCheck = ({ disks, data }) => {
 export const checkSlowDisk: HostCheck = ({ own: { metrics, health }, isRunning, host }) => {
   if (!metrics || metrics.isFromStatus)
     return isRunning ? notChecked('etcd has not sent its metrics') : undefined;
-  const { syncCount, slowSyncCount } = metrics;
-  if (slowSyncCount === 0) return undefined;
+  const { syncCount, slowSyncCount, syncTotalMs = 0 } = metrics;
+  const meanMs = Math.round(syncTotalMs / (syncCount || 1));
+  if (slowSyncCount === 0 && meanMs < SYNC_MEAN_MS_MAX) return undefined;
   const isFrequent = slowSyncCount > 1 && slowSyncCount >= syncCount / 100;
   return {
     summary: 'the disk of etcd is slow',
     proof: [
-      `${slowSyncCount} of ${plural(syncCount, 'sync')} of the WAL since the start took more than a second; etcd needs about 10 ms`,
+      `${slowSyncCount} of ${plural(syncCount, 'sync')} of the WAL since the start took more than a second`,
+      `the mean is ${meanMs} ms; etcd needs about 10 ms`,
     ],
     steps: [step(`Find what else uses the disk of ${dataDirOf(host)}, or give etcd an SSD of its own.`)],
     avoid: 'Do not restart or defragment etcd: both add load to the disk.',
-    isWarning: !isFrequent && (health?.isHealthy === true || slowSyncCount === 1),
+    isWarning: !isFrequent && (health?.isHealthy === true || slowSyncCount <= 1),
   };
 };

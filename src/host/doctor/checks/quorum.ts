@@ -20,6 +20,8 @@ import type { HostFacts } from '../facts.ts';
 import { urlsOf } from '../peers.ts';
 import {
   ctlCommand,
+  doctorCommand,
+  moveAsideSteps,
   rescuedNameOf,
   restoreStep,
   step,
@@ -126,9 +128,12 @@ export const checkQuorum: HostCheck = (facts) => {
     ),
     ...copySteps,
     ...stopSteps(facts),
-    step('Write a backup', `${recover} --keep-tail -o ${rescuedNameOf(facts)}`),
+    step(
+      'Write a backup. Add copies of their data directories, even damaged ones: only those may have the last writes',
+      `${recover} --keep-tail -o ${rescuedNameOf(facts)}`,
+    ),
     restoreStep(facts, survivors),
-    step('Add new members one at a time, with kubeadm join or etcdkit ctl member add.'),
+    step('Add new members one at a time.'),
   ]);
   return {
     summary: `this member reaches no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
@@ -171,6 +176,18 @@ export const checkSplit: HostCheck = (facts) => {
       others?.every((one) => !members.map(identityOf).includes(identityOf(one))),
     );
   if (separate.length === 0) return undefined;
+  const larger = separate.find(({ members: others }) => others!.length > members.length);
+  const merge = larger
+    ? underCondition('If the larger cluster has the right data, give up that of this member, and join it.', [
+        ...stopSteps(facts),
+        ...moveAsideSteps(facts),
+        step('Show the remaining steps', doctorCommand({ ...facts, givenUrls: [larger.url] })),
+      ])
+    : [
+        step(
+          'Compare them with etcdkit diff. Restore all members from the right one, with --initial-cluster, as in docs/recovery/all-members-gone.md.',
+        ),
+      ];
   const namesIn = (list: readonly Member[]): string => joinWithAnd(list.map(nameOfMember));
   return {
     summary: 'the hosts of this cluster run as separate clusters',
@@ -189,14 +206,12 @@ export const checkSplit: HostCheck = (facts) => {
         'Otherwise stop the clients, and save a backup on each host',
         `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`,
       ),
-      step(
-        'Compare them with etcdkit diff. Restore all members from the right one, with --initial-cluster, as in docs/recovery/all-members-gone.md.',
-      ),
+      ...merge,
     ],
     avoid: 'Do not let clients use several of them: they do not share their writes.',
-    isWarning: !separate.some(
-      ({ url, members: others }) => named.includes(url) && others!.length >= members.length,
-    ),
+    isWarning:
+      !larger &&
+      !separate.some(({ url, members: others }) => named.includes(url) && others!.length >= members.length),
   };
 };
 

@@ -314,9 +314,9 @@ function wrongCaFileStep({ pairs, nowMs }: HostFacts): RemedyStep | undefined {
   if (!server?.authorities || !api?.authorities) return undefined;
   const signs = (judge: PairFile, pair: PairFile): boolean =>
     chainTo(pair.certificates, judge.authorities!.certificates, nowMs) !== undefined;
-  if (signs(api, api) && !signs(server, api) && !signs(server, server))
+  if (signs(api, api) && !signs(server, api) && (signs(api, server) || !signs(server, server)))
     return step(
-      `${server.authorities.path} signs neither the server nor its clients. Correct that file or trusted-ca-file, and restart etcd.`,
+      `${server.authorities.path} lacks the CA of the API server. Correct that file or trusted-ca-file, and restart etcd.`,
     );
   return signs(server, server) && signs(server, api) && !signs(api, server)
     ? step(`${api.authorities.path} is not the CA of etcd. Correct --etcd-cafile in kube-apiserver.yaml.`)
