@@ -1,11 +1,12 @@
 /** Reads the identity of a member quickly: the small buckets of its database, and the start of its last WAL segment. */
-import { join } from 'node:path';
-import { isDirectory, isThere } from '../bytes/disk/directory.ts';
+import { dirname, join } from 'node:path';
+import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { decodeMemberChange, type Member } from '../format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../format/proto/raftpb.ts';
 import { type RequestName, requestName, requestOf } from '../format/proto/request.ts';
+import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, WalReader } from '../format/wal/reader.ts';
 import { openDatabase } from '../store/database.ts';
 import { newestRevision } from '../store/mvcc/newest-revision.ts';
@@ -34,6 +35,8 @@ export interface MemberSummary {
   revision?: number;
   sizeBytes?: number;
   isDatabaseMissing?: boolean;
+  /** Whether a `.snap` file is later than the database. */
+  isBehindSnapshot?: boolean;
   /** The reason why this process may not read a file. */
   accessError?: string;
 }
@@ -129,5 +132,13 @@ function readDatabasePart(path: string): Partial<MemberSummary> {
   if (!isThere(path)) return { isDatabaseMissing: true };
   using database = openDatabase(path, () => {});
   const schema = schemaOfBolt(database.bolt, () => {});
-  return { schema, sizeBytes: database.source.size, revision: newestRevision(database.bolt) };
+  const isBehindSnapshot = listNames(dirname(path)).some(
+    (name) => (parseSnapName(name)?.index ?? 0) > (schema.consistentIndex ?? 0),
+  );
+  return {
+    schema,
+    isBehindSnapshot,
+    sizeBytes: database.source.size,
+    revision: newestRevision(database.bolt),
+  };
 }

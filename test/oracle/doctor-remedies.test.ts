@@ -1,11 +1,19 @@
 /** Combines faults so that the usual remedy would do harm, and runs the commands of `doctor` on real etcd. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
-import { assertNoAlarm, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
+import { assertNoAlarm, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
 import { databaseOf, overwrite, wipe } from './host-faults.ts';
 import { type Node, PKI, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
@@ -103,4 +111,29 @@ test('ends within ten seconds if the resolver hangs', { skip }, async (t) => {
   await a.shell(`etcdkit doctor --root ${a.root} --peer https://peer.invalid:2380`);
   assert.ok(performance.now() - began < 10_000);
   assert.equal(readFileSync(a.path('/asked'), 'utf8'), '');
+});
+
+test('blames the database if it is older than the raft snapshot', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6', { 'snapshot-count': '5' });
+  const [a] = site.nodes;
+  await restartAfter(a, () => copyFileSync(databaseOf(a), a.path('/old.db')));
+  for (let count = 0; count < 15; count++) await succeeded(a.etcdctl('put', 'later', 'x'));
+  await a.stop('SIGTERM');
+  copyFileSync(a.path('/old.db'), databaseOf(a));
+  await a.failToStart(/failed to recover v3 backend/);
+  assert.deepEqual((await examine(a)).causes, ['database-damaged']);
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+});
+
+test('joins a first node that was removed and has founded a cluster', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b] = site.nodes;
+  await a.stop('SIGTERM');
+  await succeeded(b.etcdctl('member', 'remove', await a.memberId()));
+  await restartAfter(a, () => renameSync(join(a.dataDir, 'member'), join(a.dataDir, 'member.bak')));
+  assert.deepEqual((await examine(a)).causes, ['split-cluster']);
+  const commands = withConditionsMet(await printedOn(a)).match(/^ {5}\S.*/gm)!;
+  await runAsPrinted(a, (await a.shell(`${commands.join('\n')} --timeout 15s`)).stdout);
+  await site.assertHealthy();
 });

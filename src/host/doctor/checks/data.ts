@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
-import { affectedBy } from '../../../errors.ts';
+import { affectedBy, type ErrorCode, type Finding } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
@@ -48,6 +48,8 @@ import {
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const FINDINGS_SHOWN = 2;
+/** The findings for a database and a WAL that do not fit together. */
+const START_CODES: readonly ErrorCode[] = ['log.start', 'log.database-behind'];
 const QUOTA_SHARE_MAX = 0.8;
 /** A run that a signal ends after a longer time was probably stopped on purpose. */
 const SHORT_RUN_MS = 10 * 60_000;
@@ -75,9 +77,11 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
       : undefined;
   // etcd passes over a damaged raft snapshot that it does not need.
   const canStart = verify.starts.some(({ obstacle }) => obstacle === undefined);
+  const isOfWal = (finding: Finding): boolean =>
+    affectedBy(finding) === 'wal' && !(facts.data.isBehindSnapshot && START_CODES.includes(finding.code));
   const found = damage
     .filter(({ where }) => !canStart || !where.file?.endsWith('.snap'))
-    .filter((finding) => (affectedBy(finding) === 'wal') === (part === 'WAL'))
+    .filter((finding) => isOfWal(finding) === (part === 'WAL'))
     .filter(({ where }) => !facts.strayEntry || where.file !== facts.strayEntry.path);
   if (found.length === 0) return undefined;
   const more =
