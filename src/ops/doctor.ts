@@ -32,11 +32,19 @@ import {
   unexplainedErrorOf,
 } from '../host/doctor/diagnosis.ts';
 import { accessOf, gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
+import { readMachine } from '../host/doctor/machine.ts';
 import { askHashes } from '../host/doctor/peers.ts';
 import { askCurrentRevision, type HashPoint } from '../host/doctor/probes.ts';
 import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
-import { type ClientFiles, dataDirOf, type HostKind, hostWalDirOf, settingPath } from '../host/host.ts';
+import {
+  type ClientFiles,
+  dataDirOf,
+  type Host,
+  type HostKind,
+  hostWalDirOf,
+  settingPath,
+} from '../host/host.ts';
 import { settingList } from '../host/settings/launch.ts';
 import type { Context } from '../input/context.ts';
 import { openInput } from '../input/input.ts';
@@ -93,14 +101,7 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
     signal: context.signal,
   };
   if (context.signal) setMaxListeners(0, context.signal);
-  const facts = await gatherFacts(host, gathering);
-  const hasData = facts.data.wal !== 'absent' || (facts.data.schema?.consistentIndex ?? 0) > 0;
-  // Without the revision of the database, only the WAL shows how far this member has come.
-  const isUnread = facts.data.revision === undefined && facts.data.wal === 'used';
-  if (!facts.isRunning && hasData && (isUnread || !explainsExit(diagnose(facts))))
-    facts.verify = await verifyFiles(facts, context);
-  if (facts.verify)
-    facts.walCommitIndex = facts.verify.facts.logCommit ?? (await readCommitIndex(facts, context));
+  const facts = await gatherWithFiles(host, gathering, context);
   // A member that --force-new-cluster has removed can hold writes that the cluster lacks.
   const early = diagnose(facts);
   if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
@@ -111,6 +112,23 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return withoutKeys(reportOf(facts, diagnose(facts)));
+}
+
+/** Gathers the facts, and checks the files in full if etcd is down and nothing else explains that. */
+async function gatherWithFiles(host: Host, options: GatherOptions, context: Context): Promise<HostFacts> {
+  const facts = await gatherFacts(host, options);
+  const { data, isRunning, machine, peers } = facts;
+  const hasData = data.wal !== 'absent' || (data.schema?.consistentIndex ?? 0) > 0;
+  // Without the revision of the database, only the WAL shows how far this member has come.
+  const isUnread = data.revision === undefined && data.wal === 'used';
+  if (isRunning || !hasData || (!isUnread && explainsExit(diagnose(facts)))) return facts;
+  const checked = await verifyFiles(facts, context);
+  const walCommitIndex = checked.facts.logCommit ?? (await readCommitIndex(facts, context));
+  // etcd can have started meanwhile. Its WAL may only be compared with answers that are later than the check.
+  const isStale =
+    machine && (peers.some(({ metrics }) => metrics) || (await readMachine(host))?.pid !== undefined);
+  const current = isStale ? await gatherFacts(host, options) : facts;
+  return current.isRunning ? current : { ...current, verify: checked, walCommitIndex };
 }
 
 /** Returns whether a running member fails a read, a write or a hash, and no check shows why. */

@@ -17,6 +17,7 @@ import {
   clusterToJoin,
   endpointsOfOthers,
   evidenceOfLaterWrites,
+  hasAnsweringLeader,
   hasStarted,
   isHashUnsafe,
   knownMembersOf,
@@ -262,12 +263,9 @@ export const checkDivergence: HostCheck = (facts) => {
   const sharers = (hash: number): number => hashes.filter(([, one]) => one.hash === hash).length;
   const differs = hashes.some(([, { hash }]) => sharers(hash) < hashes.length);
   const cluster = ownClusterOf(facts);
-  // A stopped member cannot be ahead of a leader of the same history.
+  // A stopped member cannot be ahead of a leader of the same history. Followers may not yet have missed it as their leader.
   const later =
-    cluster &&
-    !facts.isRunning &&
-    endpointsOfOthers(cluster).length > 0 &&
-    obstacleToReplacing(cluster) === undefined
+    cluster && !facts.isRunning && hasAnsweringLeader(cluster) && obstacleToReplacing(cluster) === undefined
       ? evidenceOfLaterWrites(facts, cluster)
       : undefined;
   if (later !== undefined) {
