@@ -198,7 +198,7 @@ export const checkWalDamage: HostCheck = (facts) => {
         : `the database is at revision ${data.revision}, but ${hostWalDirOf(host)} begins a cluster and has no write`,
     ],
     // After a restore or a change of the URL, the new WAL has other ids.
-    steps: recoverSteps(facts, { skipsWal: knownMembersOf(facts)[0]!.id !== data.memberId }),
+    steps: recoverSteps(facts, { skipsWal: data.schema!.members.every(({ id }) => id !== data.memberId) }),
     avoid: 'Do not let clients write: etcd skips every entry that the database seems to have.',
   };
 };
