@@ -76,6 +76,10 @@ function readPairFile(
   return { role, path, keyPath, leaf, authorities, ...pair };
 }
 
+/** Returns whether a directory has a `ca.crt` and its `ca.key`. */
+export const hasCaPair = (directory: string): boolean =>
+  readPairFile('operator', [`${directory}/ca.crt`, `${directory}/ca.key`]).pem !== undefined;
+
 /** Go parses only the leaf of a key pair. */
 function parseOrSkip(pem: string): X509Certificate[] {
   try {

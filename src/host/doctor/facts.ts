@@ -2,7 +2,7 @@
  * Gathers the facts about a host once. Requests run in parallel, and only an answer leads to further requests, so
  * silent peers cost one timeout. Nothing is written or locked.
  */
-import { existsSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
@@ -18,7 +18,14 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { isSupportedVersion, knownVersion, type MinorVersion } from '../../store/versions.ts';
-import { chainTo, clientPairsOf, dialUrlOf, type PairFile, readPairFiles } from '../certificates.ts';
+import {
+  chainTo,
+  clientPairsOf,
+  dialUrlOf,
+  hasCaPair,
+  type PairFile,
+  readPairFiles,
+} from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
@@ -252,7 +259,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   });
   const { formerUrls, ...nearby } = readNearby(times, data);
   const local = {
-    hasCaKey: pairs.some(({ path }) => existsSync(join(dirname(path), 'ca.key'))),
+    hasCaKey: pairs.some(({ path }) => hasCaPair(dirname(path))),
     brokenLinks: findBrokenLinks(host),
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),

@@ -148,7 +148,7 @@ export function issueSteps(
     ? []
     : [
         step(
-          'This host lacks the file ca.key of etcd, which kubeadm needs. If the CA is external, issue the files there instead.',
+          'This host lacks a ca.key that fits the ca.crt of etcd, which kubeadm needs. Copy it from another member. If the CA is external, issue the files there instead.',
         ),
       ];
   return [

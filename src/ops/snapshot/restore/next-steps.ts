@@ -157,7 +157,7 @@ function serviceSteps(
   const wantedWal = walDir ?? `${dataDir}/member/wal`;
   const moveWal = restoredWal === wantedWal ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
   const chown =
-    service.owner === undefined ? [] : [`chown -R ${service.owner} ${dataDir}${walDir ? ` ${walDir}` : ''}`];
+    service.owner === undefined ? [] : [`chown -RH ${service.owner} ${dataDir}${walDir ? ` ${walDir}` : ''}`];
   const steps = [
     {
       text: `${STOP_TEXT}${service.stop.length === 0 ? '; on this host it is stopped' : ''}`,
