@@ -95,12 +95,10 @@ async function textsOf(
       .sort((a, b) => timeOf(a) - timeOf(b))
       .at(-1) ?? [];
   // Each line is `TIME STREAM F TEXT`. With P in place of F, the next line continues it.
-  return newest
-    .slice(-RUNS_READ)
-    .map((path) => ({
-      restartCount: Number.parseInt(basename(path)),
-      text: tailOf(path).replaceAll(/^\S+ std(?:out|err) (?:F |P (.*)\n)/gm, '$1'),
-    }));
+  return newest.slice(-RUNS_READ).map((path) => ({
+    restartCount: Number.parseInt(basename(path)),
+    text: tailOf(path).replaceAll(/^\S+ std(?:out|err) (?:F |P (.*)\n)/gm, '$1'),
+  }));
 }
 
 function tailOf(path: string): string {

@@ -6,6 +6,7 @@ import * as membership from './checks/membership.ts';
 import * as quorum from './checks/quorum.ts';
 import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
+import * as urls from './checks/urls.ts';
 import type { HostFacts } from './facts.ts';
 import { guardQuorum, holdSteps, step, stepsFor, strandedWalSteps, wouldFoundCluster } from './remedies.ts';
 
@@ -99,7 +100,7 @@ const CHECKS = [
     'diverged',
   ],
   ['split-cluster', 'cause', quorum.checkSplit, ...SETUP, ...REPLACED, 'nested-restore'],
-  ['peer-url-changed', 'cause', membership.checkPeerUrl, 'duplicate-member', ...IDENTITY],
+  ['peer-url-changed', 'cause', urls.checkPeerUrl, 'duplicate-member', ...IDENTITY],
   ['peer-untrusted', 'cause', quorum.checkUntrustedPeers, ...IDENTITY, ...CERTIFICATES],
   [
     'isolated',
@@ -108,13 +109,14 @@ const CHECKS = [
     ...IDENTITY,
     ...CERTIFICATES,
     'peer-untrusted',
+    'peer-url-changed',
     'address-changed',
   ],
   ['no-quorum', 'cause', quorum.checkQuorum, 'wal-damaged', ...IDENTITY, ...CERTIFICATES, 'address-changed'],
   [
     'client-url',
     'cause',
-    membership.checkClientUrls,
+    urls.checkClientUrls,
     'file-limit',
     'permissions',
     'ca-not-loaded',

@@ -72,6 +72,8 @@ export interface MachineFacts {
   /** Listen URLs whose address is on no interface. */
   unboundUrls: string[];
   addresses: string[];
+  /** The networks of those addresses, such as `10.0.0.1/24`. */
+  subnets?: string[];
   /** The endpoints of the API server that lead to a client port of this etcd. */
   clientUrls: string[];
   /** Its endpoints on this machine at which nothing listens with their scheme, and whether it has no others. */
@@ -124,9 +126,8 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const pid = listening ?? lockers.find((one) => hasSameSettings(one, host));
   const isBound = await Promise.all(urls.map(canBind));
   const running = (pid === undefined ? undefined : readRunningHost(pid)) ?? host;
-  const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
-    list.map(({ address }) => address),
-  );
+  const interfaces = Object.values(networkInterfaces()).flatMap((list = []) => list);
+  const addresses = interfaces.map(({ address }) => address);
   // The ports and addresses here say nothing about a process in a network of its own.
   const sharesNetwork = pid === undefined || networkOf(pid) === networkOf(process.pid);
   return {
@@ -140,6 +141,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     mayHaveHiddenLock: lockers.length === 0 && isLockedByOther(databasePath),
     unboundUrls: urls.filter((_, at) => sharesNetwork && !isBound[at]),
     addresses,
+    subnets: interfaces.flatMap(({ cidr }) => cidr ?? []),
     ...sortClientUrls({ ...host, settings: running.settings }, { addresses, sockets }),
     detached: pid === undefined ? [] : findDetached(pid, host.kind === 'systemd' ? running : host, host.kind),
     replacedVolumes: findReplacedVolumes(host, running),

@@ -229,3 +229,21 @@ test(
     assert.deepEqual(idsOf(causes), ['manifest-moved']);
   },
 );
+
+for (const [listened, registered, causeIds] of [
+  ['localhost', '10.0.0.1', ['peer-url-changed']],
+  ['0.0.0.0', '10.0.0.9', ['peer-url-changed']],
+  ['0.0.0.0', '192.0.2.9', []],
+] as const)
+  test(`judges a silent peer URL with ${registered} for a listener on ${listened}`, async (t) => {
+    const url = `http://${registered}:2380`;
+    const members = MEMBERS.with(0, { ...MEMBERS[0]!, peerUrls: [url] });
+    const { causes, warnings } = await diagnoseCluster(t, (peer) => ({ ...peer, members }), {
+      host: findHost({ root: hostTree(t, pod(`--listen-peer-urls=http://${listened}:2380`)) }),
+      hasLeader: true,
+      machine: { ...MACHINE, sharesNetwork: true, addresses: ['10.0.0.1'], subnets: ['10.0.0.1/24'] },
+      registered: [{ url, failure: { kind: 'silent', reason: '', isAboutCertificate: false } }],
+    });
+    assert.deepEqual(idsOf(causes), causeIds);
+    assert.ok(idsOf([...causes, ...warnings]).includes('peer-url-changed'));
+  });

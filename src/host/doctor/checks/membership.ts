@@ -1,12 +1,10 @@
 /** Checks of the identity of this member, against what its peers know. */
 import { join } from 'node:path';
 import { joinWithAnd } from '../../../bytes/text/humanize.ts';
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
 import { clusterId, formatId, memberId } from '../../../format/ids.ts';
-import { addressOf } from '../../../format/urls.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
-import type { ServeFlag } from '../../settings/flags.ts';
 import { initialMembersOf, settingList, settingText } from '../../settings/launch.ts';
 import {
   absenteesOf,
@@ -20,21 +18,19 @@ import {
   nameOfMember,
   obstacleToReplacing,
   ownClusterOf,
-  ownIdOf,
   ownNameOf,
   ownRevisionOf,
   quorumOf,
   urlOfNamesake,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { hasMemberOnPorts, isUnspecified } from '../machine.ts';
+import { hasMemberOnPorts } from '../machine.ts';
 import {
   askPeerStep,
   conditionalStep,
   ctlCommand,
   doctorCommand,
   isUnusedRestore,
-  loginSteps,
   moveAsideSteps,
   promoteStep,
   replaceSteps,
@@ -45,6 +41,7 @@ import {
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
+import { hasHostName } from './urls.ts';
 
 /** The kubelet starts a new manifest within this time. */
 const FIRST_START_MS_MAX = 10 * 60_000;
@@ -337,9 +334,6 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
     : [...problems, `initial-cluster has ${textOf(listed)}, but the cluster has ${textOf(actual)}`];
 }
 
-/** etcd compares such URLs after it has resolved them. */
-const hasHostName = (url: string): boolean => /\/\/[^[:]*[a-z][^:]*:/i.test(url);
-
 /** A member without data exits unless another one sends it the list of members. */
 function silentCluster(facts: HostFacts): CheckResult {
   const { peers, host, data, wasStalled } = facts;
@@ -436,114 +430,6 @@ export const checkNestedRestore: HostCheck = (facts) => {
         ],
     avoid: 'Do not repair one host after the other while etcd runs: the members would mix two histories.',
     isWarning: !isCertain,
-  };
-};
-
-/** Returns whether a listener receives the connections to a URL. A host name may resolve to any address. */
-function isServedBy(url: string, listenUrl: string): boolean {
-  const [wanted, listened] = [addressOf(url), addressOf(listenUrl)];
-  if (wanted.kind !== 'tcp' || listened.kind !== 'tcp') return url === listenUrl;
-  const hasHost =
-    wanted.host === listened.host || isUnspecified(listened.host) || [url, listenUrl].some(hasHostName);
-  return hasHost && wanted.port === listened.port && wanted.isSecure === listened.isSecure;
-}
-
-export const checkPeerUrl: HostCheck = (facts) => {
-  const { settings } = facts.host;
-  const cluster = ownClusterOf(facts);
-  const own = (cluster?.members ?? knownMembersOf(facts)).find(({ id }) => id === ownIdOf(facts));
-  const listened = settingList(settings, 'listen-peer-urls');
-  const isServed = (url: string): boolean => listened.some((one) => isServedBy(url, one));
-  // A proxy or NAT can lead from the registered URL to the listener.
-  const isReached = facts.registered.some(({ url, members }) => members && own?.peerUrls.includes(url));
-  if (
-    !own ||
-    own.peerUrls.some(isServed) ||
-    isReached ||
-    !facts.isRunning ||
-    knownMembersOf(facts).length === 1
-  )
-    return undefined;
-  // Only a changed advertised URL shows that the change is wanted.
-  const wanted = settingList(settings, 'initial-advertise-peer-urls').find(isServed);
-  const endpoints = cluster ? endpointsOfOthers(cluster) : [];
-  const update =
-    wanted &&
-    (endpoints.length > 0 || facts.own.metrics?.hasLeader) &&
-    `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(wanted)}`;
-  return {
-    summary: 'the other members call this one at a URL on which it does not listen',
-    proof: [
-      `the cluster has ${own.peerUrls.join(', ')} for this member`,
-      `it listens on ${listened.join(', ')}`,
-    ],
-    steps: update
-      ? [...loginSteps(facts), step('Register the new URL', update)]
-      : [
-          step(
-            `If this host still has that address, set listen-peer-urls to ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
-          ),
-          step(
-            'To register a new URL, set initial-advertise-peer-urls, and check again when the others have a leader. If most members have new addresses, follow docs/recovery/quorum-lost.md with the new URLs.',
-          ),
-        ],
-    avoid: 'Do not remove and add the member: its data is not the cause.',
-  };
-};
-
-export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
-  if (!own.health?.isHealthy) return undefined;
-  const { urls = [], areAll } = machine?.deadClientUrls ?? {};
-  const unused = urls.length > 0 &&
-    !own.redirectedUrls?.length && {
-      summary: 'the API server calls a URL on which etcd does not listen',
-      proof: [
-        `kube-apiserver.yaml has ${urls.join(', ')} in --etcd-servers`,
-        `etcd listens on ${settingText(host.settings, 'listen-client-urls')}`,
-      ],
-      steps: [step(`Correct listen-client-urls in ${settingsPlace(host)}, or --etcd-servers.`)],
-      isWarning: !areAll,
-    };
-  if (unused && areAll) return unused;
-  const isServedAt = (url: string, flag: ServeFlag): boolean =>
-    settingList(host.settings, flag).some((one) => isServedBy(url, one));
-  const withoutGrpc = settingList(host.settings, 'advertise-client-urls').filter(
-    (url) => isServedAt(url, 'listen-client-http-urls') && !isServedAt(url, 'listen-client-urls'),
-  );
-  if (withoutGrpc.length > 0)
-    return {
-      summary: 'an advertised URL of this member serves no gRPC',
-      proof: withoutGrpc.map((url) => `${url} is in listen-client-http-urls, and not in listen-client-urls`),
-      steps: [step(`Correct advertise-client-urls in ${settingsPlace(host)}.`)],
-      isWarning: true,
-    };
-  // Without a client's pair, a rejection says nothing about the real clients.
-  const admitsOperators = settingText(host.settings, 'client-cert-allowed-hostname') === '';
-  const hasClientPair = pairs.some(
-    ({ role, pem }) => pem && (role === 'API server' || (role === 'operator' && admitsOperators)),
-  );
-  const failures = (own.clientFailures ?? []).filter(
-    ({ kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls,
-  );
-  if (unused && failures.length === 0) return unused;
-  const [rejection] = own.clientFailures ?? [];
-  if (failures.length === 0)
-    return (
-      rejection &&
-      notChecked(
-        `${rejection.url} accepts no certificate of this host (${rejection.reason}); to try that of a client, export ETCDCTL_CERT and ETCDCTL_KEY`,
-      )
-    );
-  return {
-    summary: 'clients cannot use an advertised URL of this member',
-    proof: failures.map(({ url, reason }) => `${url}: ${reason}`),
-    steps: [
-      step(
-        `Compare advertise-client-urls with listen-client-urls and the rules for client certificates, in ${settingsPlace(host)}.`,
-      ),
-    ],
-    // A host need not reach its own public address.
-    isWarning: failures.every(({ kind }) => kind === 'silent'),
   };
 };
 

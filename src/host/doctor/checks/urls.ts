@@ -1,0 +1,149 @@
+/** Checks that the URLs at which peers and clients call this member lead to it. */
+import { BlockList, isIP } from 'node:net';
+import { argument } from '../../../bytes/text/shell.ts';
+import { formatId } from '../../../format/ids.ts';
+import { addressOf } from '../../../format/urls.ts';
+import { hostOfUrl } from '../../readers/static-pod.ts';
+import type { ServeFlag } from '../../settings/flags.ts';
+import { settingList, settingText } from '../../settings/launch.ts';
+import { endpointsOfOthers, knownMembersOf, ownClusterOf, ownIdOf } from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
+import { isUnspecified } from '../machine.ts';
+import { ctlCommand, loginSteps, settingsPlace, step } from '../remedies.ts';
+import { type HostCheck, notChecked } from './check.ts';
+
+/** etcd compares such URLs after it has resolved them. */
+export const hasHostName = (url: string): boolean => /\/\/[^[:]*[a-z][^:]*:/i.test(url);
+
+/** Returns whether a listener receives the connections to a URL. A host name may resolve to any address. */
+function isServedBy(url: string, listenUrl: string): boolean {
+  const [wanted, listened] = [addressOf(url), addressOf(listenUrl)];
+  if (wanted.kind !== 'tcp' || listened.kind !== 'tcp') return url === listenUrl;
+  const hasHost =
+    wanted.host === listened.host || isUnspecified(listened.host) || [url, listenUrl].some(hasHostName);
+  return hasHost && wanted.port === listened.port && wanted.isSecure === listened.isSecure;
+}
+
+const isLoopback = (url: string): boolean => /^(?:localhost|127\.[\d.]+|::1)$/.test(hostOfUrl(url));
+
+/** Returns whether the address of a URL is that of another host in a network of this one, so that no NAT leads here. */
+function isOfNeighbour({ machine }: HostFacts, url: string): boolean {
+  const { addresses = [], subnets = [], sharesNetwork } = machine ?? {};
+  const address = hostOfUrl(url);
+  if (isIP(address) === 0 || isLoopback(url) || addresses.includes(address) || !sharesNetwork) return false;
+  const familyOf = (one: string): 'ipv4' | 'ipv6' => (isIP(one) === 4 ? 'ipv4' : 'ipv6');
+  const local = new BlockList();
+  for (const [own, bits] of subnets.map((cidr) => cidr.split('/')))
+    local.addSubnet(own!, Number(bits), familyOf(own!));
+  return local.check(address, familyOf(address));
+}
+
+export const checkPeerUrl: HostCheck = (facts) => {
+  const { settings } = facts.host;
+  const cluster = ownClusterOf(facts);
+  const own = (cluster?.members ?? knownMembersOf(facts)).find(({ id }) => id === ownIdOf(facts));
+  const listened = settingList(settings, 'listen-peer-urls');
+  const leadsElsewhere = (url: string): boolean =>
+    (listened.every(isLoopback) && !isLoopback(url)) || isOfNeighbour(facts, url);
+  const silent = facts.registered.filter(
+    ({ failure }) => failure?.kind === 'silent' && facts.own.peer?.members && !facts.wasStalled,
+  );
+  const isSilent = (url: string): boolean => silent.some((one) => one.url === url);
+  const isServed = (url: string): boolean =>
+    listened.some((one) => isServedBy(url, one)) && !(isSilent(url) && leadsElsewhere(url));
+  // A proxy or NAT can lead from the registered URL to the listener.
+  const isReached = facts.registered.some(({ url, members }) => members && own?.peerUrls.includes(url));
+  if (!own || isReached || !facts.isRunning || knownMembersOf(facts).length === 1) return undefined;
+  const failures = silent.map(({ url, failure }) => `${url}: ${failure!.reason}`);
+  if (own.peerUrls.some(isServed))
+    return own.peerUrls.every(isSilent)
+      ? {
+          summary: 'this member does not answer here at its own peer URL',
+          proof: failures,
+          steps: [step('Check on another host that this URL still leads here. Behind NAT, it may.')],
+          isWarning: true,
+        }
+      : undefined;
+  // Only a changed advertised URL shows that the change is wanted.
+  const wanted = settingList(settings, 'initial-advertise-peer-urls').find(isServed);
+  const endpoints = cluster ? endpointsOfOthers(cluster) : [];
+  const update =
+    wanted &&
+    (endpoints.length > 0 || facts.own.metrics?.hasLeader) &&
+    `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(wanted)}`;
+  return {
+    summary: 'the other members call this one at a URL on which it does not listen',
+    proof: [
+      `the cluster has ${own.peerUrls.join(', ')} for this member`,
+      `it listens on ${listened.join(', ')}`,
+      ...failures,
+    ],
+    steps: update
+      ? [...loginSteps(facts), step('Register the new URL', update)]
+      : [
+          step(
+            `If this host still has that address, make listen-peer-urls cover ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
+          ),
+          step(
+            'To register a new URL, set initial-advertise-peer-urls, and check again when the others have a leader. If most members have new addresses, follow docs/recovery/quorum-lost.md with the new URLs.',
+          ),
+        ],
+    avoid: 'Do not remove and add the member: its data is not the cause.',
+  };
+};
+
+export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
+  if (!own.health?.isHealthy) return undefined;
+  const { urls = [], areAll } = machine?.deadClientUrls ?? {};
+  const unused = urls.length > 0 &&
+    !own.redirectedUrls?.length && {
+      summary: 'the API server calls a URL on which etcd does not listen',
+      proof: [
+        `kube-apiserver.yaml has ${urls.join(', ')} in --etcd-servers`,
+        `etcd listens on ${settingText(host.settings, 'listen-client-urls')}`,
+      ],
+      steps: [step(`Correct listen-client-urls in ${settingsPlace(host)}, or --etcd-servers.`)],
+      isWarning: !areAll,
+    };
+  if (unused && areAll) return unused;
+  const isServedAt = (url: string, flag: ServeFlag): boolean =>
+    settingList(host.settings, flag).some((one) => isServedBy(url, one));
+  const withoutGrpc = settingList(host.settings, 'advertise-client-urls').filter(
+    (url) => isServedAt(url, 'listen-client-http-urls') && !isServedAt(url, 'listen-client-urls'),
+  );
+  if (withoutGrpc.length > 0)
+    return {
+      summary: 'an advertised URL of this member serves no gRPC',
+      proof: withoutGrpc.map((url) => `${url} is in listen-client-http-urls, and not in listen-client-urls`),
+      steps: [step(`Correct advertise-client-urls in ${settingsPlace(host)}.`)],
+      isWarning: true,
+    };
+  // Without a client's pair, a rejection says nothing about the real clients.
+  const admitsOperators = settingText(host.settings, 'client-cert-allowed-hostname') === '';
+  const hasClientPair = pairs.some(
+    ({ role, pem }) => pem && (role === 'API server' || (role === 'operator' && admitsOperators)),
+  );
+  const failures = (own.clientFailures ?? []).filter(
+    ({ kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls,
+  );
+  if (unused && failures.length === 0) return unused;
+  const [rejection] = own.clientFailures ?? [];
+  if (failures.length === 0)
+    return (
+      rejection &&
+      notChecked(
+        `${rejection.url} accepts no certificate of this host (${rejection.reason}); to try that of a client, export ETCDCTL_CERT and ETCDCTL_KEY`,
+      )
+    );
+  return {
+    summary: 'clients cannot use an advertised URL of this member',
+    proof: failures.map(({ url, reason }) => `${url}: ${reason}`),
+    steps: [
+      step(
+        `Compare advertise-client-urls with listen-client-urls and the rules for client certificates, in ${settingsPlace(host)}.`,
+      ),
+    ],
+    // A host need not reach its own public address.
+    isWarning: failures.every(({ kind }) => kind === 'silent'),
+  };
+};
