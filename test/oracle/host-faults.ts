@@ -236,6 +236,12 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     repairs: ['kubeadm'],
   },
   {
+    id: 'certificate-mismatch',
+    title: 'a server certificate of another CA',
+    cause: async (a) => a.issue('server', {}, await Authority.create('other-ca', 3650)),
+    repairs: ['kubeadm'],
+  },
+  {
     id: 'address-changed',
     title: 'an address that the host has lost',
     cause: restartWith(

@@ -250,6 +250,8 @@ export interface MemberMetrics {
   activePeerIds?: bigint[];
   /** Set if the facts come from the call Status, which has neither the connections nor the syncs. */
   isFromStatus?: boolean;
+  /** The certificate of the port that has answered. */
+  certificate?: X509Certificate | undefined;
   commitIndex: number;
   revision: number;
   /** 0 if the member has not compacted since its start. */
@@ -286,6 +288,7 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
     id: parseId(/^etcd_server_id\{server_id="(\w+)"\}/m.exec(answer.body)?.[1] ?? ''),
     release: /^etcd_server_version\{server_version="([^"]+)"/m.exec(answer.body)?.[1],
     hasLeader: valueOf('server_has_leader') === 1,
+    certificate: answer.certificate,
     isLeader: valueOf('server_is_leader') === 1,
     activePeerIds: [...active].flatMap(([, id]) => parseId(id!) ?? []),
     hasUsers: valueOf('debugging_auth_revision') > 1,

@@ -33,6 +33,7 @@ const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
     `Copy ${files} from ${hasPeers(facts) ? 'another member' : 'a backup of this host, or from a client'}.`,
   );
 
+const NO_INSECURE = 'Do not turn the verification off: any host could then read and change the data.';
 const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
 
 /** Returns a sentence for each side that listens with TLS, and has neither a certificate nor `auto-tls`. */
@@ -346,16 +347,23 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
   );
 }
 
-/** Clients may trust another CA than the one that etcd has for them, so only the CA of a client can show a fault. */
-function withoutClientCa({ pairs, nowMs }: HostFacts): CheckResult {
+/** Clients may trust another CA than the one that etcd has for them. The other members show which CA they need. */
+function withoutClientCa(facts: HostFacts): CheckResult {
+  const { pairs, nowMs } = facts;
   const server = pairs.find(({ role }) => role === 'server');
   if (!server?.pem || !server.authorities) return undefined;
   const known = pairs.flatMap(({ authorities }) => authorities?.certificates ?? []);
-  return chainTo(server.certificates, known, nowMs)
-    ? undefined
-    : notChecked(
-        `no CA of this host has signed ${server.path}; if clients reject it, append its intermediate CAs`,
-      );
+  if (chainTo(server.certificates, known, nowMs)) return undefined;
+  const fault = `no CA of this host has signed ${server.path}`;
+  const others = ownClusterOf(facts)?.peers.flatMap(({ metrics }) => metrics?.certificate ?? []) ?? [];
+  if (others.length === 0 || !others.every((one) => chainTo([one], known, nowMs)))
+    return notChecked(`${fault}; if clients reject it, it has the wrong CA or lacks an intermediate one`);
+  return {
+    summary: 'the server certificate has another CA than those of the other members',
+    proof: [fault, 'a CA of this host has signed the server certificates of the other members'],
+    steps: issueSteps(facts, [server], 'create'),
+    avoid: NO_INSECURE,
+  };
 }
 
 /** Returns whether the member has no leader, although another member has one and accepts this host's current files. */
@@ -471,6 +479,6 @@ export const checkCertificateMatch: HostCheck = (facts) => {
         : []),
     ],
     steps: hasWrongCa ? replaceCa(authorities.path) : mismatchSteps(facts, found),
-    avoid: 'Do not turn the verification off: any host could then read and change the data.',
+    avoid: NO_INSECURE,
   };
 };
