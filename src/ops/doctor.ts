@@ -70,7 +70,7 @@ export interface DoctorOptions extends HostOptions {
 /** The result of `doctor`. */
 export interface DoctorReport extends Diagnosis {
   host: { kind: HostKind; source: string; dataDir: string; name: string; version: string | undefined };
-  /** Undefined if the files are those of another machine. */
+  /** Undefined if the files are those of another machine, or if a hidden process has the ports. */
   isRunning: boolean | undefined;
   /** Ids in hex. Each is undefined if it is unknown. */
   memberId: string | undefined;
@@ -279,7 +279,8 @@ async function hashStored(
 }
 
 function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
-  const { host, version, own, data } = facts;
+  const { host, version, own, data, machine } = facts;
+  const isHidden = machine?.portHolders.some(({ pid }) => pid === undefined) ?? true;
   const [memberId, clusterId] = [ownIdOf(facts), own.peer?.clusterId ?? data.clusterId].map((id) =>
     id === undefined ? id : formatId(id),
   );
@@ -292,7 +293,7 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
       name: ownNameOf(facts),
       version: version && formatMinor(version),
     },
-    isRunning: facts.machine && facts.isRunning,
+    isRunning: facts.isRunning || (isHidden ? undefined : false),
     memberId,
     clusterId,
     memberCount: knownMembersOf(facts).length,

@@ -73,6 +73,7 @@ export const checkClusterId: HostCheck = (facts) => {
     isEmpty || (other.own !== undefined && (hasStarted(other.own) || other.own.name === ''));
   // Both clusters may be the result of a misplaced restore, which `checkNestedRestore` names.
   if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
+  const hasNoKeys = !facts.data.hasKeyWrites && (facts.data.revision ?? Infinity) <= EMPTY_STORE_REVISION;
   const outnumbers = other.peers.length >= quorumOf(other.members);
   return {
     summary: 'this member belongs to another cluster than its peers',
@@ -80,18 +81,19 @@ export const checkClusterId: HostCheck = (facts) => {
       `its WAL is of cluster ${formatId(id)}${facts.data.revision === undefined ? '' : `, at revision ${Math.max(1, facts.data.revision)}`}`,
       `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which ${other.own ? 'lists' : 'does not list'} ${other.own?.peerUrls[0] ?? facts.ownUrls[0]} as a member`,
     ],
-    steps: !isEstablished
-      ? [
-          step(
-            other.own
-              ? 'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member may have the only copy of the data.'
-              : `If all members are being restored, restore the others too. To join their cluster instead, stop etcd, rename ${dataDirOf(facts.host)}/member, and check again.`,
-          ),
-        ]
-      : [
-          ...(outnumbers && obstacleToReplacing(other) !== undefined ? stopSteps(facts) : []),
-          ...replaceSteps(facts, other),
-        ],
+    steps:
+      !isEstablished && !hasNoKeys
+        ? [
+            step(
+              other.own
+                ? 'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member may have the only copy of the data.'
+                : `If all members are being restored, restore the others too. To join their cluster instead, stop etcd, rename ${dataDirOf(facts.host)}/member, and check again.`,
+            ),
+          ]
+        : [
+            ...(outnumbers && obstacleToReplacing(other) !== undefined ? stopSteps(facts) : []),
+            ...replaceSteps(facts, other),
+          ],
     avoid: 'Do not wipe the other members. If you are restoring all members, stop them and restore them too.',
   };
 };
