@@ -12,6 +12,7 @@ import {
   clusterToJoin,
   type ClusterView,
   endpointsOfOthers,
+  hasNeverHadKeys,
   hasStarted,
   isJoining,
   knownMembersOf,
@@ -73,7 +74,6 @@ export const checkClusterId: HostCheck = (facts) => {
     isEmpty || (other.own !== undefined && (hasStarted(other.own) || other.own.name === ''));
   // Both clusters may be the result of a misplaced restore, which `checkNestedRestore` names.
   if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
-  const hasNoKeys = !facts.data.hasKeyWrites && (facts.data.revision ?? Infinity) <= EMPTY_STORE_REVISION;
   const outnumbers = other.peers.length >= quorumOf(other.members);
   return {
     summary: 'this member belongs to another cluster than its peers',
@@ -82,7 +82,7 @@ export const checkClusterId: HostCheck = (facts) => {
       `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which ${other.own ? 'lists' : 'does not list'} ${other.own?.peerUrls[0] ?? facts.ownUrls[0]} as a member`,
     ],
     steps:
-      !isEstablished && !hasNoKeys
+      !isEstablished && !hasNeverHadKeys(facts)
         ? [
             step(
               other.own
