@@ -164,10 +164,12 @@ export function clientPairsOf(pairs: readonly PairFile[], nowMs: number): PairFi
     .sort((a, b) => rankOf(a) - rankOf(b));
 }
 
+/** Replaces the unspecified address in the URL of a listener. */
+export const withListenHost = (listenUrl: string, host: string): string =>
+  listenUrl.replace(/\/\/(?:0\.0\.0\.0|\[::\]|):/, `//${host}:`);
+
 /** Returns the URL at which this machine reaches a listener. */
-export function dialUrlOf(listenUrl: string): string {
-  return listenUrl.replace(/\/\/(?:0\.0\.0\.0|\[::\]|):/, '//127.0.0.1:');
-}
+export const dialUrlOf = (listenUrl: string): string => withListenHost(listenUrl, '127.0.0.1');
 
 /**
  * Returns the endpoint and the TLS files for a client on the host. It verifies the server, unless etcd has made its own

@@ -223,8 +223,7 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
     isLarge ? { ...options, timeoutMs: ALARM_HASH_TIMEOUT_MS } : options,
   ).peer;
   const peers = peerUrlsOf(cluster);
-  const { settings } = facts.loaded?.host ?? facts.host;
-  const own = new Map([[ownId, dialUrlOf(settingList(settings, 'listen-peer-urls')[0]!)]]);
+  const own = new Map(facts.own.peer && [[ownId, facts.own.peer.url]]);
   const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
   const ask = async (): Promise<Map<bigint, RevisionHash>> => {
     const askOwn = facts.isRunning

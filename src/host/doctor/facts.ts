@@ -3,6 +3,7 @@
  * silent peers cost one timeout. Nothing is written or locked.
  */
 import { statSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
@@ -25,6 +26,7 @@ import {
   hasCaPair,
   type PairFile,
   readPairFiles,
+  withListenHost,
 } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
@@ -75,6 +77,8 @@ import {
   type RevocationList,
 } from './storage.ts';
 
+/** A node of Kubernetes can have an address for each service. The addresses of its own interfaces come first. */
+const OWN_ADDRESSES_MAX = 8;
 /** Time after which a member that keeps starting and ending counts as stopped. */
 const REPEAT_MS_MAX = 3000;
 
@@ -283,7 +287,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     machine !== undefined &&
     (machine.pid !== undefined || machine.portHolders.some(({ pid }) => pid === undefined));
   const serving = withLoadedPorts(host, local.loaded?.host);
-  const ownPeer = mayRun ? askOwnPeerPort(serving, access.peer) : undefined;
+  const ownPeer = mayRun ? askOwnPeerPort(serving, machine, access.peer) : undefined;
   const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
   const namesNoPeer = initialMembersOf(host.settings).size === 1;
   const { callerUrls = [], neighbourUrls = [] } = machine ?? {};
@@ -386,9 +390,23 @@ function findOtherOwner({ settings }: Host, { schema, memberId }: MemberSummary)
   return owner && !isOwn && !isThisHost(owner) && schema!.members.some(isThisHost) ? owner : undefined;
 }
 
-function askOwnPeerPort({ settings }: Host, access: ProbeAccess): Promise<PeerAnswer> {
-  const [url = ''] = settingList(settings, 'listen-peer-urls');
-  return askPeer(dialUrlOf(url), { ...access, authorities: undefined });
+/** etcd rejects a peer whose certificate is not for the address from which it calls, and that may exclude the loopback. */
+async function askOwnPeerPort(
+  { settings }: Host,
+  { addresses }: MachineFacts,
+  access: ProbeAccess,
+): Promise<PeerAnswer> {
+  const listened = settingList(settings, 'listen-peer-urls');
+  const ask = (url: string): Promise<PeerAnswer> => askPeer(url, { ...access, authorities: undefined });
+  const first = await ask(dialUrlOf(listened[0] ?? ''));
+  if (first.members || first.failure?.kind === 'silent') return first;
+  const hosts = addresses
+    .filter((one) => !one.startsWith('fe80'))
+    .slice(0, OWN_ADDRESSES_MAX)
+    .map((one) => (isIPv6(one) ? `[${one}]` : one));
+  const urls = new Set(listened.flatMap((url) => hosts.map((host) => withListenHost(url, host))));
+  urls.delete(first.url);
+  return (await Promise.all([...urls].map(ask))).find(({ members }) => members) ?? first;
 }
 
 /** The port of the metrics answers even while the client port waits for a quorum. */

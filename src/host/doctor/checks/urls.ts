@@ -45,8 +45,9 @@ export const checkPeerUrl: HostCheck = (facts) => {
   const listened = settingList(settings, 'listen-peer-urls');
   const leadsElsewhere = (url: string): boolean =>
     (listened.every(isLoopback) && !isLoopback(url)) || isOfNeighbour(facts, url);
+  const isListening = facts.own.peer !== undefined && facts.own.peer.failure?.kind !== 'silent';
   const silent = facts.registered.filter(
-    ({ failure }) => failure?.kind === 'silent' && facts.own.peer?.members && !facts.wasStalled,
+    ({ failure }) => failure?.kind === 'silent' && isListening && !facts.wasStalled,
   );
   const isSilent = (url: string): boolean => silent.some((one) => one.url === url);
   const isServed = (url: string): boolean =>
