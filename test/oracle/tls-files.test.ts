@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from 'node:tls';
 import { scratch } from '../support/scratch.ts';
+import { unwrapped } from '../support/text.ts';
 import { type EtcdServer, freePorts } from './server.ts';
 import { boltSkip, isOurs, startBoth, startSubject, subjectProgram, subjectSkip } from './subject.ts';
 import { knock, renewed, type TlsFiles, writeFiles } from './tls-clients.ts';
@@ -216,7 +217,7 @@ for (const [name, flagsOf] of Object.entries(REFUSED)) {
       timeout: 30_000,
     });
     assert.notEqual(ours.status, 0);
-    const said = isOurs ? /^Error: (.*)$/m.exec(ours.stderr)?.[1] : errorIn(ours.stderr);
+    const said = isOurs ? /^Error: (.*)$/m.exec(unwrapped(ours.stderr))?.[1] : errorIn(ours.stderr);
     assert.equal(said, theirs);
   });
 }

@@ -163,7 +163,8 @@ test('alerts on healthy backups only after the check has stopped', async (t) => 
 
 test('backups that only root can read raise alerts, until the patch for k3s is applied', async (t) => {
   const volumes = volumesOf(t);
-  const backup = join(volumes.backups, 'etcd-snapshot-server-1-1700000000');
+  // The time in the name counts for the age.
+  const backup = join(volumes.backups, `etcd-snapshot-server-1-${Math.floor(Date.now() / 1000) - 2 * 3600}`);
   writeBackup(backup, { revision: 2, ageHours: 2 });
   chmodSync(backup, 0o600);
   const { code, stdout } = await runJob(volumes);
