@@ -71,6 +71,7 @@ import {
   findMissingFiles,
   findUncreatable,
   findUnmounted,
+  isWalParentClosed,
   readDiskSpace,
   readFileTimes,
   readRevocationLists,
@@ -116,6 +117,8 @@ export interface HostFacts {
     | undefined;
   /** Directories of the data that are absent, and that etcd's user may not create. */
   uncreatable: string[];
+  /** Whether that user may not create a WAL at `wal-dir`. */
+  isWalParentClosed: boolean;
   disks: DiskSpace[];
   /** A mount point of the data that `/etc/fstab` lists, and on which nothing is mounted. */
   unmounted: string | undefined;
@@ -271,6 +274,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     loaded: machine?.pid === undefined ? undefined : readLoaded(machine.pid, pairs),
     uncreatable: findUncreatable(host),
     unmounted: findUnmounted(host),
+    isWalParentClosed: isWalParentClosed(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
     strandedWalDir: findStrandedWal(paths),
@@ -360,7 +364,8 @@ function readNearby(
 function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
   const [host, startedMs] = [readRunningHost(pid), startTimeOf(pid)];
   if (!host) return undefined;
-  const isChanged = (path: string): boolean => !isFile(path) || statSync(path).mtimeMs > startedMs;
+  // A copy can keep the modification time of its source.
+  const isChanged = (path: string): boolean => !isFile(path) || statSync(path).ctimeMs > startedMs;
   const read = readPairFiles(host);
   const changedCaFiles = [...new Set(read.flatMap(({ authorities }) => authorities?.path ?? []))].filter(
     isChanged,

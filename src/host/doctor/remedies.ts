@@ -11,7 +11,7 @@ import { memberDatabaseOf } from '../../member/paths.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
-import { dataDirOf, type Host, isRancher, settingPath } from '../host.ts';
+import { dataDirOf, type Host, hostWalDirOf, isRancher, settingPath } from '../host.ts';
 import type { ServeFlag } from '../settings/flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 import {
@@ -233,6 +233,13 @@ export function createSteps({ uncreatable, host: { account } }: HostFacts): Reme
   return [step('Create the directory that the user of etcd may not create', command)];
 }
 
+export const walParentSteps = (facts: HostFacts): RemedyStep[] => [
+  step(
+    `etcd creates a new WAL in ${dirname(hostWalDirOf(facts.host))}, to which its user cannot write. Allow that, or move wal-dir into a directory of that user.`,
+  ),
+  step('Show the remaining steps', doctorCommand(facts)),
+];
+
 /** Returns the step that promotes the learner at a URL once it has caught up. A standby is meant to have no vote. */
 export function promoteStep(
   ctl: string,
@@ -391,6 +398,7 @@ function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
 
 /** The settings change before the data moves. The first node of kubeadm would otherwise found a cluster at any start. */
 function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
+  if (facts.isWalParentClosed) return walParentSteps(facts);
   const { settings } = facts.host;
   const name = ownNameOf(facts);
   const isAdvertised = settings.values.has('initial-advertise-peer-urls');
@@ -445,7 +453,7 @@ export function recoverSteps(facts: HostFacts, { skipsWal = false } = {}): Remed
   const dataDir = dataDirOf(facts.host);
   const recover = skipsWal
     ? recoverCommand(memberDatabaseOf(join(dataDir, 'member')), undefined)
-    : recoverCommand(dataDir, settingPath(facts.host, 'wal-dir'));
+    : recoverCommand(dataDir, facts.data.wal === 'absent' ? undefined : settingPath(facts.host, 'wal-dir'));
   return [
     ...stopSteps(facts),
     step(

@@ -112,6 +112,17 @@ export function findUncreatable(host: Host): string[] {
   });
 }
 
+/** etcd builds a new WAL beside `wal-dir` and renames it, so its user must be able to write to the parent. */
+export function isWalParentClosed(host: Host): boolean {
+  const [{ account }, walDir] = [host, settingPath(host, 'wal-dir')];
+  if (!account || account.uid === 0 || walDir === undefined || walDir.startsWith(`${dataDirOf(host)}/`))
+    return false;
+  const stat = statIfVisible(dirname(walDir));
+  return (
+    stat !== undefined && !isGranted(stat, account, 'w') && !isGrantedByAcl(dirname(walDir), account, 'w')
+  );
+}
+
 /** Returns the links among the files of a pod whose targets its container lacks. */
 export function findBrokenLinks({ view, settings }: Host): Array<{ path: string; target: string }> {
   const member = join(etcdDataDirOf(settings), 'member');

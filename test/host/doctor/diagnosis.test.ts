@@ -247,3 +247,13 @@ for (const [listened, registered, causeIds] of [
     assert.deepEqual(idsOf(causes), causeIds);
     assert.ok(idsOf([...causes, ...warnings]).includes('peer-url-changed'));
   });
+
+test('removes no member whose user could not create a new WAL', async (t) => {
+  const host = findHost({ root: hostTree(t, pod('--wal-dir=/var/lib/etcd/wal')) });
+  const wiped = { ...DOWN, host, hasLeader: false, data: { wal: 'unused' } } as const;
+  const removesWith = async (isWalParentClosed: boolean): Promise<boolean> =>
+    commandsOf(
+      (await diagnoseCluster(t, (peer) => peer, { ...wiped, isWalParentClosed })).causes[0],
+    ).includes('member remove');
+  assert.deepEqual([await removesWith(false), await removesWith(true)], [true, false]);
+});

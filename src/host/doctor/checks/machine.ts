@@ -16,6 +16,7 @@ import {
   step,
   stopSteps,
   underCondition,
+  walParentSteps,
 } from '../remedies.ts';
 import type { Denial, DiskSpace } from '../storage.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
@@ -52,6 +53,18 @@ export const checkPermissions: HostCheck = (facts) => {
         ...createSteps(facts),
         ...restartSteps(facts),
       ],
+      avoid: 'Do not make the parent directory writable for all users.',
+    };
+  if (
+    denials.length === 0 &&
+    facts.isWalParentClosed &&
+    facts.data.wal === 'absent' &&
+    !facts.data.schema?.consistentIndex
+  )
+    return {
+      summary: 'the user of etcd may not create its WAL',
+      proof: [`${hostWalDirOf(host)} has no WAL, and user ${host.account!.uid} cannot write to its parent`],
+      steps: walParentSteps(facts),
       avoid: 'Do not make the parent directory writable for all users.',
     };
   if (denials.length === 0)

@@ -163,8 +163,8 @@ const identityOf = ({ id, name, clientUrls }: Member): string => [id, name, ...c
 
 export const checkSplit: HostCheck = (facts) => {
   const { host, own, peers, guessed, pairs, givenUrls } = facts;
-  const members = own.peer?.members;
-  if (!members || !own.metrics?.hasLeader) return undefined;
+  const members = knownMembersOf(facts);
+  if (members.length === 0 || !own.metrics?.hasLeader) return undefined;
   const named = [...[...initialMembersOf(host.settings).values()].flat(), ...givenUrls];
   // kubeadm creates a CA for each cluster.
   const hasOwnCa =
