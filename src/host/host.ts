@@ -19,6 +19,8 @@ export interface Mount {
 export interface ClientFiles {
   /** Set if the API server uses the files. Other files are for operators. */
   isApiServer?: boolean;
+  /** Set if the caller has named the files, and not the host. */
+  isGiven?: boolean;
   caFile: string | undefined;
   certFile: string;
   keyFile: string;

@@ -45,7 +45,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   );
   const timeoutMs = Math.min(Math.ceil(flags.timeout) || Infinity, TIMEOUT_MS_MAX);
   const { ETCDCTL_CERT: certFile, ETCDCTL_KEY: keyFile } = call.environment;
-  const client = certFile && keyFile ? { certFile, keyFile, caFile: undefined } : undefined;
+  const client = certFile && keyFile ? { certFile, keyFile, caFile: undefined, isGiven: true } : undefined;
   const { diagnoseHost } = await import('../../ops/doctor.ts');
   const report = await diagnoseHost(
     { ...hostOptionsOf(call), peerUrls, timeoutMs, client },

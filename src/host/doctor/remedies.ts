@@ -81,11 +81,17 @@ export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = [
   return `etcdkit ctl --host${hostFlags(host)}${asked}`;
 }
 
-/** Returns the step without which `ctl` is not allowed to change a cluster with authentication. */
-export function loginSteps({ data, peers }: HostFacts): RemedyStep[] {
+/** Returns the steps without which `ctl --host` may not change the cluster. */
+export function loginSteps({ data, peers, host }: HostFacts): RemedyStep[] {
   // A member without its data does not know whether authentication is on.
   const mayBeOn = data.schema?.isAuthEnabled || peers.some(({ metrics }) => metrics?.hasUsers);
-  return mayBeOn ? [step('If authentication is on, export ETCDCTL_USER=root and ETCDCTL_PASSWORD.')] : [];
+  const hasGivenPair = host.clients.some(({ isGiven }) => isGiven);
+  return [
+    ...(mayBeOn ? [step('If authentication is on, export ETCDCTL_USER=root and ETCDCTL_PASSWORD.')] : []),
+    ...(hasGivenPair
+      ? [step('If this cluster needs the pair in ETCDCTL_CERT, unset ETCDCTL_ENDPOINTS.')]
+      : []),
+  ];
 }
 
 export function stopSteps({ host: { service }, machine }: HostFacts): RemedyStep[] {
