@@ -266,7 +266,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   });
   const { formerUrls, ...nearby } = readNearby(times, data);
   const local = {
-    hasCaKey: pairs.some(({ path }) => hasCaPair(dirname(path))),
+    hasCaKey: pairs.some(({ role, path }) => role !== 'API server' && hasCaPair(dirname(path))),
     brokenLinks: findBrokenLinks(host),
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),

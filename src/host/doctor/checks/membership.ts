@@ -170,15 +170,23 @@ export const checkCopiedData: HostCheck = (facts) => {
   // At its start, etcd publishes the name of its settings for the owner of the WAL.
   const owner = copiedFrom.name === ownNameOf(facts) ? formatId(copiedFrom.id) : nameOfMember(copiedFrom);
   const cluster = ownClusterOf(facts);
-  const isOwnerAbsent = !cluster?.peers.some(({ member }) => member!.id === copiedFrom.id);
-  const caution = step(`Stop etcd on this host before the member at ${copiedFrom.peerUrls[0]} starts again.`);
+  const isOwnerServing = cluster?.peers.some(
+    ({ member, metrics }) => member!.id === copiedFrom.id && metrics,
+  );
+  const release = [
+    ...stopSteps(facts),
+    step(
+      `Then restart the member at ${copiedFrom.peerUrls[0]}, so that it publishes its own name and URLs again.`,
+    ),
+    step('Show the remaining steps', doctorCommand(facts)),
+  ];
   return {
     summary: `this member has the data of member ${owner}`,
     proof: [
       `the WAL in ${dataDirOf(host)} belongs to ${formatId(copiedFrom.id)} at ${copiedFrom.peerUrls.join(', ')}`,
       `the settings are those of ${ownNameOf(facts)}`,
     ],
-    steps: [...(facts.isRunning && isOwnerAbsent ? [caution] : []), ...replaceSteps(facts, cluster)],
+    steps: isOwnerServing || (!facts.isRunning && !cluster) ? replaceSteps(facts, cluster) : release,
     avoid: 'Do not copy a data directory between members: two of them would vote under one id.',
   };
 };

@@ -146,10 +146,7 @@ export const checkQuorum: HostCheck = (facts) => {
             'If that cluster has the right data, join it as in docs/recovery/corrupt-member.md. Otherwise stop its members, and check again.',
           ),
         ]
-      : [
-          step(`${askOnHosts(absent)} If etcd is healthy there, check the network and the firewall.`),
-          ...rebuild,
-        ],
+      : [step(`${askOnHosts(absent)} If etcd runs there, check the network and the firewall.`), ...rebuild],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe or a timeout stops it.
     isWarning:
