@@ -106,7 +106,7 @@ export const ownRevisionOf = ({ data, own }: HostFacts): number =>
   own.metrics?.revision ?? data.revision ?? 0;
 
 export const hasNeverHadKeys = ({ data }: HostFacts): boolean =>
-  !data.hasKeyWrites && (data.revision ?? Infinity) <= EMPTY_STORE_REVISION;
+  data.hasKeyWrites === false && (data.revision ?? Infinity) <= EMPTY_STORE_REVISION;
 
 /** Returns the name of this member in its settings. */
 export const ownNameOf = ({ host }: HostFacts): string => settingText(host.settings, 'name');
@@ -258,6 +258,7 @@ function evidenceOfForce(
 
 /** Returns the evidence that this member may have writes which the cluster lacks, if there is any. */
 export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): string | undefined {
+  if (hasNeverHadKeys(facts)) return undefined;
   const { data } = facts;
   const revision = ownRevisionOf(facts);
   const revisions = cluster.peers.flatMap(({ metrics }) => metrics?.revision ?? []);
@@ -273,11 +274,7 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
   if (facts.isConfirmedByWal) return 'their hashes differ, although its own WAL confirms each of its keys';
   // The same settings give a cluster that is created again the same ids.
   const isForgotten =
-    data.wal === 'used' &&
-    !hasNeverHadKeys(facts) &&
-    cluster.own !== undefined &&
-    cluster.own.name !== '' &&
-    !hasStarted(cluster.own);
+    data.wal === 'used' && cluster.own !== undefined && cluster.own.name !== '' && !hasStarted(cluster.own);
   return isForgotten
     ? 'the others have never seen it start, so their cluster is newer than its data'
     : undefined;
