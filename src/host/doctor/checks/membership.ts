@@ -64,6 +64,7 @@ export const checkClusterId: HostCheck = (facts) => {
   // A member that has never had a leader waits in vain for peers that are of another cluster.
   const isWaiting = facts.data.wal === 'unused' && !facts.own.metrics?.hasLeader;
   const isAwaited = ({ peers }: ClusterView): boolean =>
+    knownMembersOf(facts).length === 0 ||
     peers.some(({ url }) => knownMembersOf(facts).some(({ peerUrls }) => peerUrls.includes(url)));
   const other = clustersOf(facts).find((one) => !isOwn(one) && (one.own || (isWaiting && isAwaited(one))));
   const allies = clustersOf(facts).find(isOwn)?.peers.length ?? 0;
