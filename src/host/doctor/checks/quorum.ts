@@ -89,7 +89,10 @@ export const checkIsolation: HostCheck = (facts) => {
   return {
     summary: 'this member cannot reach the peer ports of other members, which have a leader',
     proof: led.map((one) => `${one.text}, but ${evidenceOfLeader(facts, one)}`),
-    steps: [step('Check the network and the firewall between the peer ports, in both directions.')],
+    steps: [
+      step('Check the network and the firewall between the peer ports, in both directions.'),
+      step('With TLS, the peer certificate must also name the address from which this host calls them.'),
+    ],
     avoid: 'Do not restore a backup or use --force-new-cluster here: the others still take writes.',
     isWarning: !facts.isRunning,
   };
