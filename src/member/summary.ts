@@ -82,6 +82,24 @@ export function listPastMembers({ memberDir, walDir }: { memberDir: string; walD
   return members;
 }
 
+/**
+ * Returns whether this member is alone in its data, and its files do not name one of the `listed` members. No member can
+ * join without an entry in the WAL of the only one, so that list is of another history, even if all ids are equal.
+ */
+export function hasMissedJoin(
+  paths: { memberDir: string; walDir: string },
+  { wal, memberId, schema }: MemberSummary,
+  listed: ReadonlyArray<{ id: bigint }>,
+): boolean {
+  const isOther = ({ id }: { id: bigint }): boolean => id !== memberId;
+  if (wal !== 'used' || !schema || schema.members.some(isOther) || !listed.some(isOther)) return false;
+  // The database can lag behind the WAL.
+  const past = listPastMembers(paths);
+  const isAlone = schema.members.length > 0 || (past.length > 0 && !past.some(isOther));
+  const known = [memberId, ...past.map(({ id }) => id), ...schema.removedMembers];
+  return isAlone && listed.some(({ id }) => !known.includes(id));
+}
+
 function unlessDamaged(read: () => void): void {
   try {
     read();

@@ -7,6 +7,7 @@ import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
 import { doctorOf, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
 import { type Node, Site } from './host-site.ts';
+import { wipe } from './host-faults.ts';
 import { freePorts } from './server.ts';
 import { etcdutl, succeeded } from './tools.ts';
 
@@ -142,3 +143,85 @@ test('names hosts that were each restored alone', { skip }, async (t) => {
   await startAll(...site.nodes);
   assert.deepEqual((await examine(site.nodes[1])).causes, ['split-cluster']);
 });
+
+/** Builds the cluster again as kubeadm does: a founds it, and the others join. A wiped a then gets the same ids. */
+async function growFromFirstNode({ nodes }: Site): Promise<void> {
+  const [a] = nodes;
+  await Promise.all(nodes.map((node) => node.stop()));
+  nodes.forEach(wipe);
+  await startAll(a);
+  for (const node of nodes.slice(1)) {
+    const { stdout } = await succeeded(a.etcdctl('member', 'add', node.name, `--peer-urls=${node.peerUrl}`));
+    const listed = /ETCD_INITIAL_CLUSTER="(.*)"/.exec(stdout)![1]!;
+    node.configure({ 'initial-cluster': listed, 'initial-cluster-state': 'existing' });
+    await startAll(node);
+  }
+}
+
+async function verdictAgainst({ site, clientUrl }: Node, path: string): Promise<string | undefined> {
+  const tls = `--cacert=${site.folder}/ca.crt --cert=${site.folder}/admin.crt --key=${site.folder}/admin.key`;
+  const { stdout } = await site.nodes[0].shell(`etcdkit verify ${path} --endpoints ${clientUrl} ${tls}`);
+  return /: ([A-Z]+)/.exec(stdout)?.[1];
+}
+
+for (const version of ['3.5', '3.6'] as const)
+  test(
+    `names a stopped first node that has begun anew with the same ids, with etcd ${version}`,
+    { skip: skip || skipReason(version) },
+    async (t) => {
+      const site = await Site.start(t, 'kubeadm', version);
+      const [a, b, c] = site.nodes;
+      await growFromFirstNode(site);
+      await write(b, 9);
+      await succeeded(b.etcdctl('compact', '--physical', '10'));
+      await a.stop('SIGTERM');
+      await b.untilServing();
+      assert.equal(await verdictAgainst(b, a.dataDir), 'GOOD');
+      await Promise.all([b.stop(), c.stop()]);
+      wipe(a);
+      await startAll(a);
+      await a.stop('SIGTERM');
+      await startAll(b, c);
+      a.deleteLog();
+      assert.equal(await verdictAgainst(b, a.dataDir), 'FOREIGN');
+      const { stdout } = await a.shell(`${doctorOf(a)} --peer ${b.peerUrl}`);
+      assert.match(stdout, /belongs to another cluster/);
+      await runAsPrinted(a, stdout.split(/^WARNING/m)[0]!);
+      await a.untilServing();
+      assert.equal((await succeeded(a.etcdctl('get', 'from-b', '--print-value-only'))).stdout, '8\n');
+    },
+  );
+
+test('does not start a forced member beside the members that it has removed', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  a.configure({ 'force-new-cluster': 'true' });
+  await startAll(a);
+  await a.stop('SIGTERM');
+  a.configure({ 'force-new-cluster': undefined, 'initial-cluster': site.initialCluster });
+  await startAll(b, c);
+  await write(b, 5);
+  assert.equal(await verdictAgainst(b, a.dataDir), 'FOREIGN');
+  assert.deepEqual((await examine(a)).causes, ['other-cluster']);
+  const printed = await printedOn(a);
+  assert.doesNotMatch(printed, UNCONDITIONAL_COMMAND);
+  await runAsPrinted(a, withConditionsMet(printed));
+  await site.assertHealthy();
+});
+
+test(
+  'takes a backup for foreign although its cluster was created again with the same ids',
+  { skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a] = site.nodes;
+    await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+    await Promise.all(site.nodes.map((node) => node.stop()));
+    site.nodes.forEach(wipe);
+    a.configure({ 'initial-cluster': site.initialCluster });
+    await startAll(...site.nodes);
+    await write(a, 25);
+    assert.equal(await verdictAgainst(a, backupOf(site)), 'FOREIGN');
+  },
+);

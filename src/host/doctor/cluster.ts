@@ -34,17 +34,14 @@ export const nameOfMember = ({ name, id }: Member): string => name || formatId(i
  */
 function hasOtherHistory(
   { clusterId, hasRemoved, member, members, metrics }: Peer,
-  { data, own, peers }: HostFacts,
+  { data, own, peers, hasMissedJoin }: HostFacts,
 ): boolean {
   if (hasRemoved === false) return metrics?.hasLeader ?? members!.length === 1;
-  if (
-    !member ||
-    !own.metrics?.hasLeader ||
-    !own.peer?.members ||
-    !data.schema ||
-    clusterId !== data.clusterId
-  )
-    return false;
+  if (!member || !data.schema || clusterId !== data.clusterId) return false;
+  // After --force-new-cluster here, the removed members can elect a leader while this one is down.
+  const isForcedOut = data.schema.members.length === 1 && data.schema.removedMembers.includes(member.id);
+  if (hasMissedJoin || (isForcedOut && metrics?.hasLeader)) return true;
+  if (!own.metrics?.hasLeader || !own.peer?.members) return false;
   const known = [...own.peer.members, ...data.schema.members].map(({ id }) => id);
   const knownToPeers = peers
     .filter((one) => one.clusterId === clusterId && one.member && known.includes(one.member.id))
@@ -293,8 +290,8 @@ export function isOfOtherCluster({ data }: HostFacts, cluster: ClusterView): boo
  */
 export function hasWritesOfOtherCluster(facts: HostFacts, cluster: ClusterView): boolean {
   const { hasKeyWrites = ownRevisionOf(facts) > EMPTY_STORE_REVISION, isBootstrapped } = facts.data;
-  const isAlone = knownMembersOf(facts).length === 1;
-  return isOfOtherCluster(facts, cluster) && hasKeyWrites && !(isBootstrapped && isAlone);
+  const wasAlwaysAlone = knownMembersOf(facts).length === 1 && !facts.data.schema?.removedMembers.length;
+  return isOfOtherCluster(facts, cluster) && hasKeyWrites && !(isBootstrapped && wasAlwaysAlone);
 }
 
 /** Returns whether this member runs beside a leader, and has no entry yet. A leader would have ended one that has lost entries. */

@@ -14,7 +14,12 @@ import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/da
 import type { Member } from '../../format/proto/member-json.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import { findStrayEntry, memberDatabaseOf } from '../../member/paths.ts';
-import { listPastMembers, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
+import {
+  hasMissedJoin,
+  listPastMembers,
+  type MemberSummary,
+  readMemberSummary,
+} from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
@@ -154,6 +159,8 @@ export interface HostFacts {
   };
   /** The answers at all other known peer URLs. */
   peers: Peer[];
+  /** Whether this member is alone in its data, and peers with its cluster id list a member that it has never known. */
+  hasMissedJoin: boolean;
   /** The answers at the URLs under which the cluster knows this member. */
   registered: PeerAnswer[];
   /** The answers at the URLs that may be those of former peers. */
@@ -314,6 +321,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const isIdentified =
     answers.metrics !== undefined && answers.metrics.id === (data.memberId ?? answers.metrics.id);
   const isRunning = machine?.pid !== undefined || isIdentified;
+  const listed = answered.peers.flatMap((one) => (one.clusterId === data.clusterId && one.members) || []);
   return {
     host,
     nowMs: Date.now(),
@@ -327,6 +335,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     storedUrls,
     own: isRunning && (isIdentified || machine?.sharesNetwork !== false) ? answers : {},
     ...answered,
+    hasMissedJoin: hasMissedJoin(paths, data, listed),
     ledMembers,
     givenUrls: options.peerUrls ?? [],
     runs,

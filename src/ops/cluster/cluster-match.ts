@@ -16,7 +16,7 @@ import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
 import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { type MemberSummary, readMemberSummary } from '../../member/summary.ts';
+import { hasMissedJoin, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import { readOpenedState, type State } from '../../state/state.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -67,10 +67,15 @@ async function findMemberMismatch(
 ): Promise<ClusterMatch | undefined> {
   const { memberDir, walDir } = input.isDirectory ? input.walFiles : {};
   if (memberDir === undefined || walDir === undefined) return undefined;
-  const data = readMemberSummary({ memberDir, walDir });
+  const paths = { memberDir, walDir };
+  const data = readMemberSummary(paths);
   return await withClient(server, input.context.signal, async (client) => {
     const { header, members } = await client.call('MemberList', { linearizable: true });
-    const reason = mismatchOf(data, header?.clusterId, members);
+    const reason =
+      mismatchOf(data, header?.clusterId, members) ??
+      (hasMissedJoin(paths, data, members)
+        ? 'it is the only member in its data, and has never seen the others join'
+        : undefined);
     if (reason === undefined) return undefined;
     const { revision } = await readKeys(client, [Uint8Array.of(0)]);
     return {
@@ -97,6 +102,10 @@ function mismatchOf(
     return `its WAL is of cluster ${formatId(data.clusterId)}, not of ${formatId(clusterId ?? 0n)}`;
   const own = members.find(({ id }) => id === data.memberId);
   if (!own) return `member ${formatId(data.memberId)} was removed from that cluster`;
+  const removed = members.find(
+    ({ id }) => data.schema?.removedMembers.includes(id) && data.schema.members.every((one) => one.id !== id),
+  );
+  if (removed) return `it has removed member ${formatId(removed.id)}, which that cluster still has`;
   const isWiped = data.wal === 'unused' && own.clientUrls.length > 0;
   return isWiped
     ? `it has lost its data: its WAL has no entry from a leader, but ${own.name} has run before`
