@@ -46,7 +46,10 @@ const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
   [/user name is empty/, 'the server has users: set ETCDCTL_USER=root and ETCDCTL_PASSWORD'],
   [/permission denied/, 'log in as a user who has the permission; a backup needs the role root'],
   [/database space exceeded/, 'free space on the server, then run: etcdkit ctl alarm disarm'],
-  [/no leader/, 'run etcdkit doctor on the host of that member'],
+  [
+    /no leader|certificate (?:has )?expired|certificate is not yet valid/,
+    'run etcdkit doctor on the host of that member',
+  ],
   [/before secure TLS connection/, 'use http:// for a server without TLS'],
   [
     /certificate(?![\w.-]*[\w-])/,
