@@ -3,10 +3,12 @@
  * found a new cluster.
  */
 import { dirname, join } from 'node:path';
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { hostConnectionOf } from '../certificates.ts';
@@ -34,6 +36,7 @@ import {
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { hasMemberOnPorts } from './machine.ts';
+import type { DiskSpace } from './storage.ts';
 
 export interface RemedyStep {
   text: string;
@@ -313,6 +316,8 @@ export function replaceSteps(
       ),
       step('Find the right data first, as in docs/recovery/corrupt-member.md.'),
     ];
+  const cramped = roomSteps(facts, cluster!);
+  if (cramped) return cramped;
   // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
   const caution = step(
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
@@ -331,6 +336,21 @@ export function replaceSteps(
       ...steps,
     ];
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
+}
+
+/** Returns the steps for a disk that cannot hold a new member beside the old data. */
+function roomSteps(facts: HostFacts, { peers }: ClusterView): RemedyStep[] | undefined {
+  const databaseBytes = Math.max(0, ...peers.map(({ metrics }) => metrics?.sizeBytes ?? 0));
+  const neededBytes = ({ holdsWal }: DiskSpace): number => 2 * SEGMENT_SIZE + (holdsWal ? 0 : databaseBytes);
+  const disk = facts.disks.findLast((one) => one.freeBytes < neededBytes(one));
+  return (
+    disk && [
+      step(
+        `A replacement needs ${humanizeBytes(neededBytes(disk))} in ${disk.path}, which has ${humanizeBytes(disk.freeBytes)} free. Free space outside of member/.`,
+      ),
+      step('Show the remaining steps', doctorCommand(facts)),
+    ]
+  );
 }
 
 /** Returns the steps for an entry of the cluster that has another URL, but may be meant for this host. */

@@ -257,3 +257,23 @@ test('removes no member whose user could not create a new WAL', async (t) => {
     ).includes('member remove');
   assert.deepEqual([await removesWith(false), await removesWith(true)], [true, false]);
 });
+
+test('replaces a member only if its disk has room for the new data', async (t) => {
+  const { disks } = await factsOf(t, {});
+  const host = findHost({ root: hostTree(t, pod('--name=a')) });
+  const large = (peer: Peer): Peer => ({ ...peer, metrics: { ...peer.metrics!, sizeBytes: 2e9 } });
+  const removesWith = async (freeBytes: number): Promise<boolean> => {
+    const over = { ...DOWN, host, hasLeader: false, disks: disks.map((disk) => ({ ...disk, freeBytes })) };
+    const { causes } = await diagnoseCluster(t, large, { ...over, data: { wal: 'absent' } });
+    return commandsOf(causes[0]).includes('member remove');
+  };
+  assert.deepEqual([await removesWith(2e9), await removesWith(3e9)], [false, true]);
+});
+
+test('warns of syncs whose mean is as long as a heartbeat', async (t) => {
+  const warnsOf = async (syncTotalMs: number): Promise<boolean> => {
+    const facts = await factsOf(t, { own: { metrics: { ...METRICS, syncCount: 10, syncTotalMs } } });
+    return idsOf(diagnose(facts).warnings).includes('slow-disk');
+  };
+  assert.deepEqual([await warnsOf(900), await warnsOf(1000)], [false, true]);
+});

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
+import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
 import { clustersOf, knownMembersOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
@@ -21,10 +22,8 @@ import {
 import type { Denial, DiskSpace } from '../storage.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
-/** etcd allocates the next WAL segment at its start. */
-const SEGMENT_BYTES = 64_000_000;
 /** Room for a few segments. A defragmentation, and a database from the leader, each need a second copy on top. */
-const RESERVE_BYTES = 4 * SEGMENT_BYTES;
+const RESERVE_BYTES = 4 * SEGMENT_SIZE;
 /** Room for one large request in the database. */
 const GROWTH_BYTES = 1 << 20;
 const LINES_MAX = 4;
@@ -268,13 +267,13 @@ export const checkDisk: HostCheck = (facts) => {
 export const checkFullDisk: HostCheck = (facts) => {
   if (facts.disks.length === 0) return notChecked('the data directory is hidden; run this as root');
   const full = facts.disks.find(({ freeBytes, spareBytes, holdsWal }) =>
-    holdsWal ? freeBytes + spareBytes < SEGMENT_BYTES : freeBytes < GROWTH_BYTES,
+    holdsWal ? freeBytes + spareBytes < SEGMENT_SIZE : freeBytes < GROWTH_BYTES,
   );
   if (!full) return undefined;
   const mount = `"$(df --output=target ${pathArgument(full.path)} | tail -1)"`;
   return {
     summary: 'the disk of etcd is full',
-    proof: [spaceLine(full), `etcd needs ${humanizeBytes(SEGMENT_BYTES)} for its next WAL segment`],
+    proof: [spaceLine(full), `etcd needs ${humanizeBytes(SEGMENT_SIZE)} for its next WAL segment`],
     steps: [
       step(
         'List the largest directories',
