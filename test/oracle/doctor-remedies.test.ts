@@ -137,3 +137,20 @@ test('joins a first node that was removed and has founded a cluster', { skip }, 
   await runAsPrinted(a, (await a.shell(`${commands.join('\n')} --timeout 15s`)).stdout);
   await site.assertHealthy();
 });
+
+test('warns of a peer certificate that lacks the source address of its host', { skip }, async (t) => {
+  const [a, b] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  // Linux calls every loopback address from 127.0.0.1.
+  const url = a.peerUrl.replace('127.0.0.1', '127.0.0.2');
+  await succeeded(b.etcdctl('member', 'update', await a.memberId(), `--peer-urls=${url}`));
+  await a.untilServing();
+  await a.stop('SIGTERM');
+  await a.issue('peer', { names: ['127.0.0.2'] });
+  a.configure({ 'listen-peer-urls': url, 'initial-advertise-peer-urls': url });
+  a.start();
+  await b.untilLogged(/not 127.0.0.1/);
+  await a.untilServing();
+  await assertNoAlarm(a, ['certificate-mismatch']);
+  await a.issue('peer', { names: ['127.0.0.1', '127.0.0.2'] });
+  await assertNoAlarm(a);
+});

@@ -53,6 +53,8 @@ export interface ProbeFailure {
   isAboutCertificate: boolean;
   /** Whether the server does not speak TLS, although the URL says so. */
   lacksTls?: boolean;
+  /** The address from which this host has called. Set only if the server has completed the handshake, and sent no alert. */
+  sourceAddress?: string | undefined;
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -114,7 +116,9 @@ async function askOnce(
     const sent = address.isSecure
       ? requestHttps({ ...options, ...tls }, resolve)
       : requestHttp(options, resolve);
-    sent.on('error', reject).end(question.body);
+    let sourceAddress: string | undefined;
+    sent.on('socket', (socket) => socket.once('secureConnect', () => (sourceAddress = socket.localAddress)));
+    sent.on('error', (error) => reject(Object.assign(error, { sourceAddress }))).end(question.body);
   });
   const raw = response.socket instanceof TLSSocket ? response.socket.getPeerCertificate().raw : undefined;
   const certificate = raw && new X509Certificate(raw);
@@ -134,6 +138,29 @@ function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServe
   return isTrusted ? undefined : String(socket.authorizationError);
 }
 
+type RequestError = NodeJS.ErrnoException & { reason?: string; sourceAddress?: string };
+
+function failureOf(
+  { code = '', reason = '', sourceAddress }: RequestError,
+  pair: PairFile | undefined,
+): ProbeFailure {
+  // OpenSSL has several codes for each alert, but the same words.
+  const alert = /alert (.+)/.exec(reason)?.[1];
+  if (alert) {
+    const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert);
+    return { kind: 'rejected', reason: `TLS alert ${alert}`, isAboutCertificate };
+  }
+  const lacksTls = code === 'EPROTO';
+  const text = REASONS[code] ?? (lacksTls ? 'the TLS handshake fails' : 'it closes the connection');
+  return {
+    kind: code in REASONS ? 'silent' : 'rejected',
+    reason: sourceAddress ? `${text} after the TLS handshake` : text,
+    isAboutCertificate: false,
+    lacksTls,
+    sourceAddress,
+  };
+}
+
 /** Returns the answer, and the rejection of the first pair if a later one was needed. */
 async function ask(
   url: string,
@@ -145,24 +172,9 @@ async function ask(
     try {
       return { answer: await askOnce(url, question, pair, access), ...(failure && { failure }) };
     } catch (error) {
-      const { code = '', reason: words = '' } = error as NodeJS.ErrnoException & { reason?: string };
-      // OpenSSL has several codes for each alert, but the same words.
-      const alert = /alert (.+)/.exec(words)?.[1];
-      const reason =
-        REASONS[code] ??
-        (alert
-          ? `TLS alert ${alert}`
-          : code === 'EPROTO'
-            ? 'the TLS handshake fails'
-            : 'it closes the connection');
-      const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert ?? '');
-      failure ??= {
-        kind: code in REASONS ? 'silent' : 'rejected',
-        reason,
-        isAboutCertificate,
-        lacksTls: code === 'EPROTO' && !alert,
-      };
-      if (code in REASONS) break;
+      const current = failureOf(error as RequestError, pair);
+      failure ??= current;
+      if (current.kind === 'silent') break;
     }
   }
   return { failure: failure! };

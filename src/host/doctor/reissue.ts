@@ -6,13 +6,18 @@ import { addressesOf, dnsNamesOf, isForHost } from '../../format/tls/names.ts';
 import type { PairFile } from '../certificates.ts';
 import { isRancher } from '../host.ts';
 import { hostOfUrl, PKI } from '../readers/static-pod.ts';
-import { settingList } from '../settings/launch.ts';
+import { isSwitchedOn, settingList } from '../settings/launch.ts';
 import { hasPeers, knownMembersOf, ownIdOf, ownNameOf } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { isUnspecified } from './machine.ts';
+import { urlsOf } from './peers.ts';
 import { type RemedyStep, restartSteps, settingsPlace, startSteps, step } from './remedies.ts';
 
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '0:0:0:0:0:0:0:1'];
+const SKIP_FLAGS = [
+  'peer-skip-client-san-verification',
+  'experimental-peer-skip-client-san-verification',
+] as const;
 
 /** The name of each pair's files in kubeadm, and its name in kubeadm's commands. */
 const KUBEADM_PAIRS: Readonly<Record<PairFile['role'], readonly [file: string, name: string]>> = {
@@ -57,6 +62,28 @@ export function calledHostsOf(facts: HostFacts, { role }: PairFile): string[] {
   return [...new Set(hosts)].filter((host) => !isUnspecified(host));
 }
 
+/**
+ * Returns the peers that drop a call after the handshake, from an address that the certificate lacks. etcd checks that
+ * address, and waits for DNS if the certificate has names (client/pkg/transport/listener_tls.go).
+ */
+export function findUnlistedSources(
+  facts: HostFacts,
+  { role, leaf }: PairFile,
+): Array<{ url: string; address: string }> {
+  const { host, peers, pairs, ledMembers } = facts;
+  const outgoing = pairs.some((one) => one.role === 'peer client') ? 'peer client' : 'peer';
+  const isSkipped = SKIP_FLAGS.some((flag) => isSwitchedOn(host.settings, flag));
+  if (role !== outgoing || !leaf?.subjectAltName || isSkipped) return [];
+  const reliesOnDns = addressesOf(leaf).every((one) => LOOPBACK_NAMES.includes(one));
+  return peers.flatMap(({ url, failure }) => {
+    const address = failure?.sourceAddress;
+    if (address === undefined || isForHost(leaf, address)) return [];
+    // A member that is still starting completes the handshake too, and then waits.
+    const mayBeStarting = failure!.kind === 'silent' && reliesOnDns && !urlsOf(ledMembers).includes(url);
+    return mayBeStarting || facts.wasStalled ? [] : { url, address };
+  });
+}
+
 /** Returns kubeadm's `certificatesDir` as a path of the host, unless it is the default. */
 function customCertDirOf({ host: { root } }: HostFacts, { role, path }: PairFile): string | undefined {
   const directory = role === 'API server' ? dirname(path) : dirname(dirname(path));
@@ -77,7 +104,8 @@ function kubeadmConfigOf(facts: HostFacts, pair: PairFile): string {
   const kept = isOwn ? [...dnsNamesOf(leaf), ...addressesOf(leaf)] : [];
   const isUsable = isIP(address) > 0 && !address.startsWith('127.');
   const implied = [...LOOPBACK_NAMES, name, ...(isUsable ? [address] : [])];
-  const names = [...new Set([...calledHostsOf(facts, pair), ...kept])].filter(
+  const sources = findUnlistedSources(facts, pair).map((one) => one.address);
+  const names = [...new Set([...calledHostsOf(facts, pair), ...sources, ...kept])].filter(
     (one) => !implied.includes(one),
   );
   if (!isUsable && names.length === 0) return certDirFlag(facts, pair);

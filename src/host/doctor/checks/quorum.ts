@@ -87,11 +87,17 @@ export const checkIsolation: HostCheck = (facts) => {
   const led = absent.filter((one) => !one.isUntrusted && isLed(facts, one));
   if (led.length === 0 || facts.wasStalled || facts.own.metrics?.hasLeader) return undefined;
   return {
-    summary: 'this member cannot reach the peer ports of other members, which have a leader',
+    summary: 'this member gets no answer from the peer ports of other members, which have a leader',
     proof: led.map((one) => `${one.text}, but ${evidenceOfLeader(facts, one)}`),
     steps: [
       step('Check the network and the firewall between the peer ports, in both directions.'),
-      step('With TLS, the peer certificate must also name the address from which this host calls them.'),
+      ...(facts.peers.some(({ failure }) => failure?.sourceAddress)
+        ? [
+            step(
+              'After the handshake, a member drops a caller that is revoked, or whose certificate lacks its address behind NAT. Its log names the reason.',
+            ),
+          ]
+        : []),
     ],
     avoid: 'Do not restore a backup or use --force-new-cluster here: the others still take writes.',
     isWarning: !facts.isRunning,

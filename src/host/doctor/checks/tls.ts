@@ -15,7 +15,7 @@ import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts
 import { hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Peer } from '../peers.ts';
-import { calledHostsOf, issueSteps } from '../reissue.ts';
+import { calledHostsOf, findUnlistedSources, issueSteps } from '../reissue.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
 import { type CheckResult, type HostCheck, type HostFault, notChecked } from './check.ts';
 
@@ -347,6 +347,26 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
   );
 }
 
+function wrongSource(facts: HostFacts): CheckResult {
+  const pair = facts.pairs.findLast(isOfPeers);
+  const sources = pair?.pem ? findUnlistedSources(facts, pair) : [];
+  if (!pair || sources.length === 0) return undefined;
+  return {
+    summary: 'the peer certificate lacks the address from which this host calls its peers',
+    proof: [
+      `${pair.path} is for ${pair.leaf!.subjectAltName}`,
+      ...sources.map(({ url, address }) => `${url} drops a call from ${address} after the TLS handshake`),
+    ],
+    steps: [
+      step('The certificate needs that address, or a name that the peers can resolve to it.'),
+      ...issueSteps(facts, [pair], 'create'),
+    ],
+    avoid: NO_INSECURE,
+    // The connections that the peers open carry both directions. Only a join needs a call from this host.
+    isWarning: facts.isRunning ? facts.own.health?.isHealthy === true : facts.data.wal !== 'absent',
+  };
+}
+
 /** Clients may trust another CA than the one that etcd has for them. The other members show which CA they need. */
 function withoutClientCa(facts: HostFacts): CheckResult {
   const { pairs, nowMs } = facts;
@@ -453,7 +473,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.length > 0 &&
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
-  if (found.length === 0 && !hasWrongCa) return withoutClientCa(facts);
+  if (found.length === 0 && !hasWrongCa) return wrongSource(facts) ?? withoutClientCa(facts);
 
   // One answer does not show which of two members has changed.
   const isTie = answers.length === 1 && found.every(({ isRejection }) => isRejection);
