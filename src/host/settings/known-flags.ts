@@ -68,6 +68,8 @@ interface FlagRules {
   requiresCompactionMode: boolean;
   /** Whether a revocation list may be PEM, and not only DER. */
   readsPemCrl: boolean;
+  /** Whether `log-level` may be `warning` as well as `warn`. */
+  hasWarningLevel: boolean;
 }
 
 export const FLAG_RULES: Record<Version, FlagRules> = {
@@ -78,6 +80,7 @@ export const FLAG_RULES: Record<Version, FlagRules> = {
     hasDeprecations: false,
     requiresCompactionMode: false,
     readsPemCrl: true,
+    hasWarningLevel: false,
   },
   '3.5': {
     lacks: (name) => SINCE_3_6.includes(name) || ONLY_3_6.includes(name) || oldNameOf(name) !== undefined,
@@ -85,6 +88,7 @@ export const FLAG_RULES: Record<Version, FlagRules> = {
     hasDeprecations: false,
     requiresCompactionMode: false,
     readsPemCrl: true,
+    hasWarningLevel: false,
   },
   '3.6': {
     lacks: (name) => UNTIL_3_5.includes(name),
@@ -92,6 +96,7 @@ export const FLAG_RULES: Record<Version, FlagRules> = {
     hasDeprecations: true,
     requiresCompactionMode: true,
     readsPemCrl: false,
+    hasWarningLevel: false,
   },
   '3.7': {
     lacks: (name) => UNTIL_3_5.includes(name) || UNTIL_3_6.includes(name) || isOldName(name),
@@ -99,6 +104,7 @@ export const FLAG_RULES: Record<Version, FlagRules> = {
     hasDeprecations: true,
     requiresCompactionMode: true,
     readsPemCrl: false,
+    hasWarningLevel: true,
   },
 };
 

@@ -217,6 +217,8 @@ const V2_VALUES: ReadonlyArray<readonly [ServeFlag, string]> = [
   ['discovery-fallback', 'proxy'],
 ];
 
+const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'];
+
 function refusalsOf(settings: Settings, to: Version): Refusal[] {
   const refusals: Refusal[] = [];
   const isSet = (name: ServeFlag): boolean => settings.has(name) && isKnownTo(to, name);
@@ -244,6 +246,11 @@ function refusalsOf(settings: Settings, to: Version): Refusal[] {
   if (FLAG_RULES[to].requiresCompactionMode && settings.get('auto-compaction-mode')?.text === '') {
     const message = `etcd ${to} does not start with an empty auto-compaction-mode`;
     refusals.push({ name: 'auto-compaction-mode', message, hint: 'set it to periodic, the former default' });
+  }
+  const level = settings.get('log-level')?.text.toLowerCase() || 'info';
+  if (!LOG_LEVELS.includes(level) && !(level === 'warning' && FLAG_RULES[to].hasWarningLevel)) {
+    const message = `etcd ${to} does not start with an unknown log-level`;
+    refusals.push({ name: 'log-level', message, hint: 'set it to debug, info, warn or error' });
   }
   const logger = settings.get('logger')?.text;
   if (logger !== undefined && logger !== 'zap') {
