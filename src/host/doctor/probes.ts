@@ -141,11 +141,11 @@ function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServe
 type RequestError = NodeJS.ErrnoException & { reason?: string; sourceAddress?: string };
 
 function failureOf(
-  { code = '', reason = '', sourceAddress }: RequestError,
+  { code = '', reason: words = '', sourceAddress }: RequestError,
   pair: PairFile | undefined,
 ): ProbeFailure {
   // OpenSSL has several codes for each alert, but the same words.
-  const alert = /alert (.+)/.exec(reason)?.[1];
+  const alert = /alert (.+)/.exec(words)?.[1];
   if (alert) {
     const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert);
     return { kind: 'rejected', reason: `TLS alert ${alert}`, isAboutCertificate };
