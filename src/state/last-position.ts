@@ -103,7 +103,9 @@ function lastSeparatorIn(page: Page, { source, pageSize }: PagedFile, record: Re
 function consistentIndexIn({ bytes, start, size }: Page): number {
   const page = Buffer.from(bytes.buffer, bytes.byteOffset + start, size);
   const at = page.indexOf(INDEX_KEY) + INDEX_KEY.length;
-  return at < INDEX_KEY.length || at + 8 > size ? 0 : Number(page.readBigUInt64BE(at));
+  const index = at < INDEX_KEY.length || at + 8 > size ? 0 : Number(page.readBigUInt64BE(at));
+  // No cluster reaches an index of 2^53, so such a value is damage.
+  return Number.isSafeInteger(index) ? index : 0;
 }
 
 /** Returns whether the last record is older than the compaction. A stale page causes that, but so can a last deletion. */
