@@ -6,7 +6,7 @@ import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import type { Subject } from '../check/agreement/subject.ts';
-import { countWrites } from '../check/agreement/writes.ts';
+import { countWrites, isDamagedCopy } from '../check/agreement/writes.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
 import type { EffectiveWal, WalEntry } from '../member/effective-wal.ts';
@@ -322,7 +322,7 @@ async function findDisagreement(
     );
   for (const other of others.slice(0, COMPARED_MAX)) {
     const views = [tree, other.live!].map(({ source }) => new BoltView(source));
-    const { equal, different, differentAtEnd } = await compareRecords(views[0]!, views[1]!, pacer);
+    const { equal, different, differentAtEnd, altered } = await compareRecords(views[0]!, views[1]!, pacer);
     const mayBeAncestor = readable.wals.length > 0 || shareMember(tree.schema, other.live!.schema);
     if ((different === 0 && (equal > 0 || mayBeAncestor)) || !(await other.check(pacer))) continue;
     if (database.hasDamagedArchive !== other.hasDamagedArchive) {
@@ -339,7 +339,8 @@ async function findDisagreement(
       equal < Math.max(different, 1) ||
       (isChecksummed && other.digest === 'good' && readable.wals.length === 0) ||
       differentAtEnd >= (isChecksummed && isNewer ? 1 : 2);
-    if (isFork) throw differentHistories(database.name, other.name);
+    const isDamage = different === 1 && altered === 1 && isChecksummed && !other.hasDigest;
+    if (isFork && !isDamage) throw differentHistories(database.name, other.name);
     other.damage = await findWalContradiction(other, other.live!, readable, { isDisputed: true });
     if (isChecksummed || other.damage) continue;
     if (!(await outvotes(tree, other, others, pacer))) return differsFrom(other);
@@ -385,13 +386,13 @@ function differsFrom({ name }: InputDatabase): CorruptError {
   return new CorruptError('agreement.content', `its records differ from those of ${name}`);
 }
 
-/** Counts the records that both views hold, by whether they are equal. Stops at the first damage. */
+/** Counts the records that both views hold, by whether they are equal. `altered` ones differ as by damage. Stops at a damaged page. */
 async function compareRecords(
   a: BackendView,
   b: BackendView,
   pacer: Pacer,
-): Promise<{ equal: number; different: number; differentAtEnd: number }> {
-  const counts = { equal: 0, different: 0, differentAtEnd: 0 };
+): Promise<{ equal: number; different: number; differentAtEnd: number; altered: number }> {
+  const counts = { equal: 0, different: 0, differentAtEnd: 0, altered: 0 };
   const others = b.scan('key')[Symbol.iterator]();
   try {
     let other = others.next().value as Pair | undefined;
@@ -401,6 +402,7 @@ async function compareRecords(
       if (compareBytes(other.key, key) === 0) {
         const isEqual = compareBytes(other.value, value) === 0;
         counts[isEqual ? 'equal' : 'different']++;
+        if (!isEqual && isDamagedCopy(value, other.value)) counts.altered++;
         counts.differentAtEnd = isEqual ? 0 : counts.differentAtEnd + 1;
       }
       if (pacer.isDue()) await pacer.yieldIfDue();
