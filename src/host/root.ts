@@ -12,6 +12,8 @@ const MACHINE_ID = '/etc/machine-id';
 /** The ids with which a process opens files. */
 export interface Account {
   uid: number;
+  /** The name in `/etc/passwd`. */
+  name?: string | undefined;
   /** The primary group is first. */
   gids: number[];
 }
@@ -78,7 +80,9 @@ export class Root {
     const idOf = (wanted: string): number => Number(groups.find((row) => row[0] === wanted)?.[2] ?? wanted);
     const joined = groups.filter((row) => name && row[3]?.split(',').includes(name)).map((row) => row[0]!);
     const gids = [group ?? gid, ...more, ...joined].map(idOf);
-    return [Number(uid), ...gids].every(Number.isInteger) ? { uid: Number(uid), gids } : undefined;
+    return [Number(uid), ...gids].every(Number.isInteger)
+      ? { uid: Number(uid), gids, ...(name && { name }) }
+      : undefined;
   }
 }
 

@@ -2,6 +2,7 @@
 import { realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
+import { argument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 import { readHostVersion } from '../../host/doctor/machine.ts';
 import { type HostOptions, listServices } from '../../host/find.ts';
@@ -96,7 +97,7 @@ function realPathOf(path: string): string {
 
 async function serviceOf(host: Host): Promise<HostService> {
   const version = await readHostVersion(host, VERSION_TIMEOUT_MS);
-  const { account, service, settings } = host;
+  const { service, settings } = host;
   return {
     version: version && knownVersion(formatMinor(version)),
     stop: service!.stop,
@@ -104,6 +105,14 @@ async function serviceOf(host: Host): Promise<HostService> {
     name: settings.values.get('name')?.text,
     dataDir: dataDirOf(host),
     walDir: settingPath(host, 'wal-dir'),
-    owner: account && account.uid !== 0 ? `${account.uid}:${account.gids[0]}` : undefined,
+    owner: chownArgumentOf(host),
   };
+}
+
+/** A user has the same name on all hosts, but often another number. chown knows only the names of this machine. */
+function chownArgumentOf({ account, root }: Host): string | undefined {
+  if (!account || account.uid === 0) return undefined;
+  return account.name && root.path === '/'
+    ? argument(`${account.name}:`)
+    : `${account.uid}:${account.gids[0]}`;
 }

@@ -22,7 +22,7 @@ export interface NextStep {
   commands: string[];
 }
 
-/** The etcd service of the host on which the restore runs. The other hosts are assumed to be alike. */
+/** The etcd service of the host on which the restore runs. */
 export interface HostService {
   stop: readonly string[];
   start: readonly string[];
@@ -31,7 +31,7 @@ export interface HostService {
   dataDir: string;
   /** Set if the WAL has a directory of its own. */
   walDir: string | undefined;
-  /** `uid:gid`, unless etcd runs as root. */
+  /** The argument of chown, unless etcd runs as root. */
   owner: string | undefined;
   /** The version that it starts, if that is known. */
   version?: Version | undefined;
@@ -158,7 +158,13 @@ function serviceSteps(
   const moveWal = restoredWal === wantedWal ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
   const chown =
     service.owner === undefined ? [] : [`chown -RH ${service.owner} ${dataDir}${walDir ? ` ${walDir}` : ''}`];
+  // A host that keeps its old data would go on with the old cluster.
+  const probes = members
+    .filter((one) => one !== own && one.dataDir !== undefined && !isInPlace)
+    .map(({ peerUrls }) => `ssh ${hostOf(peerUrls[0]!).replaceAll(/[[\]]/g, '')} test -d ${dataDir}`);
+  const check = `check that the settings of each other host name ${dataDir} too; if not, use its own paths in all steps`;
   const steps = [
+    ...(probes.length > 0 ? [{ text: check, commands: probes }] : []),
     {
       text: `${STOP_TEXT}${service.stop.length === 0 ? '; on this host it is stopped' : ''}`,
       commands: [...service.stop],
