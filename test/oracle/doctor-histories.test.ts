@@ -223,5 +223,7 @@ test(
     await startAll(...site.nodes);
     await write(a, 25);
     assert.equal(await verdictAgainst(a, backupOf(site)), 'FOREIGN');
+    await succeeded(a.etcdctl('compact', '--physical', '25'));
+    assert.equal(await verdictAgainst(a, backupOf(site)), 'FOREIGN');
   },
 );

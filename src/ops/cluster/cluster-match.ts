@@ -3,7 +3,7 @@
  * again with the same URLs gets the same member ids. So a sample of keys is compared first: a live key that has not
  * changed since the backup must be equal to the key in the backup. A data directory also has the ids in its WAL.
  */
-import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1, showBytes } from '../../bytes/memory/order.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { ClusterMatch, VerifyReport } from '../../check/report.ts';
@@ -25,6 +25,8 @@ import { encodeRevision } from '../../store/mvcc/record.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../snapshot/verify.ts';
 
 const SAMPLE_SIZE = 32;
+const LISTED_KEYS_MAX = 1000;
+const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const STATUS_TIMEOUT_MS = 5000;
 
 /** Like `verifySnapshot`, and compares an undamaged input with the cluster of `server`. Throws `rpc.status`. */
@@ -126,7 +128,11 @@ function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promis
         input.isDirectory || !byKeys
           ? await findDifference(client, { sample, directory, state, revision })
           : undefined;
-      const verdict = difference ?? byKeys ?? (await judgeByMembers(client, state));
+      const verdict =
+        difference ??
+        byKeys ??
+        (await findLackingKey(client, directory, state)) ??
+        (await judgeByMembers(client, state));
       return {
         endpoint: client.endpoints.join(','),
         ...verdict,
@@ -167,12 +173,7 @@ async function findDifference(
         found[at]?.modRevision !== modRevision || compareBytes(found[at].value, value) !== 0,
     );
     if (other) return differs(`key ${showBytes(other.key)} differs at revision ${state.revision}`);
-    const all = {
-      key: Uint8Array.of(0),
-      rangeEnd: Uint8Array.of(0),
-      revision: BigInt(state.revision),
-      countOnly: true,
-    };
+    const all = { ...ALL_KEYS, revision: BigInt(state.revision), countOnly: true };
     let surplus = (await client.call('Range', all)).count;
     for (const _ of directory.live()) surplus--;
     return surplus === 0 ? undefined : differs(`the number of keys differs at revision ${state.revision}`);
@@ -220,6 +221,29 @@ function judgeByKeys(
   return equalCount === 0
     ? undefined
     : { isSame: true, reason: `${equalCount} of ${sample.length} sampled keys are unchanged` };
+}
+
+/** Returns a verdict if the cluster has a key that is as old as the input, and is not in it. That outlasts a compaction. */
+async function findLackingKey(
+  client: Client,
+  directory: KeyDirectory,
+  { revision }: State,
+): Promise<Verdict | undefined> {
+  const { kvs } = await client.call('Range', { ...ALL_KEYS, keysOnly: true, limit: BigInt(LISTED_KEYS_MAX) });
+  const old = new Map(
+    kvs
+      .map((bytes) => keyValue.decode(bytes))
+      .filter((one) => one.createRevision <= revision)
+      .map(({ key }) => [latin1(key), key]),
+  );
+  for (const { key } of directory.live()) old.delete(key);
+  const [lacking] = old.values();
+  return (
+    lacking && {
+      isSame: false,
+      reason: `it lacks key ${showBytes(lacking)}, which the cluster had at revision ${revision}`,
+    }
+  );
 }
 
 async function judgeByMembers(client: Client, { rows }: State): Promise<Verdict> {
