@@ -4,7 +4,7 @@
  * after the child exits. Holders of both kinds of lock are looked up in `/proc/locks`.
  */
 import { spawnSync } from 'node:child_process';
-import { closeSync, existsSync, openSync, readFileSync, statSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, statfsSync, statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RefusedError, ToolError } from '../../errors.ts';
 import { ioError } from './io-error.ts';
@@ -14,6 +14,7 @@ const RETRY_MS = 50;
 const SILENT_MS = 1000;
 /** Exit status of flock(1) if another process holds the lock. */
 const FLOCK_CONFLICT = 1;
+const TMPFS_MAGIC = 0x01021994;
 
 export interface Lock extends Disposable {
   release(): void;
@@ -93,7 +94,11 @@ function holderOf(path: string): string | undefined {
   try {
     const file = identityOf(path);
     // `/proc/locks` is slow to read on a busy host, so it is read only if the file exists.
-    pid = file && lockHolderIn(readFileSync('/proc/locks', 'utf8'), file);
+    pid =
+      file &&
+      lockHolderIn(readFileSync('/proc/locks', 'utf8'), file, {
+        isOnTmpfs: statfsSync(path).type === TMPFS_MAGIC,
+      });
   } catch {
     return undefined;
   }
@@ -107,16 +112,19 @@ function holderOf(path: string): string | undefined {
  * Returns the pid of the first lock on the file in `table`, the content of `/proc/locks`. The pid is `-1` for a process
  * in another container.
  */
-export function lockHolderIn(table: string, { dev, ino }: FileIdentity): string | undefined {
+export function lockHolderIn(
+  table: string,
+  { dev, ino }: FileIdentity,
+  { isOnTmpfs = false } = {},
+): string | undefined {
   for (const line of table.split('\n')) {
     // Example line: 1: FLOCK  ADVISORY  WRITE 812 fe:00:131090 0 EOF
     const [, , , , pid, place] = line.trim().split(/\s+/);
-    const [major = '', , inode] = place?.split(':') ?? [];
-    if (inode !== String(ino)) continue;
-    // On file systems without their own device (btrfs, overlayfs), stat and /proc/locks report different devices.
-    const isOther =
-      Number.parseInt(major, 16) !== 0 && majorOf(dev) !== 0 && Number.parseInt(major, 16) !== majorOf(dev);
-    if (!isOther) return pid;
+    if (place?.split(':')[2] !== String(ino)) continue;
+    const [major, minor] = place.split(':').map((part) => Number.parseInt(part, 16));
+    // On btrfs and overlayfs, which have no device of their own, stat and /proc/locks report different devices.
+    const isComparable = isOnTmpfs || (major !== 0 && majorOf(dev) !== 0);
+    if (!isComparable || (major === majorOf(dev) && minor === minorOf(dev))) return pid;
   }
   return undefined;
 }
@@ -124,4 +132,8 @@ export function lockHolderIn(table: string, { dev, ino }: FileIdentity): string 
 /** Returns the major number of a Linux device number. */
 function majorOf(dev: bigint): number {
   return Number(((dev >> 8n) & 0xfffn) | ((dev >> 32n) & 0xfffff000n));
+}
+
+function minorOf(dev: bigint): number {
+  return Number((dev & 0xffn) | ((dev >> 12n) & 0xffffff00n));
 }

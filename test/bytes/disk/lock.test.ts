@@ -154,11 +154,14 @@ test('matches a lock to a file by inode and device', () => {
     [device(0xfen, 0n), 77n, '11'],
     [device(0xfen, 0n), 78n, '12'],
     [device(0x08n, 1n), 78n, undefined],
+    [device(0xfen, 1n), 78n, undefined],
     [device(0n, 0x30n), 78n, '12'],
     [device(0xfen, 0n), 79n, '-1'],
     [device(0xfen, 0n), 80n, undefined],
   ];
   for (const [dev, ino, pid] of cases) assert.equal(lockHolderIn(table, { dev, ino }), pid, `${dev} ${ino}`);
+  const onTmpfs = [0x2dn, 0x2en].map((dev) => lockHolderIn(table, { dev, ino: 79n }, { isOnTmpfs: true }));
+  assert.deepEqual(onTmpfs, ['-1', undefined]);
 });
 
 test('reports a missing file', async (t) => {
