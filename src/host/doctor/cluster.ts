@@ -1,6 +1,6 @@
 /** Derives from the answers of the peers which clusters exist, and what they know about this member. */
 import { joinWithAnd } from '../../bytes/text/humanize.ts';
-import { formatId } from '../../format/ids.ts';
+import { clusterId as clusterIdOf, formatId, memberId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
@@ -292,6 +292,12 @@ export function hasWritesOfOtherCluster(facts: HostFacts, cluster: ClusterView):
   const { hasKeyWrites = ownRevisionOf(facts) > EMPTY_STORE_REVISION, isBootstrapped } = facts.data;
   const wasAlwaysAlone = knownMembersOf(facts).length === 1 && !facts.data.schema?.removedMembers.length;
   return isOfOtherCluster(facts, cluster) && hasKeyWrites && !(isBootstrapped && wasAlwaysAlone);
+}
+
+/** Returns whether a cluster is what a wiped first node founds: one member, with the id that its settings give it. */
+export function mayBeFoundedEmpty({ host }: HostFacts, { id, members }: ClusterView): boolean {
+  const token = settingText(host.settings, 'initial-cluster-token');
+  return members.length === 1 && id === clusterIdOf([memberId({ peerUrls: members[0]!.peerUrls, token })]);
 }
 
 /** Returns whether this member runs beside a leader, and has no entry yet. A leader would have ended one that has lost entries. */

@@ -102,6 +102,13 @@ export async function findLedMembers(
   return others.filter(({ id }) => answers.some((one) => 'id' in one && one.id === id && one.hasLeader));
 }
 
+/** Moves a client URL that is valid only on the member's own host, such as one with 0.0.0.0, to the host of its peer URL. */
+function atHostOf(peerUrl: string, clientUrl: string): string {
+  const local = /(?<=^https?:\/\/)(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(?=:)/;
+  const host = URL.parse(peerUrl)?.hostname;
+  return host && !local.test(peerUrl) ? clientUrl.replace(local, host) : clientUrl;
+}
+
 async function askFurther(
   answer: PeerAnswer,
   { clusterId, memberId }: MemberSummary,
@@ -111,10 +118,12 @@ async function askFurther(
   const omitsOwn = answer.clusterId === clusterId && answer.members?.every(({ id }) => id !== memberId);
   const [hasRemoved, ...all] = await Promise.all([
     omitsOwn && memberId !== undefined ? askRemoval(answer, memberId, access.peer) : undefined,
-    ...(member?.clientUrls ?? []).map(async (clientUrl) => ({
-      ...(await askMetrics(clientUrl, access.client)),
-      clientUrl,
-    })),
+    ...(member?.clientUrls ?? [])
+      .map((url) => atHostOf(answer.url, url))
+      .map(async (clientUrl) => ({
+        ...(await askMetrics(clientUrl, access.client)),
+        clientUrl,
+      })),
   ]);
   const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
   const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');

@@ -27,6 +27,7 @@ import {
   isLeaderDisputed,
   isOfOtherCluster,
   knownMembersOf,
+  mayBeFoundedEmpty,
   nameOfMember,
   obstacleToReplacing,
   ownNameOf,
@@ -36,6 +37,7 @@ import {
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { hasMemberOnPorts } from './machine.ts';
+import type { Peer } from './peers.ts';
 import type { DiskSpace } from './storage.ts';
 
 export interface RemedyStep {
@@ -210,7 +212,8 @@ export function changeSteps(
   return [
     ...stopSteps(facts),
     step(`In ${place}, ${wanted.join(', and ')}.`),
-    step('Show the remaining steps', doctorCommand(facts)),
+    // Without a service, the operator starts etcd, and `doctor` finds it only while it runs.
+    ...(host.service ? [step('Show the remaining steps', doctorCommand(facts))] : then),
   ];
 }
 
@@ -328,6 +331,12 @@ export function replaceSteps(
       `This member may have writes that the others lack: ${later ?? doubt ?? 'it has taken writes in another cluster'}. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.`,
       steps,
     );
+  const [{ member, metrics }] = cluster!.peers as [Peer];
+  if (mayBeFoundedEmpty(facts, cluster!))
+    return underCondition(
+      `${nameOfMember(member!)} is alone in its cluster, at revision ${metrics!.revision}. It may have lost its data and begun anew. Run etcdkit doctor on all other hosts. Go on only if it has the right data.`,
+      steps,
+    );
   if (cluster!.peers.every(({ metrics }) => metrics?.revision === EMPTY_STORE_REVISION))
     return [
       step(
@@ -424,6 +433,7 @@ function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
 
 /** The settings change before the data moves. The first node of kubeadm would otherwise found a cluster at any start. */
 function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
+  if (!facts.host.service) return [step('Replace this member as in docs/recovery/corrupt-member.md.')];
   if (facts.isWalParentClosed) return walParentSteps(facts);
   const { settings } = facts.host;
   const name = ownNameOf(facts);

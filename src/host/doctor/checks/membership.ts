@@ -26,6 +26,7 @@ import {
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts } from '../machine.ts';
+import { urlsOf } from '../peers.ts';
 import {
   askPeerStep,
   conditionalStep,
@@ -330,7 +331,8 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
   if (!isNew && own && initial.size === 1)
     problems.push('initial-cluster-state is existing, but initial-cluster names no other member');
   if (!cluster) return problems;
-  if (!cluster.own) return [...problems, `${namesOf(cluster)} list no member with ${advertised}`];
+  if (!cluster.own)
+    return [...problems, `the cluster of ${namesOf(cluster)} has no member with ${advertised}`];
   if (isNew)
     return initialClusterId(facts) === cluster.id
       ? problems
@@ -366,6 +368,22 @@ function silentCluster(facts: HostFacts): CheckResult {
   };
 }
 
+/** A restore without --initial-cluster registers its member at localhost, so no other host can join it. */
+function misregisteredPeer(facts: HostFacts): CheckResult {
+  const joins = settingText(facts.host.settings, 'initial-cluster-state') === 'existing';
+  const peer = facts.peers.find(({ url, members, member }) => members && !member && !hasHostName(url));
+  if (!joins || !peer || clustersOf(facts).length > 0) return undefined;
+  return {
+    summary: 'the member to join is registered with another peer URL',
+    proof: [`${peer.url} answers, but its cluster has only ${urlsOf(peer.members).join(', ')}`],
+    steps: [
+      step('Run etcdkit doctor on that host, and register its URL.'),
+      step('Check again', doctorCommand(facts)),
+    ],
+    avoid: 'Do not add a member before that: a second voter that cannot join ends the quorum.',
+  };
+}
+
 export const checkJoin: HostCheck = (facts) => {
   const { settings } = facts.host;
   const usesDiscovery = [...settings.values].some(
@@ -374,7 +392,7 @@ export const checkJoin: HostCheck = (facts) => {
   if (facts.data.wal !== 'absent' || usesDiscovery || isRancher(facts.host)) return undefined;
   const cluster = clusterToJoin(facts);
   const proof = joinProblems(facts, cluster);
-  if (proof.length === 0) return silentCluster(facts) ?? withoutPeers(facts);
+  if (proof.length === 0) return silentCluster(facts) ?? misregisteredPeer(facts) ?? withoutPeers(facts);
   return {
     summary: 'this member cannot join with its settings',
     proof,

@@ -54,9 +54,13 @@ export const checkPeerUrl: HostCheck = (facts) => {
     listened.some((one) => isServedBy(url, one)) && !(isSilent(url) && leadsElsewhere(url));
   // A proxy or NAT can lead from the registered URL to the listener.
   const isReached = facts.registered.some(({ url, members }) => members && own?.peerUrls.includes(url));
-  if (!own || isReached || !facts.isRunning || knownMembersOf(facts).length === 1) return undefined;
+  const isAlone = knownMembersOf(facts).length === 1;
+  const advertised = settingList(settings, 'initial-advertise-peer-urls');
+  if (!own || !facts.isRunning) return undefined;
+  const isOnlyLocal = own.peerUrls.every(isLoopback) && !advertised.some(isLoopback) && advertised.length > 0;
+  if (isAlone ? !isOnlyLocal : isReached) return undefined;
   const failures = silent.map(({ url, failure }) => `${url}: ${failure!.reason}`);
-  if (own.peerUrls.some(isServed))
+  if (!isAlone && own.peerUrls.some(isServed))
     return own.peerUrls.every(isSilent)
       ? {
           summary: 'this member does not answer here at its own peer URL',
@@ -66,14 +70,17 @@ export const checkPeerUrl: HostCheck = (facts) => {
         }
       : undefined;
   // Only a changed advertised URL shows that the change is wanted.
-  const wanted = settingList(settings, 'initial-advertise-peer-urls').find(isServed);
+  const wanted = advertised.find(isServed);
   const endpoints = cluster ? endpointsOfOthers(cluster) : [];
   const update =
     wanted &&
     (endpoints.length > 0 || facts.own.metrics?.hasLeader) &&
     `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(wanted)}`;
   return {
-    summary: 'the other members call this one at a URL on which it does not listen',
+    isWarning: isAlone,
+    summary: isAlone
+      ? 'no member can join, because this one is registered at the loopback address'
+      : 'the other members call this one at a URL on which it does not listen',
     proof: [
       `the cluster has ${own.peerUrls.join(', ')} for this member`,
       `it listens on ${listened.join(', ')}`,
