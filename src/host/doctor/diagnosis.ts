@@ -136,6 +136,7 @@ const CHECKS = [
     'nested-restore',
     'entries-lost',
   ],
+  ['old-data', 'warning', membership.checkOldData, ...REPLACED],
   ['not-loaded', 'warning', settings.checkUnloadedSettings],
   [
     'peer-down',

@@ -136,6 +136,8 @@ export interface HostFacts {
   siblingMembers: Array<{ dataDir: string; id: bigint | undefined }>;
   /** The directory in `times.olderMemberDirs` that has the highest revision of this member. */
   formerData: { memberDir: string; revision: number } | undefined;
+  /** The same for `times.youngerMemberDirs`. */
+  laterData?: HostFacts['formerData'];
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
   isRunning: boolean;
@@ -350,21 +352,25 @@ const readSummaryAt = (memberDir: string): MemberSummary =>
 function readNearby(
   times: FileTimes,
   own: MemberSummary,
-): Pick<HostFacts, 'siblingMembers' | 'formerData'> & { formerUrls: string[] } {
+): Pick<HostFacts, 'siblingMembers' | 'formerData' | 'laterData'> & { formerUrls: string[] } {
   const summaries = new Map(times.nearbyMemberDirs.map((path) => [path, readSummaryAt(path)]));
-  const former = times.olderMemberDirs.flatMap((memberDir) => {
-    const { memberId, schema, revision = 0 } = summaries.get(memberDir)!;
+  const isOwn = ({ memberId, schema }: MemberSummary): boolean => {
     // A restore gives the member another id, but keeps its name.
     const name = schema?.members.find(({ id }) => id === memberId)?.name;
-    const isOwn = memberId === own.memberId || own.schema?.members.some((one) => one.name === name);
-    return isOwn && own.isBootstrapped ? { memberDir, revision } : [];
-  });
+    return memberId === own.memberId || (own.schema?.members.some((one) => one.name === name) ?? false);
+  };
+  const furthestOf = (paths: readonly string[]): HostFacts['formerData'] =>
+    paths
+      .filter((path) => isOwn(summaries.get(path)!))
+      .map((memberDir) => ({ memberDir, revision: summaries.get(memberDir)!.revision ?? 0 }))
+      .sort((a, b) => b.revision - a.revision)[0];
   return {
     siblingMembers: times.newerSiblings.map((dataDir) => ({
       dataDir,
       id: summaries.get(join(dataDir, MEMBER_DIRECTORY))?.memberId,
     })),
-    formerData: former.sort((a, b) => b.revision - a.revision)[0],
+    formerData: own.isBootstrapped ? furthestOf(times.olderMemberDirs) : undefined,
+    laterData: furthestOf(times.youngerMemberDirs.filter((path) => summaries.get(path)!.wal === 'used')),
     formerUrls: [...summaries.values()].flatMap(({ schema }) => urlsOf(schema?.members)),
   };
 }

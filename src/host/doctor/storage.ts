@@ -272,6 +272,8 @@ export interface FileTimes {
   nearbyMemberDirs: string[];
   /** The nearby ones whose databases were last written before the WAL was created. */
   olderMemberDirs: string[];
+  /** The nearby ones whose WALs were created after this one. */
+  youngerMemberDirs: string[];
 }
 
 /** `isSkeleton` means that the data directory holds only what a failed first start leaves, so that any other data is newer. */
@@ -303,6 +305,9 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
     sourceMovedMs: timeOf(host.source, 'ctimeMs'),
     newerSiblings: siblings.filter((path) => isSkeleton || writtenMs(path) > dataChangedMs),
     nearbyMemberDirs,
+    youngerMemberDirs: nearbyMemberDirs.filter(
+      (path) => timeOf(join(path, 'wal'), 'birthtimeMs') > walCreatedMs,
+    ),
     olderMemberDirs: nearbyMemberDirs.filter(
       (path) => timeOf(join(path, 'snap/db'), 'mtimeMs') < walCreatedMs,
     ),

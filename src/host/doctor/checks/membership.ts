@@ -166,6 +166,22 @@ export const checkNewCluster: HostCheck = (facts) => {
   };
 };
 
+/** kubeadm writes the manifest again at an upgrade, and so drops the path of a restore. */
+export const checkOldData: HostCheck = (facts) => {
+  const { laterData, host } = facts;
+  const revision = ownRevisionOf(facts);
+  if (!laterData || laterData.revision <= revision || knownMembersOf(facts).length !== 1) return undefined;
+  return {
+    summary: 'this member has later data in another directory',
+    proof: [
+      `${laterData.memberDir} has revision ${laterData.revision} of this member`,
+      `${dataDirOf(host)} was begun earlier, and is at revision ${revision}`,
+    ],
+    steps: [step(`Unless that is intended, stop etcd, and correct the path in ${settingsPlace(host)}.`)],
+    avoid: 'Do not delete either directory: each can have writes that the other lacks.',
+  };
+};
+
 export const checkCopiedData: HostCheck = (facts) => {
   const { copiedFrom, host } = facts;
   if (!copiedFrom) return undefined;
