@@ -197,8 +197,9 @@ function expectedForm(name: ServeFlag, text: string): string | undefined {
 }
 
 /** Returns whether the key can be removed from the file without changing the server's behaviour. */
-function asksForNothing(name: ServeFlag, text: string): boolean {
+function asksForNothing(name: ServeFlag, given: string): boolean {
   const { treatment, kind } = SERVE_FLAGS[name];
+  const text = kind === 'boolean' ? String(parseGoBoolean(given) ?? given) : given;
   if (treatment.kind === 'refused') return treatment.harmless.includes(text);
   // TxnModeWriteWithSharedBuffer is the only legacy switch that is on by default.
   if (treatment.kind === 'gate') return text === String(treatment.of === 'TxnModeWriteWithSharedBuffer');

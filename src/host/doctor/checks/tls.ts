@@ -36,11 +36,13 @@ const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
 const NO_INSECURE = 'Do not turn the verification off: any host could then read and change the data.';
 const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
 
-/** Returns a sentence for each side that listens with TLS, and has neither a certificate nor `auto-tls`. */
+/** Returns a sentence for each side that listens with TLS, and has neither a key pair nor `auto-tls`. */
 function unsetPairs({ host: { settings } }: HostFacts): string[] {
   const sides = [
     ['listen-client-urls', 'cert-file', 'auto-tls'],
+    ['listen-client-urls', 'key-file', 'auto-tls'],
     ['listen-peer-urls', 'peer-cert-file', 'peer-auto-tls'],
+    ['listen-peer-urls', 'peer-key-file', 'peer-auto-tls'],
   ] as const;
   return sides.flatMap(([urls, file, automatic]) => {
     const url = settingList(settings, urls).find((one) => one.startsWith('https:'));
@@ -89,7 +91,7 @@ export const checkTlsFiles: HostCheck = (facts) => {
   const unset = unsetPairs(facts);
   if (unset.length > 0) {
     return {
-      summary: 'etcd listens with TLS, but has no certificate',
+      summary: 'etcd listens with TLS, but has no key pair',
       proof: unset,
       steps: [
         step(`Set the certificate and the key in ${settingsPlace(facts.host)}.`),
