@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import { isDirectory, isThere } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
+import { isSameFile } from '../bytes/disk/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import { dataDirOf, type Host } from './host.ts';
@@ -118,4 +119,20 @@ function noEtcd(root: Root): ToolError {
   return new ToolError('host.none', `there is no static pod, unit or process of etcd ${where}`, {
     hint: 'run this as root on the host of a member; for a data directory alone, run: etcdkit verify DIR',
   });
+}
+
+/** Returns the etcd whose data is at `path`, if the settings of one are readable. */
+export function hostUsing(path: string, root: Root): Host | undefined {
+  try {
+    const uses = (host: Host): boolean =>
+      ['', '/member', '/member/snap', '/member/snap/db'].some((part) =>
+        isSameFile(dataDirOf(host) + part, path),
+      );
+    return (
+      listServices(root).find((host) => !host.unresolved && uses(host)) ?? readProcesses(root).find(uses)
+    );
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
 }

@@ -1,12 +1,9 @@
 /** Finds the data and the settings that `upgrade check` is to judge. */
 import { resolve } from 'node:path';
-import { isDirectory, isFile } from '../bytes/disk/directory.ts';
-import { identityOf } from '../bytes/disk/open-file-holders.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { Version } from '../store/versions.ts';
-import { findHost, type HostOptions, listServices } from './find.ts';
-import { dataDirOf, type Host, localPathIn, settingPath } from './host.ts';
-import { readProcesses } from './readers/process.ts';
+import { findHost, type HostOptions, hostUsing } from './find.ts';
+import { dataDirOf, localPathIn, settingPath } from './host.ts';
 import { readPodProgram } from './readers/static-pod.ts';
 import { Root } from './root.ts';
 import { readLaunch } from './settings/launch.ts';
@@ -68,27 +65,4 @@ function judgeFile(file: string, to: Version, root: Root): ConfigVerdict {
     to,
     file,
   );
-}
-
-/** Returns the etcd whose data is at `path`, if the settings of one are readable. */
-function hostUsing(path: string, root: Root): Host | undefined {
-  try {
-    const uses = (host: Host): boolean =>
-      ['', '/member', '/member/snap', '/member/snap/db'].some((part) =>
-        isSameFile(dataDirOf(host) + part, path),
-      );
-    return (
-      listServices(root).find((host) => !host.unresolved && uses(host)) ?? readProcesses(root).find(uses)
-    );
-  } catch (error) {
-    if (error instanceof ToolError) return undefined;
-    throw error;
-  }
-}
-
-function isSameFile(a: string, b: string): boolean {
-  const [first, second] = [a, b].map((path) =>
-    isDirectory(path) || isFile(path) ? identityOf(path) : undefined,
-  );
-  return first !== undefined && first.dev === second?.dev && first.ino === second.ino;
 }

@@ -154,3 +154,10 @@ test('warns of a peer certificate that lacks the source address of its host', { 
   await a.issue('peer', { names: ['127.0.0.1', '127.0.0.2'] });
   await assertNoAlarm(a);
 });
+
+test('verifies the data directory together with the wal-dir of its host', { skip }, async (t) => {
+  const [a] = (await Site.start(t, 'systemd', '3.6', { 'wal-dir': '/var/lib/etcd/w' })).nodes;
+  await a.stop('SIGTERM');
+  const { code, output } = await a.shell(`etcdkit verify ${a.dataDir}`, { ETCDKIT_ROOT: a.root });
+  assert.equal(code, 0, output);
+});

@@ -20,6 +20,12 @@ export function identityOf(path: string): FileIdentity | undefined {
 /** Like {@link identityOf}, but returns undefined for any error. */
 export const identityIfVisible = (path: string): FileIdentity | undefined => attempt(() => identityOf(path));
 
+/** Returns whether two paths lead to one existing file, also through a link or a bind mount. */
+export function isSameFile(path: string, otherPath: string): boolean {
+  const [one, other] = [path, otherPath].map(identityIfVisible);
+  return one !== undefined && one.dev === other?.dev && one.ino === other.ino;
+}
+
 /**
  * Returns the pids of other processes that have the file open for writing. Misses processes that `/proc` hides, such as
  * those of other users or containers.

@@ -4,7 +4,7 @@ import { createServer, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
-import { identityIfVisible, lockersOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
+import { identityIfVisible, isSameFile, lockersOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
 import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -209,11 +209,6 @@ function findReplacedVolumes({ view, root }: Host, running: Host): Mount[] {
     const mounted = join(container.path, inside);
     return identityIfVisible(mounted) !== undefined && !isSameFile(mounted, root.resolve(outside));
   });
-}
-
-function isSameFile(path: string, otherPath: string): boolean {
-  const [one, other] = [path, otherPath].map(identityIfVisible);
-  return one !== undefined && one.dev === other?.dev && one.ino === other.ino;
 }
 
 /** Returns the settings of a running etcd, or undefined if they are hidden or invalid. */

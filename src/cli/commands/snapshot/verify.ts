@@ -1,5 +1,5 @@
 /** The `snapshot verify` command. */
-import { isFile } from '../../../bytes/disk/directory.ts';
+import { isDirectory, isFile } from '../../../bytes/disk/directory.ts';
 import { ToolError } from '../../../errors.ts';
 import { plainContext } from '../../../input/context.ts';
 import { isOutsideLayout } from '../../../input/layouts.ts';
@@ -121,7 +121,8 @@ export async function runVerify(
       newest: flags.newest,
       isNightly,
       async verify({ path, parts }) {
-        const report = await verifyOne(path, { ...options, parts }, context);
+        const walDir = options.walDir ?? (await walDirOfHost(path, call));
+        const report = await verifyOne(path, { ...options, parts, walDir }, context);
         // Other commands read the whole folder of gardener.
         const isSelection = parts !== undefined && (flags.exclude?.length || operands.length > 1);
         const { revision } = report.facts;
@@ -140,6 +141,18 @@ export async function runVerify(
   }
   file?.writeMetricsFile(flags.output!, metricsOf(call, summary), context);
   return summary.outcome;
+}
+
+/** Returns the `wal-dir` of this host's etcd, if that etcd uses the data directory and it has no WAL of its own. */
+async function walDirOfHost(path: string, { environment }: VerifyCall): Promise<string | undefined> {
+  if (!isDirectory(`${path}/member`) || isDirectory(`${path}/member/wal`)) return undefined;
+  const { hostUsing } = await import('../../../host/find.ts');
+  const { settingPath } = await import('../../../host/host.ts');
+  const { Root } = await import('../../../host/root.ts');
+  const host = hostUsing(path, new Root(environment['ETCDKIT_ROOT'] || undefined));
+  const walDir = host && settingPath(host, 'wal-dir');
+  if (walDir !== undefined) writeNotice(`using the WAL in ${walDir}, from ${host!.source}`);
+  return walDir;
 }
 
 /** Prints the summary. If the metrics go to a file, stdout receives the text, for the log of the job. */
