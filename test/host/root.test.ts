@@ -19,8 +19,8 @@ test('resolves links and parent directories below the root', (t) => {
 test('reads users and groups from the root', (t) => {
   const files = { 'etc/passwd': 'etcd:x:60:61::/:\n', 'etc/group': 'tls:x:70:web,etcd\nother:x:71:\n' };
   const root = new Root(hostTree(t, files));
-  assert.deepEqual(root.account('etcd'), { uid: 60, gids: [61, 70] });
-  assert.deepEqual(root.account('60', 'other'), { uid: 60, gids: [71, 70] });
+  assert.deepEqual(root.account('etcd'), { name: 'etcd', uid: 60, gids: [61, 70] });
+  assert.deepEqual(root.account('60', 'other'), { name: 'etcd', uid: 60, gids: [71, 70] });
   assert.equal(root.account('unknown'), undefined);
 });
 

@@ -14,6 +14,7 @@ import {
   rancherServerDirectory,
 } from '../../host/readers/rancher.ts';
 import { Root } from '../../host/root.ts';
+import { isSwitchedOn } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
 import { formatMinor, knownVersion } from '../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
@@ -98,11 +99,17 @@ function realPathOf(path: string): string {
 async function serviceOf(host: Host): Promise<HostService> {
   const version = await readHostVersion(host, VERSION_TIMEOUT_MS);
   const { service, settings } = host;
+  const quotaBytes = Number(settings.values.get('quota-backend-bytes')?.text);
   return {
     version: version && knownVersion(formatMinor(version)),
     stop: service!.stop,
     start: service!.start,
     name: settings.values.get('name')?.text,
+    peerUrls: settings.values.get('initial-advertise-peer-urls')?.text.split(','),
+    forcedBy: isSwitchedOn(settings, 'force-new-cluster')
+      ? settings.values.get('force-new-cluster')!.origin
+      : undefined,
+    quotaBytes: quotaBytes > 0 ? quotaBytes : undefined,
     dataDir: dataDirOf(host),
     walDir: settingPath(host, 'wal-dir'),
     owner: chownArgumentOf(host),

@@ -45,7 +45,7 @@ export function restoreText(report: RestoreReport, { isVerbose }: { isVerbose: b
   for (const warning of report.warnings) text += line('warning', warning);
   text += tookLine(report.tookMs);
   for (const [i, step] of report.nextSteps.entries()) {
-    text += (i === 0 ? 'next steps\n' : '') + wrapped(`  ${i + 1}. `, step.text);
+    text += (i === 0 ? 'next steps (stop if a command fails)\n' : '') + wrapped(`  ${i + 1}. `, step.text);
     text += step.commands.map((command) => `       ${command}\n`).join('');
   }
   return text;

@@ -1,6 +1,7 @@
 /** The steps that an operator takes after a restore, ending with the start command of each member. */
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
+import { isSameFile } from '../../../bytes/disk/open-file-holders.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
@@ -28,6 +29,12 @@ export interface HostService {
   start: readonly string[];
   /** The name of its member, if the settings have one. */
   name: string | undefined;
+  /** The advertised peer URLs, if the settings have any. */
+  peerUrls?: readonly string[] | undefined;
+  /** The origin of `force-new-cluster`, if that is on. */
+  forcedBy?: string | undefined;
+  /** The quota, if the settings have one. */
+  quotaBytes?: number | undefined;
   dataDir: string;
   /** Set if the WAL has a directory of its own. */
   walDir: string | undefined;
@@ -86,23 +93,35 @@ function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
   return isAllMembers && hosts.size === members.length && [...hosts].some((host) => host !== 'localhost');
 }
 
+/** A member for a look at the data, or a namesake in another cluster, must not replace the member of the host. */
+function isOfThisHost({ name, peerUrls }: RestoredMember, { service, members }: Restored): boolean {
+  const isReachable =
+    members.length === 1 || (service?.peerUrls?.some((url) => peerUrls.includes(url)) ?? true);
+  return name === (service?.name ?? 'default') && isReachable;
+}
+
+const sshTo = ({ peerUrls }: RestoredMember): string =>
+  `ssh ${hostOf(peerUrls[0]!).replaceAll(/[[\]]/g, '')}`;
+
+/** scp overwrites files, so the command fails if that host still has a member. */
+function remoteCopyOf(member: RestoredMember, dataDir: string): string {
+  const source = pathArgument(join(member.dataDir!, 'member'));
+  return `${sshTo(member)} mkdir ${dataDir}/member && scp -rp ${source} ${hostOf(member.peerUrls[0]!)}:${dataDir}/`;
+}
+
 export function nextStepsOf(restored: Restored): NextStep[] {
   const { members } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
   const everywhere = members.length > 1 ? ' on every host' : '';
-  // A member under another name, such as one on localhost for a look at the data, must not replace that of the host.
-  const own = locals.find(({ name }) => name === (restored.service?.name ?? 'default'));
+  const own = locals.find((member) => isOfThisHost(member, restored));
   if (restored.service && own) return serviceSteps(restored, restored.service, own);
   const steps: NextStep[] = [{ text: STOP_TEXT, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
   if (restored.service?.name !== undefined) {
-    const text = `this is not the member ${restored.service.name} of this host; for its steps, restore with --all-members and its name in --initial-cluster`;
+    const text = `this is not the member ${restored.service.name} of this host; for its steps, restore with --all-members, and with its name and peer URL in --initial-cluster`;
     steps.unshift({ text, commands: [] });
   }
   if (isForOtherHosts(restored)) {
-    const copies = locals.map(
-      ({ dataDir, peerUrls }) =>
-        `scp -rp ${pathArgument(join(dataDir!, 'member'))} ${hostOf(peerUrls[0]!)}:${USUAL_DATA_DIR}/`,
-    );
+    const copies = locals.map((member) => remoteCopyOf(member, USUAL_DATA_DIR));
     steps.push(
       {
         text: `move the old data away${everywhere}; these commands assume --data-dir ${USUAL_DATA_DIR}`,
@@ -133,7 +152,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
 }
 
 function serviceSteps(
-  { members, targetVersion }: Restored,
+  { members, targetVersion, databaseBytes }: Restored,
   service: HostService,
   own: RestoredMember,
 ): NextStep[] {
@@ -143,26 +162,33 @@ function serviceSteps(
     const text = `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`;
     return [{ text, commands: [] }];
   }
+  const obstacle = obstacleIn(service, { members, databaseBytes });
+  if (obstacle)
+    return [
+      {
+        text: `${obstacle}${everywhere}; for the other steps, restore again to a new directory`,
+        commands: [],
+      },
+    ];
   const [dataDir, walDir] = [service.dataDir, service.walDir].map((path) => path && pathArgument(path));
-  const isInPlace = resolve(own.dataDir!) === service.dataDir;
+  const isInPlace = isSameFile(own.dataDir!, service.dataDir);
   const aside = (path: string): string => `test ! -e ${path} || mv ${path} ${path}.old-$(date +%s)`;
-  const copyOf = (member: RestoredMember): string => {
-    const source = pathArgument(join(member.dataDir!, 'member'));
-    return member === own
-      ? `cp -a ${source} ${dataDir}/`
-      : `scp -rp ${source} ${hostOf(member.peerUrls[0]!)}:${dataDir}/`;
-  };
+  const copyOf = (member: RestoredMember): string =>
+    member === own
+      ? `cp -a ${pathArgument(join(own.dataDir!, 'member'))} ${dataDir}/`
+      : remoteCopyOf(member, dataDir!);
   const remote = members.filter((member) => member.dataDir === undefined).map(({ name }) => name);
   const restoredWal = hasSeparateWal(own) ? pathArgument(resolve(own.walDir!)) : `${dataDir}/member/wal`;
   const wantedWal = walDir ?? `${dataDir}/member/wal`;
-  const moveWal = restoredWal === wantedWal ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
+  const isWalInPlace = restoredWal === wantedWal || isSameFile(own.walDir!, service.walDir ?? '');
+  const moveWal = isWalInPlace ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
   const chown =
     service.owner === undefined ? [] : [`chown -RH ${service.owner} ${dataDir}${walDir ? ` ${walDir}` : ''}`];
   // A host that keeps its old data would go on with the old cluster.
   const probes = members
     .filter((one) => one !== own && one.dataDir !== undefined && !isInPlace)
-    .map(({ peerUrls }) => `ssh ${hostOf(peerUrls[0]!).replaceAll(/[[\]]/g, '')} test -d ${dataDir}`);
-  const check = `check that the settings of each other host name ${dataDir} too; if not, use its own paths in all steps`;
+    .map((one) => `${sshTo(one)} test -d ${dataDir}`);
+  const check = `check the settings of each other host: remove force-new-cluster, and if its data is not in ${dataDir}, use its own paths in all steps`;
   const steps = [
     ...(probes.length > 0 ? [{ text: check, commands: probes }] : []),
     {
@@ -186,6 +212,18 @@ function serviceSteps(
       : []),
   ];
   return [...steps, { text: `start etcd${everywhere}`, commands: [...moveWal, ...chown, ...service.start] }];
+}
+
+/** Returns the change of the settings that must precede a start from the restored data. */
+function obstacleIn(
+  { forcedBy, quotaBytes = Infinity }: HostService,
+  { members, databaseBytes }: Omit<Data, 'targetVersion'>,
+): string | undefined {
+  if (forcedBy !== undefined && members.length > 1)
+    return `${forcedBy} would split the new cluster: remove it`;
+  return databaseBytes >= quotaBytes
+    ? `the database has ${databaseBytes} bytes, so etcd would reject writes: raise quota-backend-bytes`
+    : undefined;
 }
 
 function hasSeparateWal({ dataDir = '', walDir = '' }: RestoredMember): boolean {
