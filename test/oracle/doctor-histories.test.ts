@@ -227,3 +227,37 @@ test(
     assert.equal(await verdictAgainst(a, backupOf(site)), 'FOREIGN');
   },
 );
+
+test(
+  'neither starts nor joins beside a first node that has begun anew, except under a condition',
+  { skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a, b, c] = site.nodes;
+    await growFromFirstNode(site);
+    await write(a, 5);
+    await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
+    [a, b].forEach(wipe);
+    await startAll(a);
+    await write(a, 1);
+    assert.deepEqual((await examine(b)).causes, ['bad-join']);
+    for (const node of [b, c]) {
+      const printed = await printedOn(node);
+      assert.match(printed, /# systemctl start etcd/);
+      assert.doesNotMatch(printed, UNCONDITIONAL_COMMAND);
+    }
+  },
+);
+
+test('names a member to join that a plain restore has registered at localhost', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  [a, b].forEach(wipe);
+  await succeeded(etcdutl('3.6', ['snapshot', 'restore', backupOf(site), `--data-dir=${a.dataDir}`]));
+  await startAll(a);
+  b.configure({ 'initial-cluster-state': 'existing' });
+  await b.failToStart(/member count is unequal/);
+  assert.deepEqual((await examine(b)).causes, ['bad-join']);
+});

@@ -97,7 +97,9 @@ export async function findLedMembers(
 ): Promise<Member[]> {
   const others = schema?.members.filter(({ id }) => id !== memberId) ?? [];
   const answers = await Promise.all(
-    others.flatMap(({ clientUrls }) => clientUrls.map((url) => askMetrics(url, access))),
+    others.flatMap(({ clientUrls, peerUrls: [peerUrl = ''] }) =>
+      clientUrls.map((url) => askMetrics(atHostOf(peerUrl, url), access)),
+    ),
   );
   return others.filter(({ id }) => answers.some((one) => 'id' in one && one.id === id && one.hasLeader));
 }

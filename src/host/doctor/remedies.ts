@@ -3,7 +3,7 @@
  * found a new cluster.
  */
 import { dirname, join } from 'node:path';
-import { humanizeBytes } from '../../bytes/text/humanize.ts';
+import { humanizeBytes, joinWithAnd } from '../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { formatId } from '../../format/ids.ts';
@@ -17,6 +17,7 @@ import { dataDirOf, type Host, hostWalDirOf, isRancher, settingPath } from '../h
 import type { ServeFlag } from '../settings/flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 import {
+  absenteesOf,
   type ClusterView,
   endpointsOfOthers,
   evidenceOfLaterWrites,
@@ -30,6 +31,7 @@ import {
   mayBeFoundedEmpty,
   nameOfMember,
   obstacleToReplacing,
+  ownClusterOf,
   ownNameOf,
   ownRevisionOf,
   quorumOf,
@@ -99,7 +101,18 @@ export function loginSteps({ data, peers, host }: HostFacts): RemedyStep[] {
   ];
 }
 
-export function stopSteps({ host: { service }, machine }: HostFacts): RemedyStep[] {
+export function stopSteps({ host, machine, data }: HostFacts): RemedyStep[] {
+  const { service, kind } = host;
+  if (kind === 'systemd' && machine?.pid !== undefined && data.schema) {
+    const wait = `flock -w 10 ${pathArgument(memberDatabaseOf(join(dataDirOf(host), 'member')))} true`;
+    return [
+      step(
+        `Stop etcd. If flock fails, the unit has not started process ${machine.pid}, so end that by hand`,
+        ...service!.stop,
+        wait,
+      ),
+    ];
+  }
   if (service) return service.stop.length === 0 ? [] : [step('Stop etcd', ...service.stop)];
   return [
     step(
@@ -122,11 +135,19 @@ export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[]
 const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
-/** Returns whether the next start would make a new cluster, or drop the other members of this one. */
+/** Returns the members whose hosts run another cluster, if a start of this member could bring its own back beside that. */
+function rivalsOf(facts: HostFacts): string[] {
+  const isLive = facts.isRunning || ownClusterOf(facts)?.peers.some(({ metrics }) => metrics?.hasLeader);
+  return isLive
+    ? []
+    : absenteesOf(facts).flatMap(({ hasAnswered, member }) => (hasAnswered ? nameOfMember(member) : []));
+}
+
+/** Returns whether the next start would make a further cluster, or drop the other members of this one. */
 export function wouldFoundCluster(facts: HostFacts): boolean {
   const { host, data } = facts;
   const isNew = data.wal === 'absent' && settingText(host.settings, 'initial-cluster-state') === 'new';
-  return isNew || isUnusedRestore(facts) || isForced(host);
+  return isNew || isUnusedRestore(facts) || isForced(host) || rivalsOf(facts).length > 0;
 }
 
 /** Returns whether the data is a restore that has never had a leader. */
@@ -142,6 +163,14 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
   const hasWal = facts.data.wal !== 'absent';
   if (hasWal && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
+  const rivals = joinWithAnd(rivalsOf(facts));
+  if (rivals && !isUnusedRestore(facts) && hasWal)
+    return [
+      conditionalStep(
+        `Another cluster runs in the place of ${rivals}. Start etcd only if the data of this member is right, and after you have stopped that cluster`,
+        ...(facts.host.service?.start ?? []),
+      ),
+    ];
   const text = hasWal
     ? 'A restore begins a new cluster. Run etcdkit doctor on the other hosts. Start etcd only when all members of the old cluster are stopped, and each restored member has its data in place'
     : `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;

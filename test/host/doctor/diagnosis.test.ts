@@ -277,3 +277,27 @@ test('warns of syncs whose mean is as long as a heartbeat', async (t) => {
   };
   assert.deepEqual([await warnsOf(900), await warnsOf(1000)], [false, true]);
 });
+
+test('warns of a single member that has reached a higher revision in another directory', async (t) => {
+  const own = { metrics: METRICS, peer: { url: 'http://a:2380', members: MEMBERS.slice(0, 1) } };
+  const warnsAt = async (revision: number): Promise<boolean> => {
+    const facts = await factsOf(t, { own, laterData: { memberDir: '/restored/member', revision } });
+    return idsOf(diagnose(facts).warnings).includes('old-data');
+  };
+  assert.deepEqual([await warnsAt(METRICS.revision), await warnsAt(METRICS.revision + 1)], [false, true]);
+});
+
+test('registers the advertised URL of a single member that was restored at localhost', async (t) => {
+  const url = 'http://10.0.0.1:2380';
+  const host = findHost({
+    root: hostTree(t, pod(`--listen-peer-urls=${url}`, `--initial-advertise-peer-urls=${url}`)),
+  });
+  const members = [{ ...MEMBERS[0]!, peerUrls: ['http://localhost:2380'] }];
+  const { warnings } = diagnose(
+    await factsOf(t, { host, own: { metrics: METRICS, peer: { url, members } } }),
+  );
+  assert.match(
+    commandsOf(warnings.find(({ id }) => id === 'peer-url-changed')),
+    /member update 1 --peer-urls http:\/\/10/,
+  );
+});

@@ -366,12 +366,9 @@ function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
   const silent = namesWithoutClientPort(facts);
   const learners = knownMembersOf(facts).filter((one) => one.isLearner && hasStarted(one));
   // A member that is down would block the command, and a learner rejects it.
-  const isPartial = absenteesOf(facts).length > 0 || silent || learners.length > 0;
-  const cluster = isPartial ? ownClusterOf(facts) : undefined;
+  const cluster = ownClusterOf(facts);
   const own = cluster?.own?.isLearner ? [] : [hostConnectionOf(facts.host).endpoint];
-  const defrag = cluster
-    ? `${ctlCommand(facts, [...own, ...endpointsOfOthers(cluster)])} --command-timeout 10m defrag`
-    : `${ctl} defrag --cluster`;
+  const defrag = `${ctlCommand(facts, cluster && [...own, ...endpointsOfOthers(cluster)])} --command-timeout 10m defrag`;
   const compaction =
     metrics.compactRevision < metrics.revision
       ? [step('Drop the history of the keys', `${ctl} compaction --physical ${metrics.revision}`)]

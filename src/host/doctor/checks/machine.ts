@@ -144,7 +144,7 @@ export const checkAddresses: HostCheck = (facts) => {
     ],
     steps: [
       step(
-        `Give the host its old address again. Otherwise change the URLs in ${settingsPlace(host)}, issue certificates for the new address${update}.`,
+        `If that address was this host's and is free, assign it again. Otherwise change the URLs in ${settingsPlace(host)}, issue certificates for the new address${update}.`,
       ),
     ],
     avoid: 'Do not delete the data or restore a backup: the data is not the cause.',
@@ -313,9 +313,9 @@ export const checkSlowDisk: HostCheck = ({ own: { metrics, health }, isRunning, 
   const { syncCount, slowSyncCount, syncTotalMs = 0 } = metrics;
   const meanMs = Math.round(syncTotalMs / (syncCount || 1));
   if (slowSyncCount === 0 && meanMs < SYNC_MEAN_MS_MAX) return undefined;
-  const isFrequent = slowSyncCount > 1 && slowSyncCount >= syncCount / 100;
+  const isFrequent = slowSyncCount > 1 && slowSyncCount >= syncCount / 10;
   return {
-    summary: 'the disk of etcd is slow',
+    summary: 'the disk of etcd is slow, or has been since etcd started',
     proof: [
       `${slowSyncCount} of ${plural(syncCount, 'sync')} of the WAL since the start took more than a second`,
       `the mean is ${meanMs} ms; etcd needs about 10 ms`,

@@ -40,6 +40,7 @@ import {
   startSteps,
   step,
   stopSteps,
+  suffixOf,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
@@ -379,6 +380,9 @@ function silentCluster(facts: HostFacts): CheckResult {
     steps: [
       step(`If it had data, look for that first. It may lie elsewhere than in ${dataDirOf(host)}.`),
       step('Run etcdkit doctor on those hosts. If etcd is healthy there, check the URLs and the firewall.'),
+      step(
+        `If the cluster has other members by now, run ${doctorCommand(facts)} --peer with the peer URL of one.`,
+      ),
     ],
     avoid: 'Do not set initial-cluster-state to new, unless the cluster has never run: it would begin empty.',
   };
@@ -441,13 +445,17 @@ export const checkNestedRestore: HostCheck = (facts) => {
     host.account && host.account.uid !== 0
       ? [`chown -R ${host.account.uid}:${host.account.gids[0]} ${pathArgument(`${dataDir}/member`)}`]
       : [];
-  const isSimple =
-    isCertain && settingPath(host, 'wal-dir') === undefined && !nested.memberDir.endsWith('/member/member');
+  const isSimple = isCertain && settingPath(host, 'wal-dir') === undefined;
   const isTooHigh = nested.memberDir === dataDir;
   const inData = (name: string): string => pathArgument(join(dataDir, name));
+  // A restore into member/ moves aside together with that directory.
+  const source =
+    nested.memberDir === join(dataDir, 'member/member')
+      ? join(dataDir, `member${suffixOf(facts)}/member`)
+      : nested.memberDir;
   const moves = isTooHigh
     ? [`mkdir -m 700 ${inData('member')}`, `mv ${inData('snap')} ${inData('wal')} ${inData('member')}/`]
-    : [`mv ${pathArgument(nested.memberDir)} ${pathArgument(dataDir)}/`];
+    : [`mv ${pathArgument(source)} ${pathArgument(dataDir)}/`];
   const swap = [
     ...stopSteps(facts),
     ...moveAsideSteps(facts),

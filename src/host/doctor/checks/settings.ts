@@ -16,7 +16,7 @@ import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.t
 import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
-import { clusterToJoin, knownMembersOf } from '../cluster.ts';
+import { clusterToJoin, knownMembersOf, ownClusterOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
@@ -36,6 +36,7 @@ import { type HostCheck, notChecked } from './check.ts';
 
 /** The kubelet stops a pod within this time after its manifest has left. */
 const STOP_MS_MAX = 60_000;
+const OF_OTHERS = 'the version of the other members';
 
 export const checkManifest: HostCheck = ({ host: { manifestFault: fault, source } }) => {
   if (fault?.kind !== 'invalid' && fault?.kind !== 'missing') return undefined;
@@ -132,13 +133,14 @@ export const checkVersion: HostCheck = (facts) => {
     [`the cluster version in ${dataDirOf(host)}`]: downgrade?.isEnabled
       ? downgrade.targetVersion
       : clusterVersion,
-    'the version of the other members': joined?.peers[0]!.clusterVersion,
+    [OF_OTHERS]: (joined?.peers[0] ?? ownClusterOf(facts)?.peers.find(({ metrics }) => metrics?.isLeader))
+      ?.clusterVersion,
   };
   const newer = Object.entries(marks).find(([, mark]) => mark !== undefined && isNewer(mark, version));
   if (!newer) return undefined;
   const needed = newer[1]!.replace(/\.\d+$/, '');
   return {
-    summary: `etcd ${formatMinor(version)} is too old for its ${joined ? 'cluster' : 'data'}`,
+    summary: `etcd ${formatMinor(version)} is too old for its ${newer[0] === OF_OTHERS ? 'cluster' : 'data'}`,
     proof: [`${host.source} starts etcd ${formatMinor(version)}`, `${newer[0]} is ${newer[1]}`],
     steps: [
       step(
