@@ -23,7 +23,7 @@ import { type Launch, readLaunch, settingList, settingText, startsMember } from 
 const KUBERNETES = '/etc/kubernetes';
 const MANIFESTS = `${KUBERNETES}/manifests`;
 export const POD_MANIFEST_NAME = 'etcd.yaml';
-const MANIFEST = `${MANIFESTS}/${POD_MANIFEST_NAME}`;
+export const POD_MANIFEST = `${MANIFESTS}/${POD_MANIFEST_NAME}`;
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
@@ -144,8 +144,8 @@ function manifestsIn(root: Root, directory: string, isWanted: (name: string) => 
 /** Returns the static pods that the kubelet runs or cannot read. */
 export function readStaticPods(root: Root): Host[] {
   const loaded = manifestsIn(root, MANIFESTS, (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST);
-  if (loaded.length <= 1 || (!loaded.includes(MANIFEST) && root.read(MANIFEST) !== undefined)) {
-    const path = root.read(MANIFEST) === undefined ? loaded[0] : MANIFEST;
+  if (loaded.length <= 1 || (!loaded.includes(POD_MANIFEST) && root.read(POD_MANIFEST) !== undefined)) {
+    const path = root.read(POD_MANIFEST) === undefined ? loaded[0] : POD_MANIFEST;
     return path === undefined ? [] : [hostAt(root, path, undefined)];
   }
   // Pods that share neither their name, their peer port nor their data are separate installations.
@@ -162,7 +162,7 @@ export function readStaticPods(root: Root): Host[] {
     memberDatabaseOf(`${dataDirOf(hostAt(root, path, undefined))}/member`);
   const used = loaded.filter((path) => isLockedByOther(databaseOf(path)));
   const candidates = used.length > 0 ? used : loaded;
-  const path = candidates.includes(MANIFEST) ? MANIFEST : candidates[0]!;
+  const path = candidates.includes(POD_MANIFEST) ? POD_MANIFEST : candidates[0]!;
   const others = loaded.filter((one) => one !== path).map((one) => root.resolve(one));
   return [
     hostAt(root, path, {
@@ -213,7 +213,7 @@ export function readStoppedPod(root: Root): Host[] {
       hostAt(root, moved[0]!, { kind: 'moved', isCertain: /\/\.?etcd\.yaml(?:\.\d+)?$/.test(moved[0]!) }),
     ].filter(isUsed);
   return servers && isUsed() && isThere(root.resolve(`${PKI}/peer.crt`))
-    ? [hostAt(root, MANIFEST, { kind: 'missing' })]
+    ? [hostAt(root, POD_MANIFEST, { kind: 'missing' })]
     : [];
 }
 
@@ -262,10 +262,12 @@ function serviceOf(host: Host): Service {
   // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
   const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
   const wait = isFile(database) ? [`flock ${pathArgument(database)} true`] : [];
-  const create = isThere(root.resolve(MANIFESTS)) ? [] : [`mkdir ${pathArgument(root.resolve(MANIFESTS))}`];
+  const create = isThere(root.resolve(MANIFESTS))
+    ? []
+    : [`mkdir -p ${pathArgument(root.resolve(MANIFESTS))}`];
   return {
     stop: isStopped ? [] : [move(source, stoppedPath), ...wait],
-    start: [...create, move(stoppedPath, isStopped ? root.resolve(MANIFEST) : source)],
+    start: [...create, move(stoppedPath, isStopped ? root.resolve(POD_MANIFEST) : source)],
     files: [{ path: source, stoppedPath, form: 'manifest' }],
   };
 }

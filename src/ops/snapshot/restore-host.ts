@@ -2,7 +2,7 @@
 import { realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
-import { argument } from '../../bytes/text/shell.ts';
+import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 import { readHostVersion } from '../../host/doctor/machine.ts';
 import { type HostOptions, listServices } from '../../host/find.ts';
@@ -13,9 +13,11 @@ import {
   type RancherKind,
   rancherServerDirectory,
 } from '../../host/readers/rancher.ts';
+import { POD_MANIFEST } from '../../host/readers/static-pod.ts';
 import { Root } from '../../host/root.ts';
 import { isSwitchedOn } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
 import { formatMinor, knownVersion } from '../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
 import type { RestoreOptions } from './restore.ts';
@@ -102,7 +104,7 @@ async function serviceOf(host: Host): Promise<HostService> {
   const quotaBytes = Number(settings.values.get('quota-backend-bytes')?.text);
   return {
     version: version && knownVersion(formatMinor(version)),
-    stop: service!.stop,
+    stop: stopCommandsOf(host),
     start: service!.start,
     name: settings.values.get('name')?.text,
     peerUrls: settings.values.get('initial-advertise-peer-urls')?.text.split(','),
@@ -122,4 +124,14 @@ function chownArgumentOf({ account, root }: Host): string | undefined {
   return account.name && root.path === '/'
     ? argument(`${account.name}:`)
     : `${account.uid}:${account.gids[0]}`;
+}
+
+/** Returns commands for every host of this kind, whether its etcd runs, is stopped or has no data. */
+function stopCommandsOf(host: Host): string[] {
+  const { kind, service, root, source, manifestFault } = host;
+  const database = pathArgument(memberDatabaseOf(join(dataDirOf(host), 'member')));
+  const wait = `test ! -e ${database} || flock --verbose -w 120 ${database} true`;
+  if (kind !== 'kubeadm') return [...service!.stop, wait];
+  const manifest = pathArgument(manifestFault?.kind === 'moved' ? root.resolve(POD_MANIFEST) : source);
+  return [`test ! -e ${manifest} || mv -b ${manifest} ${pathArgument(service!.files[0]!.stoppedPath)}`, wait];
 }

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
@@ -7,7 +9,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
 import type { RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
 import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
-import { hostTree } from '../../support/host-trees.ts';
+import { hostTree, podManifest } from '../../support/host-trees.ts';
 
 const PASSWORD = 'hunter2';
 const HASH = createHash('sha256').update(PASSWORD).digest('hex').slice(0, 12);
@@ -107,3 +109,19 @@ for (const kind of ['k3s', 'rke2']) {
   for (const [title, given, outcome] of CASES)
     test(`${kind} with ${title}: ${outcome}`, async (t) => assert.equal(await outcomeOf(t, given), outcome));
 }
+
+test('stops the pod of any host, although that of this host is stopped', async (t) => {
+  const manifest = podManifest({ args: ['--data-dir=/var/lib/etcd'] });
+  const root = hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest });
+  const service = await prepareHost(
+    'b.db',
+    { root, target: { allMembers: 'out' }, environment: {} },
+    plainContext(),
+  );
+  const { stop, start } = service!;
+  const runsAfter = (commands: readonly string[]): boolean => {
+    execFileSync('sh', ['-ec', commands.join('\n')]);
+    return existsSync(join(root, 'etc/kubernetes/manifests/etcd.yaml'));
+  };
+  assert.deepEqual([stop, start, stop, start].map(runsAfter), [false, true, false, true]);
+});

@@ -191,10 +191,7 @@ function serviceSteps(
   const check = `check the settings of each other host: remove force-new-cluster, and if its data is not in ${dataDir}, use its own paths in all steps`;
   const steps = [
     ...(probes.length > 0 ? [{ text: check, commands: probes }] : []),
-    {
-      text: `${STOP_TEXT}${service.stop.length === 0 ? '; on this host it is stopped' : ''}`,
-      commands: [...service.stop],
-    },
+    { text: STOP_TEXT, commands: [...service.stop] },
     ...(isInPlace
       ? []
       : [
