@@ -301,3 +301,18 @@ test('registers the advertised URL of a single member that was restored at local
     /member update 1 --peer-urls http:\/\/10/,
   );
 });
+
+test('takes peers that complete the handshake for running, and advises no restore beside them', async (t) => {
+  const failure = {
+    kind: 'silent',
+    reason: '',
+    isAboutCertificate: false,
+    sourceAddress: '10.0.0.1',
+  } as const;
+  const busy = ({ url }: Peer): Peer => ({ url, failure });
+  const own = { peer: { url: 'http://a:2380', clusterId: 7n, members: MEMBERS } };
+  assert.equal((await diagnoseCluster(t, busy, { hasLeader: false, own })).verdict, 'UNDECIDED');
+  const { causes } = await diagnoseCluster(t, busy, { hasLeader: false });
+  assert.deepEqual(idsOf(causes), ['no-quorum']);
+  assert.doesNotMatch(JSON.stringify(causes), /etcdkit restore/);
+});

@@ -113,6 +113,12 @@ export const checkQuorum: HostCheck = (facts) => {
     return notChecked('this host was too busy to wait for the answers; raise --timeout');
   if (absent.some((one) => isLed(facts, one))) return undefined;
   if (absent.filter(({ isUntrusted }) => isUntrusted).length >= lackingCount) return undefined;
+  const busy = absent.filter(({ member }) =>
+    facts.peers.some(({ url, failure }) => member.peerUrls.includes(url) && failure?.sourceAddress),
+  );
+  // Only a running etcd completes the handshake. It may be starting, or short of CPU time.
+  if (busy.length >= lackingCount && facts.own.metrics?.hasLeader !== false)
+    return notChecked(`${busy.map(({ text }) => text).join('; ')}; run etcdkit doctor there`);
   const remaining = knownMembersOf(facts).filter(
     (one) =>
       (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
@@ -155,7 +161,10 @@ export const checkQuorum: HostCheck = (facts) => {
             'If that cluster has the right data, join it as in docs/recovery/corrupt-member.md. Otherwise stop its members, and check again.',
           ),
         ]
-      : [step(`${askOnHosts(absent)} If etcd runs there, check the network and the firewall.`), ...rebuild],
+      : [
+          step(`${askOnHosts(absent)} If etcd runs there, check the network and the firewall.`),
+          ...(busy.length > 0 ? [] : rebuild),
+        ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe or a timeout stops it.
     isWarning:
