@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
-import { dnsNamesOf, hasAddresses, isForHost } from '../../../src/format/tls/names.ts';
+import { dnsNamesOf, hasAddresses, indicatedNameOf, isForHost } from '../../../src/format/tls/names.ts';
 import { Authority } from '../../support/authority.ts';
 
 const authority = await Authority.create();
@@ -40,4 +40,8 @@ test('takes a mapped IPv4 address for the address itself', async () => {
   const { cert } = await authority.issue({ names: ['::ffff:a00:1'] });
   const mapped = new X509Certificate(cert);
   assert.deepEqual([isForHost(mapped, '10.0.0.1'), isForHost(mapped, '10.0.0.2')], [true, false]);
+});
+
+test('indicates a host name without its final dot, and no address', () => {
+  assert.deepEqual(['etcd.corp.', '10.0.0.1'].map(indicatedNameOf), ['etcd.corp', '']);
 });

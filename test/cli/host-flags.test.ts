@@ -1,0 +1,12 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readHostConnection } from '../../src/cli/host-flags.ts';
+import { pod } from '../support/doctor-facts.ts';
+import { hostTree } from '../support/host-trees.ts';
+
+test('takes no endpoint from the files of another machine', async (t) => {
+  const read = (files: Record<string, string>): ReturnType<typeof readHostConnection> =>
+    readHostConnection({ flags: { root: hostTree(t, files), installation: undefined }, environment: {} });
+  assert.match((await read(pod())).endpoint, /:2379$/);
+  await assert.rejects(read({ ...pod(), 'etc/machine-id': 'another' }), { code: 'usage' });
+});
