@@ -112,3 +112,13 @@ export function hostWalDirOf(host: Host): string {
 
 /** Returns whether the host's own program manages the membership, the settings and the restore. */
 export const isRancher = ({ kind }: Pick<Host, 'kind'>): boolean => kind === 'k3s' || kind === 'rke2';
+
+/** Returns a sentence for each setting whose path lies only in the container of a pod, which is new at each start. */
+export function unmountedPaths({ view, settings }: Host, names: readonly ServeFlag[]): string[] {
+  return names.flatMap((name) => {
+    const given = settingText(settings, name);
+    const path = name === 'data-dir' ? etcdDataDirOf(settings) : given;
+    if (path === '' || view.mounts.length === 0 || mountOf(view, path)) return [];
+    return `--${name} is ${given || `not set, so etcd uses ${path}`}, which is on no volume of the host`;
+  });
+}

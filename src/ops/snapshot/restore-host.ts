@@ -5,8 +5,9 @@ import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 import { readHostVersion } from '../../host/doctor/machine.ts';
+import { findUnmounted } from '../../host/doctor/storage.ts';
 import { type HostOptions, listServices } from '../../host/find.ts';
-import { dataDirOf, type Host, isRancher, settingPath } from '../../host/host.ts';
+import { dataDirOf, type Host, isRancher, settingPath, unmountedPaths } from '../../host/host.ts';
 import {
   hasRancherUnit,
   RANCHER_UNITS,
@@ -112,6 +113,7 @@ async function serviceOf(host: Host): Promise<HostService> {
       ? settings.values.get('force-new-cluster')!.origin
       : undefined,
     quotaBytes: quotaBytes > 0 ? quotaBytes : undefined,
+    fault: faultOf(host),
     dataDir: dataDirOf(host),
     walDir: settingPath(host, 'wal-dir'),
     owner: chownArgumentOf(host),
@@ -134,4 +136,11 @@ function stopCommandsOf(host: Host): string[] {
   if (kind !== 'kubeadm') return [...service!.stop, wait];
   const manifest = pathArgument(manifestFault?.kind === 'moved' ? root.resolve(POD_MANIFEST) : source);
   return [`test ! -e ${manifest} || mv -b ${manifest} ${pathArgument(service!.files[0]!.stoppedPath)}`, wait];
+}
+
+/** Returns why the next start would not use what the steps put into the data directory. */
+function faultOf(host: Host): string | undefined {
+  if (host.manifestFault?.kind === 'doubled') return 'the kubelet has several manifests of etcd';
+  const point = findUnmounted(host);
+  return point === undefined ? unmountedPaths(host, ['data-dir', 'wal-dir'])[0] : `${point} is not mounted`;
 }

@@ -125,3 +125,18 @@ test('stops the pod of any host, although that of this host is stopped', async (
   };
   assert.deepEqual([stop, start, stop, start].map(runsAfter), [false, true, false, true]);
 });
+
+test('names the faults with which a pod would not use the restored data', async (t) => {
+  const faultIn = async (dataDir: string, names: string[]): Promise<string> => {
+    const manifest = podManifest({ args: [`--data-dir=${dataDir}`] });
+    const root = hostTree(
+      t,
+      Object.fromEntries(names.map((name) => [`etc/kubernetes/manifests/${name}`, manifest])),
+    );
+    const options = { root, target: { allMembers: 'out' }, environment: {} };
+    return (await prepareHost('b.db', options, plainContext()))!.fault ?? 'none';
+  };
+  assert.equal(await faultIn('/var/lib/etcd', ['etcd.yaml']), 'none');
+  assert.match(await faultIn('/var/lib/new', ['etcd.yaml']), /on no volume/);
+  assert.match(await faultIn('/var/lib/etcd', ['etcd.yaml', 'etcd.yaml.bak']), /several manifests/);
+});

@@ -10,7 +10,7 @@ import {
   type Version,
 } from '../../../store/versions.ts';
 import type { SettingChanges } from '../../edit.ts';
-import { dataDirOf, etcdDataDirOf, type Host, mountOf } from '../../host.ts';
+import { dataDirOf, type Host, mountOf, unmountedPaths } from '../../host.ts';
 import { freePathFor, POD_MANIFEST_NAME } from '../../readers/static-pod.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
 import { isKnownTo } from '../../settings/known-flags.ts';
@@ -214,16 +214,6 @@ export const checkSettings: HostCheck = (facts) => {
     avoid: 'Do not touch the data: etcd exits before it reads any.',
   };
 };
-
-/** A path outside the volumes of a pod lies in its container, which is new at each start. */
-function unmountedPaths({ view, settings }: Host, names: readonly ServeFlag[]): string[] {
-  return names.flatMap((name) => {
-    const given = settingText(settings, name);
-    const path = name === 'data-dir' ? etcdDataDirOf(settings) : given;
-    if (path === '' || view.mounts.length === 0 || mountOf(view, path)) return [];
-    return `--${name} is ${given || `not set, so etcd uses ${path}`}, which is on no volume of the host`;
-  });
-}
 
 /** Returns the new names of renamed flags. Returns undefined for any other unknown flag, which may be a typing error. */
 function changesFor({ settings }: Host, version: Version): SettingChanges | undefined {

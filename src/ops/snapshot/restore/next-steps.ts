@@ -33,6 +33,8 @@ export interface HostService {
   peerUrls?: readonly string[] | undefined;
   /** The origin of `force-new-cluster`, if that is on. */
   forcedBy?: string | undefined;
+  /** A fault that keeps etcd from using `dataDir`. */
+  fault?: string | undefined;
   /** The quota, if the settings have one. */
   quotaBytes?: number | undefined;
   dataDir: string;
@@ -213,9 +215,10 @@ function serviceSteps(
 
 /** Returns the change of the settings that must precede a start from the restored data. */
 function obstacleIn(
-  { forcedBy, quotaBytes = Infinity }: HostService,
+  { fault, forcedBy, quotaBytes = Infinity }: HostService,
   { members, databaseBytes }: Omit<Data, 'targetVersion'>,
 ): string | undefined {
+  if (fault !== undefined) return `${fault}: follow etcdkit doctor`;
   if (forcedBy !== undefined && members.length > 1)
     return `${forcedBy} would split the new cluster: remove it`;
   return databaseBytes >= quotaBytes

@@ -31,6 +31,7 @@ test('checks the directory of each other host first, and overwrites no member th
 const OBSTACLES: Record<string, Partial<HostService>> = {
   'would force a new cluster': { forcedBy: '--force-new-cluster' },
   'has too small a quota': { quotaBytes: 99 },
+  'would not use its data directory': { fault: '/data is not mounted' },
   'is too old': { version: '3.6' },
   'has only the name of a member': { peerUrls: ['http://staging:2380'] },
 };
