@@ -159,6 +159,18 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     gate: 'systemd',
   },
   {
+    id: 'wal-misplaced',
+    title: 'a restore without --wal-dir',
+    flags: { 'wal-dir': '/var/lib/etcd/log' },
+    async cause(a, site) {
+      await a.stop();
+      await restoreAlone(a, site, a.path('/restored'));
+      wipe(a);
+      renameSync(a.path('/restored/member'), join(a.dataDir, 'member'));
+    },
+    repairs: [],
+  },
+  {
     id: 'stray-entry',
     title: 'the directory of a proxy beside the member',
     cause: restartWith((a) => mkdirSync(join(a.dataDir, 'proxy')), /both member and proxy/),

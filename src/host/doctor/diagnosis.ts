@@ -8,7 +8,7 @@ import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
 import * as urls from './checks/urls.ts';
 import type { HostFacts } from './facts.ts';
-import { guardQuorum, holdSteps, step, stepsFor, strandedWalSteps, wouldFoundCluster } from './remedies.ts';
+import { guardQuorum, holdSteps, step, stepsFor, wouldFoundCluster } from './remedies.ts';
 
 /**
  * - `start`: etcd cannot start with the fault. While it still serves, the fault is only a warning.
@@ -21,7 +21,6 @@ type Effect = 'start' | 'cause' | 'warning';
 const IDENTITY = ['copied-data', 'other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const REPLACED = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'] as const;
-const WAL_LOSSES: readonly string[] = ['data-wiped', 'wal-damaged', 'entries-lost'];
 const TLS_FILES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
 const CERTIFICATES = [...TLS_FILES, 'volume-replaced', 'certificate-not-loaded'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
@@ -31,6 +30,7 @@ const SETUP = [
   'data-off-volume',
   'data-detached',
   'disk-unmounted',
+  'wal-misplaced',
   'duplicate-member',
 ] as const;
 
@@ -42,6 +42,7 @@ const CHECKS = [
   ['data-off-volume', 'cause', settings.checkDataVolume],
   ['data-detached', 'cause', data.checkDetached, 'data-off-volume'],
   ['disk-unmounted', 'cause', machine.checkMount, 'data-detached'],
+  ['wal-misplaced', 'cause', data.checkStrandedWal, 'data-off-volume', 'data-detached', 'disk-unmounted'],
   ['bad-setting', 'start', settings.checkSettings, 'binary-too-old'],
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
   ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
@@ -83,8 +84,16 @@ const CHECKS = [
   ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
   ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
   ['stray-entry', 'start', data.checkStrayEntry],
-  ['database-damaged', 'start', data.checkDatabase, 'data-detached'],
-  ['wal-damaged', 'cause', data.checkWalDamage, 'data-detached', 'database-damaged', 'other-cluster'],
+  ['database-damaged', 'start', data.checkDatabase, 'data-detached', 'wal-misplaced'],
+  [
+    'wal-damaged',
+    'cause',
+    data.checkWalDamage,
+    'data-detached',
+    'wal-misplaced',
+    'database-damaged',
+    'other-cluster',
+  ],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
   ['data-incompatible', 'start', data.checkStartObstacle, 'stray-entry', ...DAMAGE],
   ['diverged', 'cause', data.checkDivergence, 'duplicate-member', ...IDENTITY, ...DAMAGE, 'entries-lost'],
@@ -112,7 +121,16 @@ const CHECKS = [
     'peer-url-changed',
     'address-changed',
   ],
-  ['no-quorum', 'cause', quorum.checkQuorum, 'wal-damaged', ...IDENTITY, ...CERTIFICATES, 'address-changed'],
+  [
+    'no-quorum',
+    'cause',
+    quorum.checkQuorum,
+    'wal-misplaced',
+    'wal-damaged',
+    ...IDENTITY,
+    ...CERTIFICATES,
+    'address-changed',
+  ],
   [
     'client-url',
     'cause',
@@ -226,10 +244,7 @@ function runChecks(facts: HostFacts): Diagnosis {
         ...fault,
         summary,
         proof: [...new Set(fault.proof)],
-        steps: stepsFor(facts.host, [
-          ...(WAL_LOSSES.includes(id) ? strandedWalSteps(facts) : []),
-          ...guardQuorum(facts, fault.steps),
-        ]),
+        steps: stepsFor(facts.host, guardQuorum(facts, fault.steps)),
       });
     }
     // Without a manifest, the other checks have no settings.
@@ -268,6 +283,7 @@ function endsEtcd(id: CauseId): boolean {
   const others: readonly CauseId[] = [
     'manifest-invalid',
     'disk-unmounted',
+    'wal-misplaced',
     'wal-damaged',
     'tls-file',
     'duplicate-member',

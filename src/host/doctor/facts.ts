@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
+import { isSameFile } from '../../bytes/disk/open-file-holders.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
@@ -21,7 +22,7 @@ import {
   readMemberSummary,
 } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import { hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
+import { EMPTY_STORE_REVISION, hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { isSupportedVersion, knownVersion, type MinorVersion } from '../../store/versions.ts';
 import {
@@ -186,7 +187,7 @@ export interface HostFacts {
   isConfirmedByWal?: boolean;
   /** Whether that check has found damage. */
   isProvenCorrupt?: boolean;
-  /** A WAL with entries in the data directory, although `wal-dir` names another place. */
+  /** A WAL in the data directory that fits the database better than the one in `wal-dir`. */
   strandedWalDir?: string | undefined;
   /** Set if a later remedy starts etcd. */
   isStartDeferred?: boolean;
@@ -286,7 +287,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     isWalParentClosed: isWalParentClosed(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
-    strandedWalDir: findStrandedWal(paths),
+    strandedWalDir: findStrandedWal(paths, summary),
     strayEntry:
       data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
     times,
@@ -492,10 +493,24 @@ function findStrayIfVisible({
   }
 }
 
-function findStrandedWal({ memberDir, walDir }: Record<'memberDir' | 'walDir', string>): string | undefined {
+function findStrandedWal(
+  { memberDir, walDir }: Record<'memberDir' | 'walDir', string>,
+  data: MemberSummary,
+): string | undefined {
   const inside = join(memberDir, WAL_DIRECTORY);
-  const isOther = inside !== walDir && isDirectory(inside);
-  return isOther && readMemberSummary({ memberDir, walDir: inside }).wal === 'used' ? inside : undefined;
+  if (!isDirectory(inside) || isSameFile(inside, walDir)) return undefined;
+  const stranded = readSummaryAt(memberDir);
+  if (stranded.memberId === undefined) return undefined;
+  const isNewWal =
+    data.isBootstrapped === true && !data.hasKeyWrites && (data.revision ?? 0) > EMPTY_STORE_REVISION;
+  // A restore writes one entry for each member, and one without --wal-dir leaves the old WAL in use.
+  const { consistentIndex = Infinity, members = [] } = data.schema ?? {};
+  const isListed = (id: bigint | undefined): boolean => members.some((one) => one.id === id);
+  const isOldWal =
+    data.wal === 'used' &&
+    stranded.wal === 'unused' &&
+    (consistentIndex <= members.length || (isListed(stranded.memberId) && !isListed(data.memberId)));
+  return data.wal === 'absent' || isNewWal || isOldWal ? inside : undefined;
 }
 
 function findNested(host: Host, data: MemberSummary): NestedMember | undefined {

@@ -294,16 +294,6 @@ export function promoteStep(
     : step('Give it a vote once it has caught up. If this does not end, run etcdkit doctor again', command);
 }
 
-/** Returns the step that goes before any remedy for a lost WAL, if the WAL may only be in its former place. */
-export function strandedWalSteps({ strandedWalDir, host }: HostFacts): RemedyStep[] {
-  if (strandedWalDir === undefined) return [];
-  return [
-    step(
-      `${strandedWalDir} still holds a WAL. If wal-dir was set without moving it, nothing is lost: stop etcd, remove wal-dir from ${settingsPlace(host)}, and skip the other steps.`,
-    ),
-  ];
-}
-
 /** Returns the steps that make this host a new member of the cluster, or that say why it must wait. A `doubt` makes them conditional. */
 export function replaceSteps(
   facts: HostFacts,

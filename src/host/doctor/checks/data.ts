@@ -124,6 +124,27 @@ export const checkStrayEntry: HostCheck = (facts) => {
   };
 };
 
+export const checkStrandedWal: HostCheck = (facts) => {
+  const { strandedWalDir, host, data } = facts;
+  if (strandedWalDir === undefined) return undefined;
+  const walDir = hostWalDirOf(host);
+  return {
+    summary: 'a WAL lies in the data directory, but wal-dir names another place',
+    proof: [
+      `${strandedWalDir} has a WAL`,
+      `${walDir} has ${data.wal === 'absent' ? 'none' : 'one that does not fit the database'}`,
+    ],
+    steps: [
+      step(
+        `If wal-dir is new, or a restore lacked --wal-dir: stop etcd, rename ${walDir}, and move ${strandedWalDir} to that path.`,
+      ),
+      step(`If ${strandedWalDir} is only an old copy, rename it instead.`),
+      step('Check again before you start etcd', doctorCommand(facts)),
+    ],
+    avoid: 'Do not delete either WAL, or replace the member: probably nothing is lost.',
+  };
+};
+
 export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
 
 /** Returns the step that saves the data of a running etcd whose database may have left its path. */
