@@ -73,6 +73,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     ],
     ['data', ['r', 'w', 'x'], directories],
     ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
+    ['data', ['w'], [SPARE_SEGMENT, '1.tmp'].map((name) => join(walDir, name))],
     ['file', ['r'], files],
     ['file', ['w'], logFilesOf(host)],
   ];

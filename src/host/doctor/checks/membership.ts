@@ -14,6 +14,7 @@ import {
   endpointsOfOthers,
   hasNeverHadKeys,
   hasStarted,
+  hasWritesOfOtherCluster,
   isJoining,
   knownMembersOf,
   nameOfMember,
@@ -77,6 +78,7 @@ export const checkClusterId: HostCheck = (facts) => {
     isEmpty || (other.own !== undefined && (hasStarted(other.own) || other.own.name === ''));
   // Both clusters may be the result of a misplaced restore, which `checkNestedRestore` names.
   if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
+  const mayBeIntended = hasWritesOfOtherCluster(facts, other);
   const outnumbers = other.peers.length >= quorumOf(other.members);
   return {
     summary: 'this member belongs to another cluster than its peers',
@@ -94,7 +96,16 @@ export const checkClusterId: HostCheck = (facts) => {
             ),
           ]
         : [
-            ...(outnumbers && obstacleToReplacing(other) !== undefined ? stopSteps(facts) : []),
+            ...(mayBeIntended
+              ? [
+                  step(
+                    'If this member was restored to replace that cluster, skip the other steps. On each old host, stop etcd, rename member/, and run etcdkit doctor.',
+                  ),
+                ]
+              : []),
+            ...(outnumbers && !mayBeIntended && obstacleToReplacing(other) !== undefined
+              ? stopSteps(facts)
+              : []),
             ...replaceSteps(facts, other),
           ],
     avoid: 'Do not wipe the other members. If you are restoring all members, stop them and restore them too.',

@@ -162,7 +162,9 @@ export const checkQuorum: HostCheck = (facts) => {
           ),
         ]
       : [
-          step(`${askOnHosts(absent)} If etcd runs there, check the network and the firewall.`),
+          step(
+            `${askOnHosts(absent)} If etcd has just started there, wait 15 s. If it runs, check the network and the firewall.`,
+          ),
           ...(busy.length > 0 ? [] : rebuild),
         ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',

@@ -329,8 +329,10 @@ function wrongCaFileStep({ pairs, nowMs }: HostFacts): RemedyStep | undefined {
 function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep[] {
   const correction = wrongCaFileStep(facts);
   if (correction) return [correction];
-  if (found.every(({ isRejection }) => isRejection)) {
-    const { certificates, authorities, path } = found[0]!.pair;
+  // If the peers reject a sound certificate, the CA of this host is in doubt, and must issue nothing.
+  const ofPeers = found.filter(({ pair }) => isOfPeers(pair));
+  if (ofPeers.length > 0 && ofPeers.every(({ isRejection }) => isRejection)) {
+    const { certificates, authorities, path } = ofPeers[0]!.pair;
     const top = chainTo(certificates, authorities?.certificates ?? [], facts.nowMs)?.at(-1);
     const lacksIssuer =
       top && top.subject !== top.issuer && !certificates.some(({ raw }) => raw.equals(top.raw));
@@ -338,7 +340,7 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
       step(
         lacksIssuer
           ? `Append the intermediate CA ${commonNameOf(top)} from ${authorities!.path} to ${path}. etcd sends only that file to its peers.`
-          : 'The certificate fits the CA of this host. Compare that CA with the one of another member, and check peer-cert-allowed-cn there.',
+          : 'The peer certificate fits the CA of this host. If another member has a different CA, copy that one here, and check again. Otherwise check peer-cert-allowed-cn there.',
       ),
     ];
   }

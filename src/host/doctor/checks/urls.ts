@@ -9,7 +9,7 @@ import { settingList, settingText } from '../../settings/launch.ts';
 import { endpointsOfOthers, knownMembersOf, ownClusterOf, ownIdOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { isUnspecified } from '../machine.ts';
-import { ctlCommand, loginSteps, settingsPlace, step } from '../remedies.ts';
+import { conditionalStep, ctlCommand, loginSteps, settingsPlace, step } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 
 /** etcd compares such URLs after it has resolved them. */
@@ -76,6 +76,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
     wanted &&
     (endpoints.length > 0 || facts.own.metrics?.hasLeader) &&
     `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(wanted)}`;
+  const dropsTls = wanted?.startsWith('http:') && own.peerUrls.some((url) => url.startsWith('https:'));
   return {
     isWarning: isAlone,
     summary: isAlone
@@ -87,7 +88,15 @@ export const checkPeerUrl: HostCheck = (facts) => {
       ...failures,
     ],
     steps: update
-      ? [...loginSteps(facts), step('Register the new URL', update)]
+      ? [
+          ...loginSteps(facts),
+          dropsTls
+            ? conditionalStep(
+                'Go back to https in the settings. Only to let any host read the data, register the URL without TLS',
+                update,
+              )
+            : step('Register the new URL', update),
+        ]
       : [
           step(
             `If this host still has that address, make listen-peer-urls cover ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
