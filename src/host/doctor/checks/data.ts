@@ -126,7 +126,9 @@ export const checkStrayEntry: HostCheck = (facts) => {
 
 export const checkStrandedWal: HostCheck = (facts) => {
   const { strandedWalDir, host, data } = facts;
-  if (strandedWalDir === undefined) return undefined;
+  // etcd 3.4 keeps the index of a restore until its first write, so a copied WAL would look like the old one.
+  const servesRestore = facts.own.health?.isHealthy && !data.isBootstrapped;
+  if (strandedWalDir === undefined || servesRestore) return undefined;
   const walDir = hostWalDirOf(host);
   return {
     summary: 'a WAL lies in the data directory, but wal-dir names another place',
