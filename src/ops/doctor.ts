@@ -14,6 +14,7 @@ import { hasAlarm } from '../host/doctor/checks/data.ts';
 import {
   clusterToJoin,
   type ClusterView,
+  hasPeers,
   isHashUnsafe,
   isJoining,
   knownMembersOf,
@@ -329,6 +330,9 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
                 'It has a leader. Check that its disk does not hang, and that the others can connect to its peer port.',
               ),
             ]
+          : []),
+        ...(hasPeers(facts) && !own.metrics?.hasLeader
+          ? [step('Run etcdkit doctor on the other hosts. A peer can answer and still not vote.')]
           : []),
         // A busy etcd closes a connection too.
         ...(own.failure?.kind === 'rejected'
