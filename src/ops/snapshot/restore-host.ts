@@ -1,13 +1,15 @@
 /** Adapts a restore to the host on which it runs. */
 import { realpathSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
+import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
 import { readHostVersion } from '../../host/doctor/machine.ts';
-import { findUnmounted } from '../../host/doctor/storage.ts';
+import { findUnmounted, readFileTimes } from '../../host/doctor/storage.ts';
 import { type HostOptions, listServices } from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath, unmountedPaths } from '../../host/host.ts';
+import { readRuns } from '../../host/log.ts';
 import {
   hasRancherUnit,
   RANCHER_UNITS,
@@ -16,7 +18,7 @@ import {
 } from '../../host/readers/rancher.ts';
 import { POD_MANIFEST } from '../../host/readers/static-pod.ts';
 import { Root } from '../../host/root.ts';
-import { isSwitchedOn } from '../../host/settings/launch.ts';
+import { isSwitchedOn, settingList } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { formatMinor, knownVersion } from '../../store/versions.ts';
@@ -24,7 +26,7 @@ import type { HandoverOptions } from './handover.ts';
 import type { RestoreOptions } from './restore.ts';
 import type { HostService } from './restore/next-steps.ts';
 
-const VERSION_TIMEOUT_MS = 2000;
+const TIMEOUT_MS = 2000;
 
 type Options = RestoreOptions & HostOptions & Pick<HandoverOptions, 'environment'>;
 
@@ -65,7 +67,7 @@ export async function prepareHost(
   const [host] = hosts;
   const isUsable =
     hosts.length === 1 && !isRancher(host!) && !host!.unresolved && host!.settings.values.size > 0;
-  return isUsable ? await serviceOf(host!) : undefined;
+  return isUsable ? await serviceOf(host!, options) : undefined;
 }
 
 function hasServer(root: Root, kind: RancherKind): boolean {
@@ -99,8 +101,8 @@ function realPathOf(path: string): string {
   }
 }
 
-async function serviceOf(host: Host): Promise<HostService> {
-  const version = await readHostVersion(host, VERSION_TIMEOUT_MS);
+async function serviceOf(host: Host, { installation }: HostOptions): Promise<HostService> {
+  const version = await readHostVersion(host, TIMEOUT_MS);
   const { service, settings } = host;
   const quotaBytes = Number(settings.values.get('quota-backend-bytes')?.text);
   return {
@@ -114,6 +116,7 @@ async function serviceOf(host: Host): Promise<HostService> {
       : undefined,
     quotaBytes: quotaBytes > 0 ? quotaBytes : undefined,
     fault: faultOf(host),
+    doubt: installation === host.source ? undefined : await doubtAboutManifest(host),
     dataDir: dataDirOf(host),
     walDir: settingPath(host, 'wal-dir'),
     owner: chownArgumentOf(host),
@@ -132,10 +135,21 @@ function chownArgumentOf({ account, root }: Host): string | undefined {
 function stopCommandsOf(host: Host): string[] {
   const { kind, service, root, source, manifestFault } = host;
   const database = pathArgument(memberDatabaseOf(join(dataDirOf(host), 'member')));
-  const wait = `test ! -e ${database} || flock --verbose -w 120 ${database} true`;
-  if (kind !== 'kubeadm') return [...service!.stop, wait];
-  const manifest = pathArgument(manifestFault?.kind === 'moved' ? root.resolve(POD_MANIFEST) : source);
-  return [`test ! -e ${manifest} || mv -b ${manifest} ${pathArgument(service!.files[0]!.stoppedPath)}`, wait];
+  const port = /:\d+$/.exec(settingList(host.settings, 'listen-peer-urls')[0] ?? '')?.[0];
+  // An etcd whose data was moved or deleted keeps only its port, and one that is ending keeps only its lock.
+  const waits = [
+    ...(port ? [`timeout 120 sh -c 'while ss -Hltn sport = ${port} | grep LISTEN; do sleep 2; done'`] : []),
+    `test ! -e ${database} || flock --verbose -w 120 ${database} true`,
+  ];
+  if (kind !== 'kubeadm') return [...service!.stop, ...waits];
+  const isMoved = manifestFault?.kind === 'moved';
+  const { stoppedPath } = service!.files[0]!;
+  const manifest = pathArgument(isMoved ? root.resolve(POD_MANIFEST) : source);
+  return [
+    ...(isMoved ? [`mkdir -p ${pathArgument(dirname(stoppedPath))}`] : []),
+    `test ! -e ${manifest} || mv -b ${manifest} ${pathArgument(stoppedPath)}`,
+    ...waits,
+  ];
 }
 
 /** Returns why the next start would not use what the steps put into the data directory. */
@@ -143,4 +157,14 @@ function faultOf(host: Host): string | undefined {
   if (host.manifestFault?.kind === 'doubled') return 'the kubelet has several manifests of etcd';
   const point = findUnmounted(host);
   return point === undefined ? unmountedPaths(host, ['data-dir', 'wal-dir'])[0] : `${point} is not mounted`;
+}
+
+async function doubtAboutManifest(host: Host): Promise<string | undefined> {
+  if (host.manifestFault?.kind !== 'moved') return undefined;
+  const times = readFileTimes(host, { isSkeleton: false });
+  const evidence = evidenceOfOldCopy({ host, times, runs: await readRuns(host, TIMEOUT_MS) });
+  return (
+    evidence &&
+    `${host.source} may be an old copy: ${evidence}. Move the current manifest to /etc/kubernetes, or confirm this one with --installation ${pathArgument(host.source)}`
+  );
 }

@@ -111,7 +111,9 @@ for (const kind of ['k3s', 'rke2']) {
 }
 
 test('stops the pod of any host, although that of this host is stopped', async (t) => {
-  const manifest = podManifest({ args: ['--data-dir=/var/lib/etcd'] });
+  const manifest = podManifest({
+    args: ['--data-dir=/var/lib/etcd', '--listen-peer-urls=http://127.0.0.1:0'],
+  });
   const root = hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest });
   const service = await prepareHost(
     'b.db',
@@ -139,4 +141,14 @@ test('names the faults with which a pod would not use the restored data', async 
   assert.equal(await faultIn('/var/lib/etcd', ['etcd.yaml']), 'none');
   assert.match(await faultIn('/var/lib/new', ['etcd.yaml']), /on no volume/);
   assert.match(await faultIn('/var/lib/etcd', ['etcd.yaml', 'etcd.yaml.bak']), /several manifests/);
+});
+
+test('doubts a manifest with another name, unless it is selected', async (t) => {
+  const name = 'etc/kubernetes/etcd.yaml.orig';
+  const root = hostTree(t, { [name]: podManifest({ args: ['--data-dir=/var/lib/etcd'] }) });
+  const options = { root, target: { allMembers: 'out' }, environment: {} };
+  const doubtWith = async (installation?: string): Promise<string | undefined> =>
+    (await prepareHost('b.db', { ...options, installation }, plainContext()))!.doubt;
+  assert.match((await doubtWith())!, /old copy/);
+  assert.equal(await doubtWith(join(root, name)), undefined);
 });

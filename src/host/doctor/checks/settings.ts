@@ -89,7 +89,11 @@ export const checkDoubledManifest: HostCheck = (facts) => {
 };
 
 /** Returns the evidence that a manifest outside of the kubelet's directory is not the one that ran last. */
-function evidenceOfOldCopy({ host, times, runs }: HostFacts): string | undefined {
+export function evidenceOfOldCopy({
+  host,
+  times,
+  runs,
+}: Pick<HostFacts, 'host' | 'times' | 'runs'>): string | undefined {
   const { sourceMovedMs, dataChangedMs } = times;
   const [newer] = times.newerSiblings;
   if (newer !== undefined) return `${newer} has newer data than its directory`;

@@ -35,6 +35,8 @@ export interface HostService {
   forcedBy?: string | undefined;
   /** A fault that keeps etcd from using `dataDir`. */
   fault?: string | undefined;
+  /** The reason why these may not be the current settings, and how to settle that. */
+  doubt?: string | undefined;
   /** The quota, if the settings have one. */
   quotaBytes?: number | undefined;
   dataDir: string;
@@ -164,11 +166,11 @@ function serviceSteps(
     const text = `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`;
     return [{ text, commands: [] }];
   }
-  const obstacle = obstacleIn(service, { members, databaseBytes });
+  const obstacle = service.doubt ?? obstacleIn(service, { members, databaseBytes });
   if (obstacle)
     return [
       {
-        text: `${obstacle}${everywhere}; for the other steps, restore again to a new directory`,
+        text: `${obstacle}; for the other steps, restore again to a new directory`,
         commands: [],
       },
     ];
@@ -189,11 +191,14 @@ function serviceSteps(
   // A host that keeps its old data would go on with the old cluster.
   const probes = members
     .filter((one) => one !== own && one.dataDir !== undefined && !isInPlace)
-    .map((one) => `${sshTo(one)} test -d ${dataDir}`);
-  const check = `check the settings of each other host: remove force-new-cluster, and if its data is not in ${dataDir}, use its own paths in all steps`;
+    .map((one) => `${sshTo(one)} ls -d ${dataDir}`);
+  const check = `read the settings of each other host, and remove force-new-cluster. If they name ${dataDir} and it is missing, create it. If they name other paths, use those in all steps`;
   const steps = [
     ...(probes.length > 0 ? [{ text: check, commands: probes }] : []),
-    { text: STOP_TEXT, commands: [...service.stop] },
+    {
+      text: `${STOP_TEXT}. If a wait fails, etcd still runs; only a running kubelet stops a pod`,
+      commands: [...service.stop],
+    },
     ...(isInPlace
       ? []
       : [
@@ -220,9 +225,9 @@ function obstacleIn(
 ): string | undefined {
   if (fault !== undefined) return `${fault}: follow etcdkit doctor`;
   if (forcedBy !== undefined && members.length > 1)
-    return `${forcedBy} would split the new cluster: remove it`;
+    return `${forcedBy} would split the new cluster: remove it on every host`;
   return databaseBytes >= quotaBytes
-    ? `the database has ${databaseBytes} bytes, so etcd would reject writes: raise quota-backend-bytes`
+    ? `the database has ${databaseBytes} bytes, so etcd would reject writes: raise quota-backend-bytes on every host`
     : undefined;
 }
 

@@ -24,7 +24,7 @@ function commandsFor(over: Partial<HostService>, dataDir = 'out'): string {
 }
 
 test('checks the directory of each other host first, and overwrites no member there', () => {
-  assert.match(commandsFor({}), /^ssh b test -d \/data\nssh c test -d \/data\nhalt/);
+  assert.match(commandsFor({}), /^ssh b ls -d \/data\nssh c ls -d \/data\nhalt/);
   assert.match(commandsFor({}), /^ssh b mkdir \/data\/member && scp /m);
 });
 
@@ -32,6 +32,7 @@ const OBSTACLES: Record<string, Partial<HostService>> = {
   'would force a new cluster': { forcedBy: '--force-new-cluster' },
   'has too small a quota': { quotaBytes: 99 },
   'would not use its data directory': { fault: '/data is not mounted' },
+  'may have other settings': { doubt: 'its manifest may be an old copy' },
   'is too old': { version: '3.6' },
   'has only the name of a member': { peerUrls: ['http://staging:2380'] },
 };
