@@ -11,6 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Authority } from '../support/authority.ts';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
 import { assertNoAlarm, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
@@ -160,4 +161,13 @@ test('verifies the data directory together with the wal-dir of its host', { skip
   await a.stop('SIGTERM');
   const { code, output } = await a.shell(`etcdkit verify ${a.dataDir}`, { ETCDKIT_ROOT: a.root });
   assert.equal(code, 0, output);
+});
+
+test('issues nothing from a CA that no peer has confirmed, except under a condition', { skip }, async (t) => {
+  const { nodes } = await Site.start(t, 'kubeadm', '3.6');
+  await Promise.all(nodes.map((node) => node.stop()));
+  nodes[0].write(`${PKI}/ca.crt`, (await Authority.create('etcd-ca', 99)).cert);
+  const printed = await printedOn(nodes[0]);
+  assert.match(printed, /# kubeadm init phase certs/);
+  assert.doesNotMatch(printed, /^ +kubeadm/m);
 });

@@ -12,11 +12,11 @@ import { formatMinor, knownVersion } from '../../../store/versions.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
-import { hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
+import { clustersOf, hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Peer } from '../peers.ts';
 import { calledHostsOf, findUnlistedSources, issueSteps } from '../reissue.ts';
-import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
+import { type RemedyStep, restartSteps, settingsPlace, step, underCondition } from '../remedies.ts';
 import { type CheckResult, type HostCheck, type HostFault, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
@@ -215,8 +215,8 @@ export const checkComingExpiry: HostCheck = (facts) => {
   };
 };
 
-/** `isRejection` is set if only a peer objects, and the files of this host show no fault. */
-type Mismatch = { pair: PairFile; text: string; isRejection?: boolean };
+/** `isRejection` is set if only a peer objects, and the files of this host show no fault. `isUnsigned` is set if a CA file does not fit. */
+type Mismatch = { pair: PairFile; text: string; isRejection?: boolean; isUnsigned?: boolean };
 
 function wrongNames(facts: HostFacts): Mismatch[] {
   return facts.pairs.flatMap((pair) => {
@@ -276,7 +276,7 @@ function wrongIssuers(facts: HostFacts): Mismatch[] {
     const { path, certificates = [] } = judge?.authorities ?? {};
     const isUnsigned =
       pair?.pem && certificates.length > 0 && !chainTo(pair.certificates, certificates, nowMs);
-    return isUnsigned ? [{ pair, text: `${pair.path} is not signed by a CA in ${path}` }] : [];
+    return isUnsigned ? [{ pair, isUnsigned, text: `${pair.path} is not signed by a CA in ${path}` }] : [];
   };
   const [server, api] = (['server', 'API server'] as const).map((role) =>
     pairs.find((pair) => pair.role === role),
@@ -344,10 +344,16 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
       ),
     ];
   }
-  return issueSteps(
+  const steps = issueSteps(
     facts,
     found.map(({ pair }) => pair),
     'create',
+  );
+  const isCaConfirmed = !hasPeers(facts) || clustersOf(facts).length > 0;
+  if (isCaConfirmed || !found.some(({ isUnsigned }) => isUnsigned)) return steps;
+  return underCondition(
+    'The CA file may be the wrong one: no other member has confirmed it. Compare it with that of another member, and go on only if they are equal.',
+    steps,
   );
 }
 
