@@ -186,11 +186,14 @@ function findDetached(pid: number, host: Host, kind: HostKind): DetachedFile[] {
     isDeleted: target.endsWith(' (deleted)'),
   }));
   const parts = [
-    ['database', /\/snap[^/]*\/db[^/]*$/, () => memberDatabaseOf(join(dataDirOf(host), 'member'))],
-    ['WAL', /\.wal$/, (name: string) => join(hostWalDirOf(host), basename(name))],
+    ['database', 'FLOCK', /\/snap[^/]*\/db[^/]*$/, () => memberDatabaseOf(join(dataDirOf(host), 'member'))],
+    ['WAL', 'OFDLCK', /\.wal$/, (name: string) => join(hostWalDirOf(host), basename(name))],
   ] as const;
-  return parts.flatMap(([part, pattern, expectedPath]) => {
-    const files = open.filter(({ name }) => pattern.test(name));
+  return parts.flatMap(([part, lock, pattern, expectedPath]) => {
+    // A file that has left the volume of a container has no name there, so only its kind of lock identifies it.
+    const hasLock = (link: string): boolean =>
+      readProcessFile(link.replace('/fd/', '/fdinfo/'))?.includes(` ${lock} `) ?? false;
+    const files = open.filter(({ name, link }) => pattern.test(name) || (name === '/' && hasLock(link)));
     const isAttached = files.some(({ link, name }) =>
       roots.some((root) => isSameFile(link, root + expectedPath(name))),
     );
