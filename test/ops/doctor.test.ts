@@ -41,6 +41,7 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod(`--initial-cluster-token ${SECRET}`), /--initial-cluster-token needs =/],
   [pod('--listen-metrics-urls=http://127.0.0.1:2381,http://0.0.0.0:2381'), /overlaps/],
   [pod('--log-level=warning'), /unknown log-level/],
+  [{ [MANIFEST]: podManifest({ args: ['--datadir=/var/lib/etcd'] }) }, /has no flag --datadir/],
   [pod('--log-format=text'), /json or console/],
   [pod('--discovery-srv=a', '--initial-cluster=a=http://a:1'), /exclude each other/],
   [pod('--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'), /is above/],

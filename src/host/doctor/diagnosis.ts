@@ -46,7 +46,7 @@ const CHECKS = [
   ['bad-setting', 'start', settings.checkSettings, 'binary-too-old'],
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
   ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
-  ['permissions', 'start', machine.checkPermissions, 'disk-unmounted'],
+  ['permissions', 'start', machine.checkPermissions, 'disk-unmounted', 'bad-setting'],
   ['address-changed', 'start', machine.checkAddresses, 'bad-setting'],
   ['database-locked', 'start', machine.checkLock],
   ['port-in-use', 'start', machine.checkPorts, 'database-locked'],

@@ -162,6 +162,9 @@ export const checkDataVolume: HostCheck = (facts) => {
   const proof = unmountedPaths(facts.host, ['data-dir', 'wal-dir']);
   if (proof.length === 0) return undefined;
   const mayRun = facts.isRunning || (facts.machine?.portHolders.length ?? 0) > 0;
+  // A mistyped flag may be meant as data-dir. etcd exits at it, and never uses the default.
+  const isUnset = !facts.host.settings.values.has('data-dir');
+  if (!mayRun && isUnset && 'proof' in (checkSettings(facts) ?? {})) return undefined;
   const save = `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`;
   return {
     summary: 'etcd keeps its data in its container, which is new at each start',
