@@ -161,7 +161,9 @@ function faultOf(host: Host): string | undefined {
 
 async function doubtAboutManifest(host: Host): Promise<string | undefined> {
   if (host.manifestFault?.kind !== 'moved') return undefined;
-  const times = readFileTimes(host, { isSkeleton: false });
+  const found = readFileTimes(host, { isSkeleton: false });
+  // Operators rename the data directory before a restore, and it then counts as a newer one.
+  const times = found.dataChangedMs === 0 ? { ...found, newerSiblings: [] } : found;
   const evidence = evidenceOfOldCopy({ host, times, runs: await readRuns(host, TIMEOUT_MS) });
   return (
     evidence &&

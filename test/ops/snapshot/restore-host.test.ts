@@ -152,3 +152,12 @@ test('doubts a manifest with another name, unless it is selected', async (t) => 
   assert.match((await doubtWith())!, /old copy/);
   assert.equal(await doubtWith(join(root, name)), undefined);
 });
+
+test('does not doubt a stopped manifest whose data directory was renamed', async (t) => {
+  const root = hostTree(t, {
+    'etc/kubernetes/etcd.yaml': podManifest({ args: ['--data-dir=/var/lib/etcd'] }),
+    'var/lib/etcd.old/member/snap/db': '',
+  });
+  const options = { root, target: { allMembers: 'out' }, environment: {} };
+  assert.equal((await prepareHost('b.db', options, plainContext()))!.doubt, undefined);
+});
