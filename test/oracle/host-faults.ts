@@ -171,6 +171,12 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     repairs: [],
   },
   {
+    id: 'certificate-mismatch',
+    title: 'an unset CA for the peers',
+    cause: restartWith((a) => a.configure({ 'peer-trusted-ca-file': undefined }), /unknown authority/, RUNS),
+    repairs: [],
+  },
+  {
     id: 'stray-entry',
     title: 'the directory of a proxy beside the member',
     cause: restartWith((a) => mkdirSync(join(a.dataDir, 'proxy')), /both member and proxy/),

@@ -357,6 +357,19 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
   );
 }
 
+/** Without a CA file, etcd trusts only the CAs of the system. */
+function unsetPeerCa(facts: HostFacts): CheckResult {
+  const { url, failure } = facts.own.peer ?? {};
+  const isSet = settingText(facts.host.settings, 'peer-trusted-ca-file') !== '';
+  if (isSet || !failure?.isAboutCertificate || !isShutOut(facts)) return undefined;
+  return {
+    summary: 'this member has no CA for its peers',
+    proof: ['peer-trusted-ca-file is not set', `${url} rejects its own certificate: ${failure.reason}`],
+    steps: [step(`Set peer-trusted-ca-file in ${settingsPlace(facts.host)}, and restart etcd.`)],
+    avoid: NO_INSECURE,
+  };
+}
+
 function wrongSource(facts: HostFacts): CheckResult {
   const pair = facts.pairs.findLast(isOfPeers);
   const sources = pair?.pem ? findUnlistedSources(facts, pair) : [];
@@ -483,7 +496,8 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.length > 0 &&
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
-  if (found.length === 0 && !hasWrongCa) return wrongSource(facts) ?? withoutClientCa(facts);
+  if (found.length === 0 && !hasWrongCa)
+    return unsetPeerCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
 
   // One answer does not show which of two members has changed.
   const isTie = answers.length === 1 && found.every(({ isRejection }) => isRejection);
