@@ -241,11 +241,10 @@ test(
     await startAll(a);
     await write(a, 1);
     assert.deepEqual((await examine(b)).causes, ['bad-join']);
-    for (const node of [b, c]) {
-      const printed = await printedOn(node);
-      assert.match(printed, /# systemctl start etcd/);
-      assert.doesNotMatch(printed, UNCONDITIONAL_COMMAND);
-    }
+    assert.match(await printedOn(b), /# systemctl start etcd/);
+    assert.deepEqual((await examine(c)).causes, ['no-quorum']);
+    for (const node of [b, c])
+      assert.doesNotMatch(await printedOn(node), /^ +(?:systemctl start|etcdkit ctl)/m);
   },
 );
 

@@ -42,6 +42,7 @@ import {
   step,
   stopSteps,
   suffixOf,
+  underCondition,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
@@ -80,6 +81,10 @@ export const checkClusterId: HostCheck = (facts) => {
   if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
   const mayBeIntended = hasWritesOfOtherCluster(facts, other);
   const outnumbers = other.peers.length >= quorumOf(other.members);
+  const condition =
+    'Unless this member was meant to begin anew, stop it now. It misleads clients, and can make its peers exit.';
+  const stopIfRunning = facts.isRunning ? underCondition(condition, stopSteps(facts)) : [];
+  const stop = outnumbers && !mayBeIntended ? stopSteps(facts) : stopIfRunning;
   return {
     summary: 'this member belongs to another cluster than its peers',
     proof: [
@@ -103,9 +108,7 @@ export const checkClusterId: HostCheck = (facts) => {
                   ),
                 ]
               : []),
-            ...(outnumbers && !mayBeIntended && obstacleToReplacing(other) !== undefined
-              ? stopSteps(facts)
-              : []),
+            ...(obstacleToReplacing(other) === undefined ? [] : stop),
             ...replaceSteps(facts, other),
           ],
     avoid: 'Do not wipe the other members. If you are restoring all members, stop them and restore them too.',

@@ -168,9 +168,10 @@ export const checkQuorum: HostCheck = (facts) => {
           ...(busy.length > 0 ? [] : rebuild),
         ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
-    // The missing quorum does not end etcd, unless a probe or a timeout stops it.
+    // The missing quorum does not end etcd, unless a probe, a timeout or the hash of another cluster stops it.
     isWarning:
       !facts.isRunning &&
+      !absent.some(({ hasAnswered }) => hasAnswered) &&
       facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length < 2,
   };
 };
