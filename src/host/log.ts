@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { isFile } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError } from '../errors.ts';
-import { type Host, localPathIn } from './host.ts';
+import { type Host, localPathIn, mountOf } from './host.ts';
 import { settingList } from './settings/launch.ts';
 
 const TAIL_BYTES = 4 << 20;
@@ -52,11 +52,14 @@ export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun
 }
 
 /** Returns the existing files in `log-outputs`. */
-export function logFilesOf({ settings, view }: Host): string[] {
-  const outputs = settingList(settings, 'log-outputs').filter(
-    (output) => output.includes('/') && !/^\/(?:dev|proc)\//.test(output),
-  );
-  return outputs.map((output) => localPathIn(view, output)).filter(isFile);
+export const logFilesOf = (host: Host): string[] => logPathsOf(host).filter(isFile);
+
+/** Returns the paths of this machine in `log-outputs`. */
+export function logPathsOf({ settings, view }: Host): string[] {
+  return settingList(settings, 'log-outputs')
+    .filter((output) => output.includes('/') && !/^(?:\/dev|\/proc|systemd|file:)\//.test(output))
+    .filter((output) => view.mounts.length === 0 || mountOf(view, output))
+    .map((output) => localPathIn(view, output));
 }
 
 async function textsOf(

@@ -6,7 +6,8 @@ import { hostConnectionOf } from '../../src/host/certificates.ts';
 import { findHost } from '../../src/host/find.ts';
 import { dataDirOf, type Host } from '../../src/host/host.ts';
 import { settingText } from '../../src/host/settings/launch.ts';
-import { judgeSettings, launchErrorsOf } from '../../src/host/settings/version-check.ts';
+import { launchErrorsOf } from '../../src/host/settings/launch-errors.ts';
+import { judgeSettings } from '../../src/host/settings/version-check.ts';
 import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
 
 const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
@@ -237,7 +238,8 @@ test('names a stopped unit that starts a container', (t) => {
 });
 
 test('does not take a manifest with a shell for an invalid one', (t) => {
-  const pod = 'kind: Pod\nspec: { containers: [{ name: etcd, command: [/bin/sh, -c, exec etcd] }] }\n';
+  const pod =
+    'apiVersion: v1\nkind: Pod\nspec: { containers: [{ name: etcd, image: etcd, command: [/bin/sh, -c, exec etcd] }] }\n';
   assert.throws(() => hostIn(t, { [MANIFEST]: pod }), { code: 'host.unresolved', message: /through sh/ });
 });
 

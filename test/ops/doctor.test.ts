@@ -37,7 +37,9 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod(`--snapshot-count=${SECRET}`), /must be a whole number/],
   [pod('--listen-peer-urls=https://db1:2380'), /not host names/],
   [pod('--feature-gates=Nope=true'), /Nope/],
-  [pod('--cipher-suites=ECDHE-RSA-AES128-GCM-SHA256'), /start with TLS_/],
+  [pod('--cipher-suites=ECDHE-RSA-AES128-GCM-SHA256'), /Go's names/],
+  [pod('--compact-hash-check-time=0s'), /above 0/],
+  [unit('ETCD_LOG_OUTPUTS=/var/log/etcd/etcd.log'), /directory is missing/],
   [pod(`--initial-cluster-token ${SECRET}`), /--initial-cluster-token needs =/],
   [pod('--listen-metrics-urls=http://127.0.0.1:2381,http://0.0.0.0:2381'), /overlaps/],
   [pod('--log-level=warning'), /unknown log-level/],
@@ -66,6 +68,11 @@ for (const [files, proof] of BAD_SETTINGS)
 test('names a flag that YAML has appended to the path above it', async (t) => {
   const { causes } = await examine(t, pod('--wal-dir=/var/lib/etcd/wal\n      - --name=a'));
   assert.match(causes[0]!.proof.join(), /the line of --name is indented too far/);
+});
+
+test('names a manifest whose first line is lost', async (t) => {
+  const { causes } = await examine(t, { [MANIFEST]: pod()[MANIFEST]!.replace(/^apiVersion.*\n/, '') });
+  assert.match(causes[0]!.proof.join(), /apiVersion is not v1/);
 });
 
 test('names a WAL directory that lies only in the container', async (t) => {

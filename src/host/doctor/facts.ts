@@ -76,6 +76,7 @@ import {
   findDenials,
   findMissingFiles,
   findUncreatable,
+  findUncreatableLogs,
   findUnmounted,
   isWalParentClosed,
   readDiskSpace,
@@ -123,6 +124,7 @@ export interface HostFacts {
     | undefined;
   /** Directories of the data that are absent, and that etcd's user may not create. */
   uncreatable: string[];
+  uncreatableLogs: string[];
   /** Whether that user may not create a WAL at `wal-dir`. */
   isWalParentClosed: boolean;
   disks: DiskSpace[];
@@ -283,6 +285,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     revocationLists: readRevocationLists(host),
     loaded: machine?.pid === undefined ? undefined : readLoaded(machine.pid, pairs),
     uncreatable: findUncreatable(host),
+    uncreatableLogs: findUncreatableLogs(host),
     unmounted: findUnmounted(host),
     isWalParentClosed: isWalParentClosed(host),
     disks: readDiskSpace(host),

@@ -14,10 +14,10 @@ import {
   mountOf,
   settingPath,
 } from '../host.ts';
-import { logFilesOf } from '../log.ts';
+import { logFilesOf, logPathsOf } from '../log.ts';
 import { readProcessFile } from '../processes.ts';
 import { type Account, linkAt } from '../root.ts';
-import { settingList } from '../settings/launch.ts';
+import { isSwitchedOn, settingList } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
 const SPARE_SEGMENT = '0.tmp';
@@ -110,6 +110,20 @@ export function findUncreatable(host: Host): string[] {
     if (stateDirectory !== undefined && `${path}/`.startsWith(`${stateDirectory}/`)) return [];
     const parent = nearestExisting(path);
     return isGranted(statSync(parent), account, 'w') || isGrantedByAcl(parent, account, 'w') ? [] : path;
+  });
+}
+
+/** Returns the absent files in `log-outputs` that etcd cannot create. Only its rotation creates their directories. */
+export function findUncreatableLogs(host: Host): string[] {
+  const { account, settings } = host;
+  if (isSwitchedOn(settings, 'enable-log-rotation')) return [];
+  return logPathsOf(host).filter((path) => {
+    if (accessError(path, constants.F_OK) !== 'ENOENT') return false;
+    const parent = statIfVisible(dirname(path));
+    return (
+      !parent ||
+      (!!account?.uid && !isGranted(parent, account, 'w') && !isGrantedByAcl(dirname(path), account, 'w'))
+    );
   });
 }
 

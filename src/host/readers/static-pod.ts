@@ -28,8 +28,8 @@ const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
 const STOP_DIRECTORIES = [KUBERNETES, MANIFESTS, `${KUBERNETES}/tmp`, '/root', '/tmp'];
-/** The folders there that can hold it. The folders of kubeadm hold the manifest from before an upgrade. */
-const STOP_FOLDER = /^(?!kubeadm-).*(?:manifest|ba(?:k|ckup)|old|stop)/;
+/** Any folder there can hold it, except those with kubeadm's patches, or with its copies from before an upgrade. */
+const STOP_FOLDER = /^(?!kubeadm-|patches$)/;
 const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
 const MANIFEST_BYTES_MAX = 1 << 20;
 
@@ -51,6 +51,7 @@ interface Container {
 }
 
 interface Pod {
+  apiVersion?: string;
   kind?: string;
   metadata?: { name?: string };
   spec?: {
@@ -77,6 +78,7 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
     const containers = (pod?.kind === 'Pod' && pod.spec?.containers) || [];
     const container = containers.find(runs) ?? containers.find(wraps);
     if (!container) return `it has no pod with a container that runs ${program}`;
+    if (program === 'etcd' && pod!.apiVersion !== 'v1') return 'its apiVersion is not v1';
     const words = [...(container.command?.slice(1) ?? []), ...(container.args ?? [])];
     if (words.some((word) => typeof word !== 'string')) return 'an argument of its container is not a text';
     // YAML appends such a line to the argument above it.

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { UsageError } from '../../errors.ts';
 import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
-import { isServeFlag, OWN_FLAGS, SERVE_FLAGS, type ServeFlag } from './flags.ts';
+import { isServeFlag, OWN_FLAGS, SERVE_FLAG_NAMES, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 
 /** A value and its origin for messages: `--name`, `ETCD_NAME` or `name in etcd.yml`. */
 export interface Setting {
@@ -40,8 +40,9 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, ServeFlag>>>> = {
   'socket-options': { 'reuse-port': 'socket-reuse-port', 'reuse-address': 'socket-reuse-address' },
 };
 
-/** Keys that differ from the names of their flags. */
-const SPELLINGS: Readonly<Record<string, ServeFlag>> = {
+/** Keys that differ from the names of their flags. etcd ignores the name of the flag then. */
+const SPELLINGS: Readonly<Record<string, ServeFlag | ''>> = {
+  'experimental-snapshot-catchup-entries': '',
   'experimental-snapshot-catch-up-entries': 'experimental-snapshot-catchup-entries',
 };
 
@@ -52,7 +53,14 @@ const FLAGS_ONLY: readonly ServeFlag[] = [
   'version',
   'client-crl-file',
   'peer-crl-file',
+  'raft-read-timeout',
+  'raft-write-timeout',
+  ...SERVE_FLAG_NAMES.filter((name) => /^discovery-(?!srv|proxy|fallback)/.test(name)),
 ];
+
+/** Returns the type of a value in the file, which has two lists as texts with commas. */
+const kindOf = (name: ServeFlag): keyof typeof EXPECTED =>
+  name === 'cors' || name === 'host-whitelist' ? 'text' : SERVE_FLAGS[name].kind;
 
 /** Flags that etcd accepts only inside a group. */
 const GROUPED: readonly ServeFlag[] = Object.values(GROUPS).flatMap((group) => Object.values(group));
@@ -66,6 +74,8 @@ interface Reading {
   unknown: string[];
   /** The error for each value of the wrong type. A version that lacks the key ignores the value. */
   mistyped: Map<ServeFlag, UsageError>;
+  /** Settings whose keys have no value. */
+  valueless: ServeFlag[];
 }
 
 /** Reads the file. Throws `usage` if it is unreadable, is not YAML, or has a value of the wrong type. */
@@ -77,7 +87,7 @@ export function readConfigFile(file: string): Pick<Reading, 'settings' | 'unknow
 
 /** Like {@link readConfigFile}, but returns the keys whose values have the wrong type. */
 export function readConfigFileLeniently(file: string): Omit<Reading, 'file'> {
-  const reading: Reading = { file, settings: new Map(), unknown: [], mistyped: new Map() };
+  const reading: Reading = { file, settings: new Map(), unknown: [], mistyped: new Map(), valueless: [] };
   const root = parseFile(file);
   if (root === null || root === undefined) return reading;
   for (const [key, value] of Object.entries(asGroup(root, 'the file', file))) {
@@ -111,7 +121,10 @@ function asGroup(value: unknown, what: string, file: string): Record<string, unk
 
 function readKey(key: string, name: string, value: unknown, reading: Reading): void {
   // Sample files often have keys without a value. etcd keeps the default for them.
-  if (value === null || value === undefined) return;
+  if (value === null || value === undefined) {
+    if (isServeFlag(name)) reading.valueless.push(name);
+    return;
+  }
   if (!isServeFlag(name) || FLAGS_ONLY.includes(name)) {
     reading.unknown.push(key);
     return;
@@ -119,8 +132,7 @@ function readKey(key: string, name: string, value: unknown, reading: Reading): v
   const text = textOf(name, value);
   const origin = `${key} in ${reading.file}`;
   if (text === undefined) {
-    const { kind } = SERVE_FLAGS[name];
-    const message = `${origin} must be ${EXPECTED[kind]}, not ${JSON.stringify(value)}`;
+    const message = `${origin} must be ${EXPECTED[kindOf(name)]}, not ${JSON.stringify(value)}`;
     reading.mistyped.set(name, new UsageError('usage', message, { where: { field: key } }));
   } else reading.settings.set(name, { text, origin });
 }
@@ -130,12 +142,12 @@ const EXPECTED = {
   boolean: 'true or false',
   integer: 'a whole number',
   duration: 'a whole number of nanoseconds',
-  list: 'a text or a list of texts',
+  list: 'a list of texts',
 };
 
 /** Converts a YAML value to flag text. Returns undefined if it has the wrong type. */
 function textOf(name: ServeFlag, value: unknown): string | undefined {
-  switch (SERVE_FLAGS[name].kind) {
+  switch (kindOf(name)) {
     case 'boolean':
       return typeof value === 'boolean' ? String(value) : undefined;
     case 'integer':
@@ -143,8 +155,9 @@ function textOf(name: ServeFlag, value: unknown): string | undefined {
     case 'duration':
       return Number.isSafeInteger(value) ? `${String(value)}ns` : undefined;
     case 'list':
-      if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value.join(',');
-      return typeof value === 'string' ? value : undefined;
+      return Array.isArray(value) && value.every((item) => typeof item === 'string')
+        ? value.join(',')
+        : undefined;
     default:
       return typeof value === 'string' ? value : undefined;
   }

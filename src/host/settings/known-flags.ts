@@ -60,6 +60,8 @@ const GATES_SINCE_3_6 = [
 interface FlagRules {
   /** Returns whether the version lacks a flag that other versions have. */
   lacks(name: ServeFlag): boolean;
+  /** Flags that only other versions read from a configuration file. */
+  flagsOnly: readonly ServeFlag[];
   /** Feature gates. etcd exits on any other gate. */
   gates: readonly string[];
   /** Whether old flag names log a warning, and `--v2-deprecation=not-yet` is rejected. */
@@ -70,47 +72,68 @@ interface FlagRules {
   readsPemCrl: boolean;
   /** Whether `log-level` may be `warning` as well as `warn`. */
   hasWarningLevel: boolean;
+  /** Whether it fails with a `max-request-bytes` of 0, or a negative `corrupt-check-time`. */
+  hasLowerBounds: boolean;
+  /** Whether an advertised URL may be the path of a socket. */
+  advertisesSocketPaths: boolean;
 }
 
 export const FLAG_RULES: Record<Version, FlagRules> = {
   // The flags of 3.4 are not recorded.
   '3.4': {
     lacks: () => true,
+    flagsOnly: [],
     gates: [],
     hasDeprecations: false,
     requiresCompactionMode: false,
     readsPemCrl: true,
     hasWarningLevel: false,
+    hasLowerBounds: false,
+    advertisesSocketPaths: false,
   },
   '3.5': {
     lacks: (name) => SINCE_3_6.includes(name) || ONLY_3_6.includes(name) || oldNameOf(name) !== undefined,
+    flagsOnly: ['experimental-peer-skip-client-san-verification'],
     gates: [],
     hasDeprecations: false,
     requiresCompactionMode: false,
     readsPemCrl: true,
     hasWarningLevel: false,
+    hasLowerBounds: false,
+    advertisesSocketPaths: false,
   },
   '3.6': {
     lacks: (name) => UNTIL_3_5.includes(name),
+    flagsOnly: ['discovery-fallback'],
     gates: GATES_SINCE_3_6,
     hasDeprecations: true,
     requiresCompactionMode: true,
     readsPemCrl: false,
     hasWarningLevel: false,
+    hasLowerBounds: true,
+    advertisesSocketPaths: false,
   },
   '3.7': {
     lacks: (name) => UNTIL_3_5.includes(name) || UNTIL_3_6.includes(name) || isOldName(name),
+    flagsOnly: ['discovery-fallback'],
     gates: [...GATES_SINCE_3_6, 'FastLeaseKeepAlive', 'PriorityRequest'],
     hasDeprecations: true,
     requiresCompactionMode: true,
     readsPemCrl: false,
     hasWarningLevel: true,
+    hasLowerBounds: true,
+    advertisesSocketPaths: true,
   },
 };
 
 /** Returns whether an etcd version, 3.5 or later, has the flag. */
 export function isKnownTo(version: Version, name: ServeFlag): boolean {
   return !OWN_FLAGS.includes(name) && !IN_NONE.includes(name) && !FLAG_RULES[version].lacks(name);
+}
+
+/** Returns whether an etcd version reads the setting from a configuration file. */
+export function isKeyIn(version: Version, name: ServeFlag): boolean {
+  return isKnownTo(version, name) && !FLAG_RULES[version].flagsOnly.includes(name);
 }
 
 /** Returns the feature gates of an etcd version. */

@@ -30,6 +30,8 @@ export interface EtcdSettings {
   unknownKeys: readonly string[];
   /** Settings of that file whose values have the wrong type. They are not in `values`. */
   mistyped?: readonly ServeFlag[];
+  /** Settings that the file names without a value. */
+  valueless?: readonly ServeFlag[];
   /** Set if that file could not be parsed, so that `values` is empty. */
   fileFault?: string;
   /** Reasons why every version of etcd rejects the launch. */
@@ -68,8 +70,16 @@ export function readLaunch({ args, environment }: Launch, resolve: (path: string
 
 function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 'errors'>): EtcdSettings {
   try {
-    const { settings, unknown, mistyped } = readConfigFileLeniently(file);
-    return { values: settings, flags, file, unknownKeys: unknown, mistyped: [...mistyped.keys()], errors };
+    const { settings, unknown, mistyped, valueless } = readConfigFileLeniently(file);
+    return {
+      values: settings,
+      flags,
+      file,
+      unknownKeys: unknown,
+      mistyped: [...mistyped.keys()],
+      valueless,
+      errors,
+    };
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
     const { code } = (error.cause ?? {}) as NodeJS.ErrnoException;

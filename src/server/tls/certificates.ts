@@ -9,7 +9,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { UsageError } from '../../errors.ts';
 import { type KeyPair, readAuthorities, readKeyPair, systemAuthorities } from '../../format/tls/files.ts';
 import type { ServerLog } from '../log.ts';
-import { opensslCiphers } from './cipher-suites.ts';
+import { opensslCiphers } from '../../format/tls/cipher-suites.ts';
 import { fileFingerprintOf } from './file-fingerprint.ts';
 import { isClientCertRequired, type TlsInfo } from './tls-info.ts';
 

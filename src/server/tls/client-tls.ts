@@ -4,7 +4,7 @@ import type { ServerLog } from '../log.ts';
 import type { HandshakeStats } from '../transport/secure.ts';
 import { type KeyPair, readKeyPair } from '../../format/tls/files.ts';
 import { Certificates } from './certificates.ts';
-import { missingCipherSuites } from './cipher-suites.ts';
+import { missingCipherSuites } from '../../format/tls/cipher-suites.ts';
 import { Revocations } from './revocation.ts';
 import { keptSelfSigned, makeSelfSigned } from './self-signed.ts';
 import { hasSecureUrl, isClientCertRequired, isSelfSigned, type TlsInfo, type TlsUrls } from './tls-info.ts';

@@ -4,7 +4,7 @@
  */
 import { UsageError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
-import { checkCipherSuites, checkHttp2CipherSuites } from './cipher-suites.ts';
+import { checkCipherSuites, checkHttp2CipherSuites } from '../../format/tls/cipher-suites.ts';
 
 /** Client TLS settings. Unset strings and lists are empty. */
 export interface TlsInfo {

@@ -15,7 +15,8 @@ import { freePathFor, POD_MANIFEST_NAME } from '../../readers/static-pod.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
 import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
-import { judgeSettings, launchErrorsOf, unknownFlagsOf } from '../../settings/version-check.ts';
+import { launchErrorsOf } from '../../settings/launch-errors.ts';
+import { judgeSettings, unknownFlagsOf } from '../../settings/version-check.ts';
 import { clusterToJoin, knownMembersOf, ownClusterOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
@@ -194,6 +195,9 @@ export const checkSettings: HostCheck = (facts) => {
     ...unmountedPaths(host, ['cert-file', 'key-file', 'peer-cert-file', 'peer-key-file']),
     ...facts.brokenLinks.map(
       ({ path, target }) => `${path} is a link to ${target}, which is on no volume of the pod`,
+    ),
+    ...facts.uncreatableLogs.map(
+      (path) => `log-outputs has ${path}, whose directory is missing or closed to the user of etcd`,
     ),
     ...(['data-dir', 'wal-dir'] as const)
       .filter((name) => settingText(host.settings, name) !== '')

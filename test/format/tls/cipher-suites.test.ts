@@ -5,7 +5,7 @@ import {
   checkCipherSuites,
   missingCipherSuites,
   opensslCiphers,
-} from '../../../src/server/tls/cipher-suites.ts';
+} from '../../../src/format/tls/cipher-suites.ts';
 
 test('always offers the TLS 1.3 suites in addition to the named ones', () => {
   const ciphers = opensslCiphers(['TLS_RSA_WITH_AES_128_CBC_SHA', 'TLS_AES_128_GCM_SHA256']);
