@@ -358,9 +358,21 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const fix = facts.runs.at(-1)?.isFatal
     ? [step('etcd exited with that error. Remove its cause first.')]
     : [];
+  const starter =
+    facts.host.kind === 'kubeadm' && fix.length === 0
+      ? [
+          step(
+            'If it does not start, check the kubelet and the container runtime with journalctl -u kubelet.',
+          ),
+        ]
+      : [];
   return {
     facts: known,
     lastError,
-    steps: [...(mayBeWiped ? [askPeerStep(facts)] : []), ...fix, ...(isKnown ? restartSteps(facts) : [])],
+    steps: [
+      ...(mayBeWiped ? [askPeerStep(facts)] : []),
+      ...fix,
+      ...(isKnown ? [...restartSteps(facts), ...starter] : []),
+    ],
   };
 }

@@ -21,12 +21,14 @@ async function restore(
   { name, dataDir, peerUrl, site }: Node,
   initialCluster: string,
   backup = backupOf(site),
+  more: readonly string[] = [],
 ): Promise<void> {
   rmSync(dataDir, { recursive: true });
   const flags = [
     `--name=${name}`,
     `--initial-cluster=${initialCluster}`,
     `--initial-advertise-peer-urls=${peerUrl}`,
+    ...more,
   ];
   await succeeded(etcdutl('3.6', ['snapshot', 'restore', backup, `--data-dir=${dataDir}`, ...flags]));
 }
@@ -259,4 +261,35 @@ test('names a member to join that a plain restore has registered at localhost', 
   b.configure({ 'initial-cluster-state': 'existing' });
   await b.failToStart(/member count is unequal/);
   assert.deepEqual((await examine(b)).causes, ['bad-join']);
+});
+
+test('replaces a member that is ahead only by a bump under a condition', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await a.stop();
+  const bump = ['--initial-cluster-token=new', '--bump-revision=1000', '--mark-compacted'];
+  await restore(a, site.initialCluster, backupOf(site), bump);
+  a.start();
+  await a.untilLogged(/cluster ID mismatch/);
+  const printed = await printedOn(a);
+  assert.doesNotMatch(printed, UNCONDITIONAL_COMMAND);
+  await runAsPrinted(a, withConditionsMet(printed));
+  await site.assertHealthy();
+});
+
+test('joins a stopped member to a restored one under a condition', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  await restore(a, `a=${a.peerUrl}`);
+  await startAll(a);
+  await write(a, 3);
+  const printed = await printedOn(b);
+  assert.doesNotMatch(printed, /^ +(?:mv|systemctl start)/m);
+  await runAsPrinted(b, withConditionsMet(printed).replace(/^ +etcdkit doctor.*/m, ''));
+  await runAsPrinted(b, withConditionsMet(await printedOn(b)));
+  await b.untilServing();
+  assert.equal((await succeeded(b.etcdctl('get', 'from-a', '--print-value-only'))).stdout, '2\n');
 });

@@ -171,3 +171,33 @@ test('issues nothing from a CA that no peer has confirmed, except under a condit
   assert.match(printed, /# kubeadm init phase certs/);
   assert.doesNotMatch(printed, /^ +kubeadm/m);
 });
+
+for (const layout of ['kubeadm', 'systemd'] as const)
+  test(`names an unset CA for the clients, with ${layout}`, { skip }, async (t) => {
+    const [a] = (await Site.start(t, layout, '3.6')).nodes;
+    await a.stop('SIGTERM');
+    a.configure({ 'trusted-ca-file': undefined });
+    a.start();
+    await a.untilLogged(/serving client traffic/);
+    assert.match(await printedOn(a), /^CAUSE FOUND: this member has no CA for its clients/);
+  });
+
+for (const version of ['3.5', '3.6', '3.7'] as const)
+  test(
+    `names cipher suites without one for HTTP/2, with etcd ${version}`,
+    { skip: skip || skipReason(version) },
+    async (t) => {
+      const [a] = (await Site.start(t, 'kubeadm', version)).nodes;
+      await a.stop('SIGTERM');
+      a.configure({ 'cipher-suites': 'TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384' });
+      await a.failToStart(/HTTP\/2-required/);
+      assert.deepEqual((await examine(a)).causes, ['bad-setting']);
+    },
+  );
+
+test('makes the registration of a peer URL without TLS conditional', { skip }, async (t) => {
+  const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  const url = a.peerUrl.replace('https', 'http');
+  await restartAfter(a, () => a.configure({ 'listen-peer-urls': url, 'initial-advertise-peer-urls': url }));
+  assert.match(await printedOn(a), /# etcdkit ctl .* member update/);
+});

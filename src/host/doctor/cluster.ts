@@ -278,7 +278,7 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
 }
 
 /** Returns whether the data is of another cluster. Without a WAL, only the members in the database show that. */
-export function isOfOtherCluster({ data }: HostFacts, cluster: ClusterView): boolean {
+function isOfOtherCluster({ data }: HostFacts, cluster: ClusterView): boolean {
   if (data.clusterId !== undefined) return data.clusterId !== cluster.id || cluster.hasOtherHistory;
   const stored = data.schema?.members ?? [];
   return stored.length > 0 && cluster.peers.some(({ member }) => stored.every(({ id }) => id !== member!.id));

@@ -26,8 +26,6 @@ import {
   hasStarted,
   hasWritesOfOtherCluster,
   isLeaderDisputed,
-  isOfOtherCluster,
-  knownMembersOf,
   mayBeFoundedEmpty,
   nameOfMember,
   obstacleToReplacing,
@@ -73,11 +71,14 @@ function hostFlags(host: Host): string {
 export const doctorCommand = ({ host, givenUrls }: HostFacts): string =>
   `etcdkit doctor${hostFlags(host)}${givenUrls.map((url) => ` --peer ${argument(url)}`).join('')}`;
 
+export const remainingStep = (facts: HostFacts): RemedyStep =>
+  step('Show the remaining steps', doctorCommand(facts));
+
 /** Peers are not asked about the files of another machine. */
 const askPeerText = (facts: HostFacts): string =>
   facts.host.root.isForeign
     ? 'run etcdkit doctor on the host of one'
-    : `run ${doctorCommand(facts)} --peer with the peer URL of one`;
+    : `run ${doctorCommand({ ...facts, givenUrls: [] })} --peer with the peer URL of one that runs`;
 
 export const askPeerStep = (facts: HostFacts): RemedyStep =>
   step(`If this member has or had peers, ${askPeerText(facts)}.`);
@@ -242,7 +243,7 @@ export function changeSteps(
     ...stopSteps(facts),
     step(`In ${place}, ${wanted.join(', and ')}.`),
     // Without a service, the operator starts etcd, and `doctor` finds it only while it runs.
-    ...(host.service ? [step('Show the remaining steps', doctorCommand(facts))] : then),
+    ...(host.service ? [remainingStep(facts)] : then),
   ];
 }
 
@@ -278,7 +279,7 @@ export const walParentSteps = (facts: HostFacts): RemedyStep[] => [
   step(
     `etcd creates a new WAL in ${dirname(hostWalDirOf(facts.host))}, to which its user cannot write. Allow that, or move wal-dir into a directory of that user.`,
   ),
-  step('Show the remaining steps', doctorCommand(facts)),
+  remainingStep(facts),
 ];
 
 /** Returns the step that promotes the learner at a URL once it has caught up. A standby is meant to have no vote. */
@@ -307,9 +308,7 @@ export function replaceSteps(
   const namesake = cluster && urlOfNamesake(facts, cluster);
   if (namesake !== undefined) return [step(`Leave that member in the cluster: it runs at ${namesake}.`)];
   const later = cluster && evidenceOfLaterWrites(facts, cluster);
-  // The revision of a member that was restored alone can be a mere bump.
-  const isAloneElsewhere = cluster && isOfOtherCluster(facts, cluster) && knownMembersOf(facts).length === 1;
-  if (later !== undefined && !isAloneElsewhere) {
+  if (later !== undefined && obstacleToReplacing(cluster) !== undefined) {
     return [
       step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
       step(
@@ -376,7 +375,7 @@ function roomSteps(facts: HostFacts, { peers }: ClusterView): RemedyStep[] | und
       step(
         `A replacement needs ${humanizeBytes(neededBytes(disk))} in ${disk.path}, which has ${humanizeBytes(disk.freeBytes)} free. Free space outside of member/.`,
       ),
-      step('Show the remaining steps', doctorCommand(facts)),
+      remainingStep(facts),
     ]
   );
 }
@@ -400,7 +399,7 @@ function conflictSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | u
     isRemovable
       ? conditionalStep('Only if that is an old or mistyped URL of this host, remove it instead', remove)
       : step('If that URL is wrong, run etcdkit doctor on the other hosts.'),
-    step('Show the remaining steps', doctorCommand(facts)),
+    remainingStep(facts),
   ];
 }
 

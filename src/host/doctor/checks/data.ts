@@ -33,6 +33,7 @@ import {
   askPeerStep,
   ctlCommand,
   doctorCommand,
+  remainingStep,
   loginSteps,
   recoverSteps,
   type RemedyStep,
@@ -179,7 +180,7 @@ export const checkDetached: HostCheck = (facts) => {
             'If this has happened on most members, restore all of them from that backup instead of the next steps.',
           ),
           ...stopSteps(facts),
-          step('Show the remaining steps', doctorCommand(facts)),
+          remainingStep(facts),
         ]
       : [
           step(

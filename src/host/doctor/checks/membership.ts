@@ -33,9 +33,11 @@ import {
   conditionalStep,
   ctlCommand,
   doctorCommand,
+  remainingStep,
   isUnusedRestore,
   moveAsideSteps,
   promoteStep,
+  type RemedyStep,
   replaceSteps,
   settingsPlace,
   startSteps,
@@ -62,6 +64,12 @@ function withoutPeers(facts: HostFacts): CheckResult {
     : undefined;
 }
 
+function stopUnlessIntended(facts: HostFacts): RemedyStep[] {
+  const condition =
+    'Unless this member was meant to begin anew, stop it now. It misleads clients, and can make its peers exit.';
+  return facts.isRunning ? underCondition(condition, stopSteps(facts)) : [];
+}
+
 export const checkClusterId: HostCheck = (facts) => {
   const id = facts.own.peer?.clusterId ?? facts.data.clusterId;
   const isOwn = (one: ClusterView): boolean => one.id === id && !one.hasOtherHistory;
@@ -81,10 +89,7 @@ export const checkClusterId: HostCheck = (facts) => {
   if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
   const mayBeIntended = hasWritesOfOtherCluster(facts, other);
   const outnumbers = other.peers.length >= quorumOf(other.members);
-  const condition =
-    'Unless this member was meant to begin anew, stop it now. It misleads clients, and can make its peers exit.';
-  const stopIfRunning = facts.isRunning ? underCondition(condition, stopSteps(facts)) : [];
-  const stop = outnumbers && !mayBeIntended ? stopSteps(facts) : stopIfRunning;
+  const stop = outnumbers && !mayBeIntended ? stopSteps(facts) : stopUnlessIntended(facts);
   return {
     summary: 'this member belongs to another cluster than its peers',
     proof: [
@@ -151,7 +156,7 @@ export const checkNewCluster: HostCheck = (facts) => {
     return {
       summary: 'this member has founded a cluster of its own, but another cluster still calls it',
       proof: ['it is the only member, and its log shows a call from an unknown member in the last minute'],
-      steps: [askPeerStep(facts)],
+      steps: [...stopUnlessIntended(facts), askPeerStep(facts)],
       avoid,
       isCurrent: true,
     };
@@ -176,7 +181,11 @@ export const checkNewCluster: HostCheck = (facts) => {
   return {
     summary: 'this member has probably lost its data, and has founded an empty cluster',
     proof: [`its WAL was created at ${founded}, but ${host.source} has not changed since ${changed}`],
-    steps: [askPeerStep(facts), step('If it had none, follow docs/recovery/all-members-gone.md.')],
+    steps: [
+      ...stopUnlessIntended(facts),
+      askPeerStep(facts),
+      step('If it had none, follow docs/recovery/all-members-gone.md.'),
+    ],
     avoid,
   };
 };
@@ -211,7 +220,7 @@ export const checkCopiedData: HostCheck = (facts) => {
     step(
       `Then restart the member at ${copiedFrom.peerUrls[0]}, so that it publishes its own name and URLs again.`,
     ),
-    step('Show the remaining steps', doctorCommand(facts)),
+    remainingStep(facts),
   ];
   return {
     summary: `this member has the data of member ${owner}`,
@@ -237,7 +246,7 @@ export const checkDuplicate: HostCheck = (facts) => {
         step(
           `To make this host a further member, stop its etcd, and move any data out of ${dataDirOf(facts.host)}. It needs its own name and URLs in ${settingsPlace(facts.host)}.`,
         ),
-        step('Show the remaining steps', doctorCommand(facts)),
+        remainingStep(facts),
       ],
       avoid: `Do not remove or update member ${found.name}: that would stop the one that works.`,
     }

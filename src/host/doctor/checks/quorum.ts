@@ -3,7 +3,7 @@ import { joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
-import { dataDirOf, settingPath } from '../../host.ts';
+import { dataDirOf, isRancher, settingPath } from '../../host.ts';
 import { initialMembersOf } from '../../settings/launch.ts';
 import {
   type Absentee,
@@ -20,8 +20,9 @@ import type { HostFacts } from '../facts.ts';
 import { urlsOf } from '../peers.ts';
 import {
   ctlCommand,
-  doctorCommand,
   moveAsideSteps,
+  remainingStep,
+  type RemedyStep,
   rescuedNameOf,
   restoreStep,
   step,
@@ -37,6 +38,14 @@ function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
   const names = others.map(({ member }) => member.name || member.peerUrls[0]!);
   return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${joinWithAnd(names)}.`;
 }
+
+/** Returns the conditional steps after which `doctor` prints a join of the cluster at `url`. */
+const giveUpSteps = (facts: HostFacts, cluster: string, url: string): RemedyStep[] =>
+  underCondition(`Only if ${cluster} has the right data, give up that of this member, and join it.`, [
+    ...stopSteps(facts),
+    ...moveAsideSteps(facts),
+    remainingStep({ ...facts, givenUrls: [url] }),
+  ]);
 
 interface LostQuorum {
   voterCount: number;
@@ -150,16 +159,17 @@ export const checkQuorum: HostCheck = (facts) => {
     restoreStep(facts, survivors),
     step('Add new members one at a time.'),
   ]);
+  const rival = absent.find(({ hasAnswered }) => hasAnswered)?.member;
   return {
     summary: `this member reaches no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
     proof: absent.map(({ text }) => text),
     // A restore beside a cluster that runs would make one more.
-    steps: absent.some(({ hasAnswered }) => hasAnswered)
+    steps: rival
       ? [
-          step(`Another cluster answers in the place of a member. ${askOnHosts(absent)}`),
           step(
-            'If that cluster has the right data, join it as in docs/recovery/corrupt-member.md. Otherwise stop its members, and check again.',
+            `Another cluster answers in the place of ${nameOfMember(rival)}, and can make this member exit. Unless that is the result of an intended restore, stop etcd there first. ${askOnHosts(absent)}`,
           ),
+          ...(isRancher(facts.host) ? [] : giveUpSteps(facts, 'that cluster', rival.peerUrls[0]!)),
         ]
       : [
           step(
@@ -171,7 +181,7 @@ export const checkQuorum: HostCheck = (facts) => {
     // The missing quorum does not end etcd, unless a probe, a timeout or the hash of another cluster stops it.
     isWarning:
       !facts.isRunning &&
-      !absent.some(({ hasAnswered }) => hasAnswered) &&
+      !rival &&
       facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length < 2,
   };
 };
@@ -196,11 +206,7 @@ export const checkSplit: HostCheck = (facts) => {
   if (separate.length === 0) return undefined;
   const larger = separate.find(({ members: others }) => others!.length > members.length);
   const merge = larger
-    ? underCondition('If the larger cluster has the right data, give up that of this member, and join it.', [
-        ...stopSteps(facts),
-        ...moveAsideSteps(facts),
-        step('Show the remaining steps', doctorCommand({ ...facts, givenUrls: [larger.url] })),
-      ])
+    ? giveUpSteps(facts, 'the larger cluster', larger.url)
     : [
         step(
           'Compare them with etcdkit diff. Restore all members from the right one, with --initial-cluster, as in docs/recovery/all-members-gone.md.',
@@ -265,7 +271,7 @@ export const checkPeers: HostCheck = (facts) => {
       avoid: 'Do not let clients use both clusters meanwhile: they do not share their writes.',
     };
   return {
-    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${idle.length > 0 ? 'take part in the cluster' : 'be reached'}`,
+    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${peers.some(({ metrics }) => metrics?.hasLeader === false) ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),
     steps: [step(askOnHosts(certain))],
     avoid: 'Do not stop another member meanwhile.',

@@ -9,7 +9,14 @@ import {
 } from '../../../format/tls/extensions.ts';
 import { isForHost } from '../../../format/tls/names.ts';
 import { formatMinor, knownVersion } from '../../../store/versions.ts';
-import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
+import {
+  chainTo,
+  clientPairsOf,
+  isForClients,
+  isForServers,
+  isValidAt,
+  type PairFile,
+} from '../../certificates.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { clustersOf, hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
@@ -358,16 +365,23 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
 }
 
 /** Without a CA file, etcd trusts only the CAs of the system. */
-function unsetPeerCa(facts: HostFacts): CheckResult {
-  const { url, failure } = facts.own.peer ?? {};
-  const isSet = settingText(facts.host.settings, 'peer-trusted-ca-file') !== '';
-  if (isSet || !failure?.isAboutCertificate || !isShutOut(facts)) return undefined;
-  return {
-    summary: 'this member has no CA for its peers',
-    proof: ['peer-trusted-ca-file is not set', `${url} rejects its own certificate: ${failure.reason}`],
-    steps: [step(`Set peer-trusted-ca-file in ${settingsPlace(facts.host)}, and restart etcd.`)],
-    avoid: NO_INSECURE,
-  };
+function unsetCa(facts: HostFacts): CheckResult {
+  const { host, own, pairs, nowMs } = facts;
+  const hasClientPair = clientPairsOf(pairs, nowMs).length > 0;
+  const sides = [
+    ['peers', 'peer-trusted-ca-file', isShutOut(facts) ? own.peer?.failure : undefined],
+    ['clients', 'trusted-ca-file', hasClientPair ? (own.failure ?? own.clientFailures?.[0]) : undefined],
+  ] as const;
+  const [callers, flag, failure] =
+    sides.find(([, name, one]) => one?.isAboutCertificate && settingText(host.settings, name) === '') ?? [];
+  return (
+    failure && {
+      summary: `this member has no CA for its ${callers}`,
+      proof: [`${flag} is not set`, `etcd rejects the certificates of this host: ${failure.reason}`],
+      steps: [step(`Set ${flag} in ${settingsPlace(host)}, and restart etcd.`)],
+      avoid: NO_INSECURE,
+    }
+  );
 }
 
 function wrongSource(facts: HostFacts): CheckResult {
@@ -497,7 +511,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
   if (found.length === 0 && !hasWrongCa)
-    return unsetPeerCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
+    return unsetCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
 
   // One answer does not show which of two members has changed.
   const isTie = answers.length === 1 && found.every(({ isRejection }) => isRejection);
