@@ -413,8 +413,8 @@ test('names the path, and no loss, if the data of the member lies in another dir
     own: {},
     data: { wal: 'absent' },
     siblingMembers: [
-      { dataDir: '/other', id: 9n },
-      { dataDir: '/old', id: 1n },
+      { dataDir: '/other', id: 9n, names: [] },
+      { dataDir: '/old', id: 1n, names: [] },
     ],
   });
   assert.match(causes[0]!.summary, /name another directory/);

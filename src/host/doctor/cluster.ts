@@ -108,6 +108,19 @@ export const hasNeverHadKeys = ({ data }: HostFacts): boolean =>
 /** Returns the name of this member in its settings. */
 export const ownNameOf = ({ host }: HostFacts): string => settingText(host.settings, 'name');
 
+/** Returns the only directory nearby with the data of this single member, if its own directory has none. */
+export function misplacedDataDirOf(facts: HostFacts): string | undefined {
+  const {
+    data,
+    peers,
+    nested,
+    siblingMembers: [sibling, ...others],
+  } = facts;
+  const isEmpty = data.wal === 'absent' && data.isDatabaseMissing && !nested;
+  const isOwn = peers.length + others.length === 0 && sibling?.names.join() === ownNameOf(facts);
+  return isEmpty && isOwn ? sibling.dataDir : undefined;
+}
+
 /** Another member of this member's cluster that does not take part in it. */
 export interface Absentee {
   member: Member;

@@ -135,8 +135,8 @@ export interface HostFacts {
   copiedFrom: Member | undefined;
   nested: NestedMember | undefined;
   times: FileTimes;
-  /** The owners of the WALs in `times.newerSiblings`. */
-  siblingMembers: Array<{ dataDir: string; id: bigint | undefined }>;
+  /** The owners of the WALs in `times.newerSiblings`, and the names of all members there. */
+  siblingMembers: Array<{ dataDir: string; id: bigint | undefined; names: string[] }>;
   /** The directory in `times.olderMemberDirs` that has the highest revision of this member. */
   formerData: { memberDir: string; revision: number } | undefined;
   /** The same for `times.youngerMemberDirs`. */
@@ -369,10 +369,10 @@ function readNearby(
       .map((memberDir) => ({ memberDir, revision: summaries.get(memberDir)!.revision ?? 0 }))
       .sort((a, b) => b.revision - a.revision)[0];
   return {
-    siblingMembers: times.newerSiblings.map((dataDir) => ({
-      dataDir,
-      id: summaries.get(join(dataDir, MEMBER_DIRECTORY))?.memberId,
-    })),
+    siblingMembers: times.newerSiblings.map((dataDir) => {
+      const { memberId, schema } = summaries.get(join(dataDir, MEMBER_DIRECTORY)) ?? {};
+      return { dataDir, id: memberId, names: schema?.members.map(({ name }) => name) ?? [] };
+    }),
     formerData: own.isBootstrapped ? furthestOf(times.olderMemberDirs) : undefined,
     laterData: furthestOf(times.youngerMemberDirs.filter((path) => summaries.get(path)!.wal === 'used')),
     formerUrls: [...summaries.values()].flatMap(({ schema }) => urlsOf(schema?.members)),

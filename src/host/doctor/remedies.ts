@@ -326,7 +326,7 @@ export function replaceSteps(
       step(
         cluster && endpointsOfOthers(cluster).length >= quorumOf(cluster.members)
           ? 'The cluster still has a quorum. If several members are lost for good, replace them one at a time, as in docs/recovery/corrupt-member.md.'
-          : 'If they are lost for good, follow docs/recovery/quorum-lost.md.',
+          : 'If most members are damaged or lost for good, follow docs/recovery/quorum-lost.md.',
       ),
     ];
   }

@@ -316,3 +316,28 @@ test('takes peers that complete the handshake for running, and advises no restor
   assert.deepEqual(idsOf(causes), ['no-quorum']);
   assert.doesNotMatch(JSON.stringify(causes), /etcdkit restore/);
 });
+
+test('names the directory with the data of a single member, and does not create a mistyped one', async (t) => {
+  const causesWith = async (name: string): Promise<string[]> => {
+    const data = { wal: 'absent', isDatabaseMissing: true } as const;
+    const siblingMembers = [{ dataDir: '/old', id: 1n, names: [name] }];
+    return idsOf(diagnose(await factsOf(t, { ...DOWN, data, siblingMembers, uncreatable: ['/odl'] })).causes);
+  };
+  assert.deepEqual(
+    [await causesWith('default'), await causesWith('other')],
+    [['data-wiped'], ['permissions']],
+  );
+});
+
+test('warns a single member of a host with another CA only if that host calls it', async (t) => {
+  const url = 'https://b:2380';
+  const guessed = [
+    { url, failure: { kind: 'rejected', reason: 'TLS alert unknown ca', isAboutCertificate: true } as const },
+  ];
+  const own = { peer: { url: 'https://a:2380', members: MEMBERS.slice(0, 1) } };
+  const warnsWith = async (...callerUrls: string[]): Promise<boolean> =>
+    idsOf(
+      diagnose(await factsOf(t, { own, guessed, machine: { ...MACHINE, callerUrls } })).warnings,
+    ).includes('new-cluster');
+  assert.deepEqual([await warnsWith(url), await warnsWith()], [true, false]);
+});

@@ -5,7 +5,7 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
-import { clustersOf, knownMembersOf } from '../cluster.ts';
+import { clustersOf, knownMembersOf, misplacedDataDirOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts, type Holder } from '../machine.ts';
 import {
@@ -41,7 +41,7 @@ export const checkPermissions: HostCheck = (facts) => {
   const { host, denials } = facts;
   // With peers, the remedy for the lost data creates the directory.
   const isAlone = clustersOf(facts).length === 0 && !hasMemberOnPorts(facts.machine);
-  if (denials.length === 0 && facts.uncreatable.length > 0 && isAlone)
+  if (denials.length === 0 && facts.uncreatable.length > 0 && isAlone && !misplacedDataDirOf(facts))
     return {
       summary: 'the user of etcd may not create its directory',
       proof: facts.uncreatable.map(
@@ -134,7 +134,7 @@ export const checkAddresses: HostCheck = (facts) => {
   if (machine.unboundUrls.length === 0) return undefined;
   const update =
     knownMembersOf(facts).length > 1
-      ? ', and run etcdkit doctor again for the command that informs the other members'
+      ? ' Then run etcdkit doctor again for the command that informs the other members.'
       : '';
   return {
     summary: 'etcd listens on an address that this host does not have',
@@ -144,7 +144,7 @@ export const checkAddresses: HostCheck = (facts) => {
     ],
     steps: [
       step(
-        `If that address was this host's and is free, assign it again. Otherwise change the URLs in ${settingsPlace(host)}, issue certificates for the new address${update}.`,
+        `If that address was this host's and is free, assign it again. Otherwise change the URLs in ${settingsPlace(host)}, and issue certificates for the new address.${update}`,
       ),
     ],
     avoid: 'Do not delete the data or restore a backup: the data is not the cause.',

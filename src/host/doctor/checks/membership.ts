@@ -17,6 +17,7 @@ import {
   hasWritesOfOtherCluster,
   isJoining,
   knownMembersOf,
+  misplacedDataDirOf,
   nameOfMember,
   obstacleToReplacing,
   ownClusterOf,
@@ -127,7 +128,6 @@ const FOREIGN_REQUEST_AGE_MS_MAX = 60_000;
 export const checkNewCluster: HostCheck = (facts) => {
   const { host, data, times, formerData } = facts;
   const isLate = times.sourceChangedMs > 0 && times.walCreatedMs > times.sourceChangedMs + FIRST_START_MS_MAX;
-  if (!data.isBootstrapped) return undefined;
   const avoid = 'Do not join other members to this one, and do not let a backup of it replace an older one.';
   const revision = Math.max(1, ownRevisionOf(facts));
   const founders = absenteesOf(facts).flatMap(({ member, hasAnswered }) =>
@@ -136,7 +136,7 @@ export const checkNewCluster: HostCheck = (facts) => {
   const ahead = facts.peers.find(
     ({ url, metrics }) => founders.includes(url) && metrics && metrics.revision > revision,
   );
-  if (ahead)
+  if (ahead && data.isBootstrapped)
     return {
       summary: 'this cluster was founded empty, and one of its hosts has more data in another cluster',
       proof: [
@@ -154,11 +154,27 @@ export const checkNewCluster: HostCheck = (facts) => {
   if (knownMembersOf(facts).length > 1) return undefined;
   if (facts.nowMs - (facts.runs.at(-1)?.foreignRequestMs ?? Number.NaN) < FOREIGN_REQUEST_AGE_MS_MAX)
     return {
-      summary: 'this member has founded a cluster of its own, but another cluster still calls it',
+      summary: `this member ${data.isBootstrapped ? 'has founded a cluster of its own' : 'is alone in its cluster'}, but another cluster still calls it`,
       proof: ['it is the only member, and its log shows a call from an unknown member in the last minute'],
       steps: [...stopUnlessIntended(facts), askPeerStep(facts)],
+      // A restore is more often intended than a wipe.
+      ...(data.isBootstrapped && { avoid, isCurrent: true }),
+    };
+  const expected = [...facts.givenUrls, ...(facts.machine?.callerUrls ?? [])];
+  const strangers = [...facts.peers, ...facts.guessed].filter(
+    ({ url, failure, members }) => expected.includes(url) && failure?.isAboutCertificate && !members,
+  );
+  if (strangers.length > 0 && facts.own.peer?.members && !facts.own.peer.failure)
+    return {
+      summary: 'this member is alone, and hosts that may be its former peers reject its certificate',
+      proof: strangers.map(({ url, failure }) => `${url}: ${failure!.reason}`),
+      steps: [
+        ...stopUnlessIntended(facts),
+        step(
+          'To join their cluster, copy its CA here, and check again. After a second kubeadm init, set this host up again with kubeadm join.',
+        ),
+      ],
       avoid,
-      isCurrent: true,
     };
   if (formerData && formerData.revision > revision)
     return {
@@ -174,7 +190,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       ],
       avoid,
     };
-  if (host.kind !== 'kubeadm' || !isLate) return undefined;
+  if (host.kind !== 'kubeadm' || !isLate || !data.isBootstrapped) return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
     (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
   );
@@ -282,17 +298,18 @@ export const checkWipedData: HostCheck = (facts) => {
   if (hasMemberOnPorts(facts.machine) || isJoining(facts)) return undefined;
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
   const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
-  if (!cluster) return withoutPeers(facts);
-  const newerSibling = facts.siblingMembers.find(({ id }) => id === cluster.own!.id)?.dataDir;
+  const newerSibling = cluster
+    ? facts.siblingMembers.find(({ id }) => id === cluster.own!.id)?.dataDir
+    : misplacedDataDirOf(facts);
   if (newerSibling !== undefined)
     return {
       summary: 'the settings name another directory than the one with the data of this member',
       proof: [
         `${hostWalDirOf(host)} has no data`,
-        `${newerSibling} has the WAL of ${nameOfMember(cluster.own!)}`,
+        `${newerSibling} has the WAL of ${cluster ? nameOfMember(cluster.own!) : ownNameOf(facts)}`,
       ],
       steps: [
-        step(`Correct the path in ${settingsPlace(host)}, and start etcd again.`),
+        step(`Move that data back, or correct the path in ${settingsPlace(host)}. Then start etcd again.`),
         step(
           `If that data is old or damaged, rename ${newerSibling}/member instead, and check again`,
           doctorCommand(facts),
@@ -300,6 +317,7 @@ export const checkWipedData: HostCheck = (facts) => {
       ],
       avoid: 'Do not delete that directory.',
     };
+  if (!cluster) return withoutPeers(facts);
   const isRestored = isUnusedRestore(facts);
   return {
     summary: isRestored

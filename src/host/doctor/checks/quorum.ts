@@ -3,6 +3,7 @@ import { joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
+import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, isRancher, settingPath } from '../../host.ts';
 import { initialMembersOf } from '../../settings/launch.ts';
 import {
@@ -160,6 +161,7 @@ export const checkQuorum: HostCheck = (facts) => {
     step('Add new members one at a time.'),
   ]);
   const rival = absent.find(({ hasAnswered }) => hasAnswered)?.member;
+  const rivalRevision = facts.peers.find(({ url }) => rival?.peerUrls.includes(url))?.metrics?.revision ?? 0;
   return {
     summary: `this member reaches no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
     proof: absent.map(({ text }) => text),
@@ -167,9 +169,11 @@ export const checkQuorum: HostCheck = (facts) => {
     steps: rival
       ? [
           step(
-            `Another cluster answers in the place of ${nameOfMember(rival)}, and can make this member exit. Unless that is the result of an intended restore, stop etcd there first. ${askOnHosts(absent)}`,
+            `Another cluster answers in the place of ${nameOfMember(rival)}, and can make this member exit. Unless that is the result of an intended restore, stop etcd there first. ${askOnHosts(absent)} Then check again here.`,
           ),
-          ...(isRancher(facts.host) ? [] : giveUpSteps(facts, 'that cluster', rival.peerUrls[0]!)),
+          ...(isRancher(facts.host) || rivalRevision <= EMPTY_STORE_REVISION
+            ? []
+            : giveUpSteps(facts, `that cluster, at revision ${rivalRevision},`, rival.peerUrls[0]!)),
         ]
       : [
           step(

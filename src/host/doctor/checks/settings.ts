@@ -6,6 +6,7 @@ import {
   formatMinor,
   isSupportedVersion,
   knownVersion,
+  parseVersion,
   TRAITS,
   type Version,
 } from '../../../store/versions.ts';
@@ -213,11 +214,21 @@ export const checkSettings: HostCheck = (facts) => {
       ? changesFor(host, version)
       : undefined;
   const hints = fatal?.flatMap(({ hint }) => hint ?? []) ?? [];
+  const stored = parseVersion(facts.data.schema?.clusterVersion ?? '');
+  const rollback =
+    changes && stored && facts.version!.minor > stored.minor + 1
+      ? [
+          step(
+            `Go back to etcd ${formatMinor(stored)}, which has written the data. Upgrade one minor version at a time, as in docs/upgrade.md.`,
+          ),
+        ]
+      : undefined;
   return {
     summary: 'etcd rejects its settings',
     proof,
     steps: changes
-      ? changeSteps(facts, { text: `Use the flags of etcd ${version}`, changes }, startSteps(facts))
+      ? (rollback ??
+        changeSteps(facts, { text: `Use the flags of etcd ${version}`, changes }, startSteps(facts)))
       : [
           step(`Edit ${settingsPlace(host)}${hints.length > 0 ? `: ${hints.join('; ')}` : ''}.`),
           step('Check again', doctorCommand(facts)),

@@ -58,7 +58,8 @@ export const checkPeerUrl: HostCheck = (facts) => {
   const advertised = settingList(settings, 'initial-advertise-peer-urls');
   if (!own || !facts.isRunning) return undefined;
   const isOnlyLocal = own.peerUrls.every(isLoopback) && !advertised.some(isLoopback) && advertised.length > 0;
-  if (isAlone ? !isOnlyLocal : isReached) return undefined;
+  const hasMoved = !isReached && !own.peerUrls.some(isServed) && advertised.some(isServed);
+  if (isAlone ? !isOnlyLocal && !hasMoved : isReached) return undefined;
   const failures = silent.map(({ url, failure }) => `${url}: ${failure!.reason}`);
   if (!isAlone && own.peerUrls.some(isServed))
     return own.peerUrls.every(isSilent)
@@ -80,7 +81,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
   return {
     isWarning: isAlone,
     summary: isAlone
-      ? 'no member can join, because this one is registered at the loopback address'
+      ? `no member can join, because this one is registered at ${isOnlyLocal ? 'the loopback address' : 'its former URL'}`
       : 'the other members call this one at a URL on which it does not listen',
     proof: [
       `the cluster has ${own.peerUrls.join(', ')} for this member`,
