@@ -201,3 +201,14 @@ test('makes the registration of a peer URL without TLS conditional', { skip }, a
   await restartAfter(a, () => a.configure({ 'listen-peer-urls': url, 'initial-advertise-peer-urls': url }));
   assert.match(await printedOn(a), /# etcdkit ctl .* member update/);
 });
+
+test('saves a member without a leader, and says that it may be behind', { skip }, async (t) => {
+  const [a, b, c] = (await Site.start(t, 'kubeadm', '3.6')).nodes;
+  const save = async (file: string): Promise<string> =>
+    (await a.shell(`etcdkit snapshot save ${file}; etcdkit verify ${file}`, { ETCDKIT_ROOT: a.root })).output;
+  assert.doesNotMatch(await save('led.db'), /has no leader/);
+  a.output = '';
+  await Promise.all([b.stop(), c.stop()]);
+  await a.untilLogged(/lost leader/);
+  assert.match(await save('alone.db'), /has no leader.*GOOD/s);
+});

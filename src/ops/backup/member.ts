@@ -72,6 +72,17 @@ function probeMember(
   });
 }
 
+/** Returns whether a member reports that it has no leader. Returns false if it does not answer. */
+export async function lacksLeader(
+  server: EndpointOptions,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const status = await withClient({ ...server, fallbacks: [] }, signal, (client) =>
+    client.call('Status', {}, { timeoutMs: ANSWER_TIMEOUT_MS }),
+  ).catch(failureOfMember);
+  return 'leader' in status && status.leader === 0n;
+}
+
 /**
  * Passes `use` a connection to this very member. A load balancer can send each connection to another one, whose data
  * was not compared. Throws `backup.unhealthy` if no connection leads there.

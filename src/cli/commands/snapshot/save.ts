@@ -92,7 +92,13 @@ async function run(call: SaveCall): Promise<void> {
     if (call.flags[name])
       throw new UsageError('usage.arguments', `${flagText(name)} requires ${flagText('data-dir')}`);
   const { fetchSnapshot } = await import('../../../ops/snapshot/fetch.ts');
-  const report = await fetchSnapshot({ ...server, output }, await call.context());
+  const { lacksLeader } = await import('../../../ops/backup/member.ts');
+  const context = await call.context();
+  const report = await fetchSnapshot({ ...server, output }, context);
+  if (await lacksLeader(server, context.signal))
+    context.notice?.(
+      `${server.endpoint} has no leader, so the backup may lack the last writes of its cluster`,
+    );
   if (isSimple) writeReport(fetchText(report));
   else print({ entries: [fetchEntry(report)] });
 }
