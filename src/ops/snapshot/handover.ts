@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
-import { isFile } from '../../bytes/disk/directory.ts';
+import { isFile, isThere } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { recoverCommand } from '../../check/advice.ts';
@@ -58,8 +58,10 @@ export async function planHandover(
     throw new (report!.verdict === 'DAMAGED' ? CorruptError : ToolError)(damage.code, damage.message, {
       hint: recover,
     });
+  const plainPath = input.isUnpacked ? path.replace(/(?<=\.db)\.gz$/, '') : path;
+  const isGzipped = plainPath !== path && !isThere(plainPath);
   const isReadable =
-    report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || path.endsWith('.zip'));
+    report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || isGzipped || path.endsWith('.zip'));
   if (!isReadable || options.isRewritten) {
     const text = 'write one first, with any --until, and restore that';
     return new RefusedError(
@@ -90,7 +92,7 @@ export async function planHandover(
     return setting?.isOfUnit ? ` --${name}=${argument(setting.text)}` : '';
   }).join('');
   const joins = readRancherSetting(root, kind, 'server');
-  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(path))} --etcd-s3=false${unitFlags}${flag}`;
+  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(plainPath))} --etcd-s3=false${unitFlags}${flag}`;
   // Stopping the unit of RKE2 leaves its etcd running.
   const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
   return new RefusedError(
@@ -107,6 +109,7 @@ export async function planHandover(
             ]
           : []),
         ...tokenSteps,
+        ...(isGzipped ? [{ text: 'unpack the backup', command: `gunzip -k ${pathArgument(path)}` }] : []),
         { text: 'stop every server', command: `systemctl stop ${unit}${stopPods}` },
         { text: 'restore on this server', command: reset },
         { text: 'start this server', command: `systemctl start ${unit}` },
