@@ -8,7 +8,7 @@ import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
 import * as urls from './checks/urls.ts';
 import type { HostFacts } from './facts.ts';
-import { guardQuorum, holdSteps, step, stepsFor, wouldFoundCluster } from './remedies.ts';
+import { guardQuorum, guardStop, holdSteps, step, stepsFor, wouldFoundCluster } from './remedies.ts';
 
 /**
  * - `start`: etcd cannot start with the fault. While it still serves, the fault is only a warning.
@@ -33,6 +33,17 @@ const SETUP = [
   'wal-misplaced',
   'duplicate-member',
 ] as const;
+
+/** With these faults, only the running process has the data. The first step of their remedies saves it. */
+const UNSAVED: readonly string[] = ['data-off-volume', 'data-detached'];
+/** With these faults, a restart does harm even if etcd starts. */
+const RESTART_HAZARDS: readonly string[] = [
+  ...UNSAVED,
+  'disk-unmounted',
+  'wal-misplaced',
+  'force-new-cluster',
+  'not-loaded',
+];
 
 /** A row has the id, the effect, the check, and the ids of earlier causes of which it would be a consequence. */
 const CHECKS = [
@@ -218,13 +229,15 @@ const effectOf = (id: CauseId): Effect => CHECKS.find((row) => row[0] === id)![1
 
 function postponed(cause: Cause): Cause {
   const hasCommands = cause.steps.some((one) => one.commands.length > 0 || one.conditionalCommands);
-  const steps = [step('Remove the first cause, and run etcdkit doctor again for the commands.')];
+  const save = UNSAVED.includes(cause.id) ? cause.steps.slice(0, 1) : [];
+  const steps = [...save, step('Remove the first cause, and run etcdkit doctor again for the commands.')];
   return hasCommands ? { ...cause, steps } : cause;
 }
 
 function runChecks(facts: HostFacts): Diagnosis {
   const found: Omit<Diagnosis, 'verdict'> = { causes: [], warnings: [], notChecked: [] };
   const { causes, warnings } = found;
+  const hazards: Array<Pick<Cause, 'id' | 'summary'>> = [];
   const serves = facts.own.health?.isHealthy === true || facts.own.metrics?.hasLeader === true;
   for (const [id, effect, check, ...explainers] of CHECKS) {
     // A warning hides only other warnings.
@@ -239,6 +252,8 @@ function runChecks(facts: HostFacts): Diagnosis {
       const isLatent = effect === 'start' ? serves && !isCurrent : isUnloaded(facts, id, check);
       const summary = isLatent ? `etcd may fail at its next start: ${fault.summary}` : fault.summary;
       const isHarmless = isWarning || isLatent || (effect === 'warning' && !isCurrent);
+      if (isLatent || RESTART_HAZARDS.includes(id) || (id === 'tls-file' && serves))
+        hazards.push({ id, summary: fault.summary });
       (isHarmless ? warnings : causes).push({
         id,
         ...fault,
@@ -249,6 +264,12 @@ function runChecks(facts: HostFacts): Diagnosis {
     }
     // Without a manifest, the other checks have no settings.
     if (id === 'manifest-invalid' && result) break;
+  }
+  // A member that is to be replaced must stop in any case.
+  for (const one of [...causes, ...warnings].filter(({ id }) => facts.isRunning && !isReplaced(id))) {
+    const others = hazards.filter(({ id }) => id !== one.id).map(({ summary }) => summary);
+    const condition = `A restart of etcd is not safe yet: ${others.join('; ')}. Deal with that first, by hand if need be.`;
+    if (others.length > 0) one.steps = guardStop(facts, one.steps, condition);
   }
   const verdict = causes.length > 0 ? 'CAUSE FOUND' : facts.own.health?.isHealthy ? 'HEALTHY' : 'UNDECIDED';
   return { verdict, ...found };

@@ -139,7 +139,7 @@ export interface HostFacts {
   siblingMembers: Array<{ dataDir: string; id: bigint | undefined; names: string[] }>;
   /** The directory in `times.olderMemberDirs` that has the highest revision of this member. */
   formerData: { memberDir: string; revision: number } | undefined;
-  /** The same for `times.youngerMemberDirs`. */
+  /** The same for the directories on which it has run since this one was created. */
   laterData?: HostFacts['formerData'];
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
@@ -368,13 +368,20 @@ function readNearby(
       .filter((path) => isOwn(summaries.get(path)!))
       .map((memberDir) => ({ memberDir, revision: summaries.get(memberDir)!.revision ?? 0 }))
       .sort((a, b) => b.revision - a.revision)[0];
+  // A member that was copied while it ran goes on in its original.
+  const isOriginal = (path: string): boolean =>
+    !times.olderMemberDirs.includes(path) &&
+    (['memberId', 'clusterId', 'isBootstrapped'] as const).every(
+      (key) => summaries.get(path)![key] === own[key],
+    );
+  const later = [...times.youngerMemberDirs, ...times.nearbyMemberDirs.filter(isOriginal)];
   return {
     siblingMembers: times.newerSiblings.map((dataDir) => {
       const { memberId, schema } = summaries.get(join(dataDir, MEMBER_DIRECTORY)) ?? {};
       return { dataDir, id: memberId, names: schema?.members.map(({ name }) => name) ?? [] };
     }),
     formerData: own.isBootstrapped ? furthestOf(times.olderMemberDirs) : undefined,
-    laterData: furthestOf(times.youngerMemberDirs.filter((path) => summaries.get(path)!.wal === 'used')),
+    laterData: furthestOf(later.filter((path) => summaries.get(path)!.wal === 'used')),
     formerUrls: [...summaries.values()].flatMap(({ schema }) => urlsOf(schema?.members)),
   };
 }

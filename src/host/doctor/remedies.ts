@@ -178,13 +178,24 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   return [conditionalStep(text, ...(facts.host.service?.start ?? []))];
 }
 
-/** Makes the steps conditional from the one that stops etcd, if a cluster with keys would stop with it. */
+/** Makes the steps conditional from the one that can end etcd. The kubelet may run any of several manifests. */
+export function guardStop({ host }: HostFacts, steps: RemedyStep[], condition: string): RemedyStep[] {
+  const others = host.manifestFault?.kind === 'doubled' ? host.manifestFault.others : [];
+  const stops = (command: string): boolean =>
+    command === host.service?.stop[0] ||
+    others.some((path) => command.startsWith(`mv ${pathArgument(path)} `));
+  const at = steps.findIndex(({ commands, conditionalCommands = [] }) =>
+    [...commands, ...conditionalCommands].some(stops),
+  );
+  return at < 0 ? steps : [...steps.slice(0, at), ...underCondition(condition, steps.slice(at))];
+}
+
+/** Makes a stop conditional if a cluster with keys would stop with this member. */
 export function guardQuorum(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
-  const at = steps.findIndex(({ commands }) => commands.some((one) => one === facts.host.service?.stop[0]));
-  if (at < 0 || !hasBareQuorum(facts) || ownRevisionOf(facts) <= EMPTY_STORE_REVISION) return steps;
+  if (!hasBareQuorum(facts) || ownRevisionOf(facts) <= EMPTY_STORE_REVISION) return steps;
   const condition =
     'The cluster has no quorum without this member. First repair or add another member, and check again. Go on only to accept an outage.';
-  return [...steps.slice(0, at), ...underCondition(condition, steps.slice(at))];
+  return guardStop(facts, steps, condition);
 }
 
 /** Turns the commands that would act on this machine into text, if the files are those of another one. */

@@ -73,7 +73,7 @@ function probeMember(
 }
 
 /** Returns whether a member reports that it has no leader. Returns false if it does not answer. */
-export async function lacksLeader(
+export async function reportsNoLeader(
   server: EndpointOptions,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {

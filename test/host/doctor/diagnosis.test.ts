@@ -341,3 +341,24 @@ test('warns a single member of a host with another CA only if that host calls it
     ).includes('new-cluster');
   assert.deepEqual([await warnsWith(url), await warnsWith()], [true, false]);
 });
+
+test('ends a running etcd only under a condition while another fault makes its restart unsafe', async (t) => {
+  const own = { metrics: METRICS, peer: { url: '', members: MEMBERS.slice(0, 1) } };
+  const movesWith = async (files: Record<string, string>, machine = {}): Promise<boolean> => {
+    const host = findHost({ root: hostTree(t, files) });
+    const facts = await factsOf(t, { host, own, data: { wal: 'used' }, machine: { ...MACHINE, ...machine } });
+    const { causes, warnings } = diagnose(facts);
+    return [...causes, ...warnings].some((one) => /^mv /m.test(commandsOf(one)));
+  };
+  const copy = { [`${MANIFEST}.bak`]: pod()[MANIFEST]! };
+  const forced = pod('--force-new-cluster');
+  assert.equal(await movesWith({ ...pod(), ...copy }), true);
+  assert.equal(await movesWith(forced), true);
+  assert.equal(await movesWith({ ...forced, ...copy }), false);
+  assert.equal(await movesWith({ ...pod('--quota-backend-bytes=8GB'), ...copy }), false);
+  assert.equal(
+    await movesWith({ ...pod(), ...copy }, { detached: [{ part: 'WAL', isDeleted: true }] }),
+    false,
+  );
+  assert.equal(await movesWith(forced, { unboundUrls: ['http://192.0.2.1:2380'] }), false);
+});

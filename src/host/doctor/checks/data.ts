@@ -399,7 +399,10 @@ function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
       : [];
   const absent = joinWithAnd(absenteesOf(facts).map(({ member }) => nameOfMember(member)));
   const steps = [
-    step('Shrink the databases. Each member pauses meanwhile', defrag),
+    step(
+      `Shrink the databases. Each member pauses meanwhile, and needs up to ${humanizeBytes(metrics.sizeBytes)} of free disk`,
+      defrag,
+    ),
     ...learners.map((one) =>
       step(
         `The learner ${nameOfMember(one)} rejects that request. On its host, stop etcd, run etcdkit defrag --data-dir with its data directory, and start etcd.`,

@@ -215,7 +215,7 @@ export const checkOldData: HostCheck = (facts) => {
     summary: 'this member has later data in another directory',
     proof: [
       `${laterData.memberDir} has revision ${laterData.revision} of this member`,
-      `${dataDirOf(host)} was begun earlier, and is at revision ${revision}`,
+      `${dataDirOf(host)} is only at revision ${revision}`,
     ],
     steps: [step(`Unless that is intended, stop etcd, and correct the path in ${settingsPlace(host)}.`)],
     avoid: 'Do not delete either directory: each can have writes that the other lacks.',

@@ -27,7 +27,6 @@ import {
   ctlCommand,
   isForced,
   doctorCommand,
-  restartSteps,
   settingsPlace,
   startSteps,
   step,
@@ -69,6 +68,17 @@ export const checkDoubledManifest: HostCheck = (facts) => {
   const rename =
     usual &&
     step('Give it the name that kubeadm expects', `mv ${pathArgument(source)} ${pathArgument(usual)}`);
+  const [stop, ...wait] = facts.host.service!.stop;
+  // One command moves all of them, so that the kubelet does not start the kept one meanwhile.
+  const keep = facts.isRunning
+    ? [
+        step(`Keep only ${basename(source)}. The kubelet may then restart etcd`, ...moves),
+        ...(rename ? [rename] : []),
+      ]
+    : [
+        step(`Stop etcd, and keep only ${basename(source)}`, [...moves, stop].join(' && '), ...wait),
+        ...startSteps(facts),
+      ];
   return {
     summary: 'the kubelet has several manifests of etcd',
     proof: [
@@ -76,11 +86,7 @@ export const checkDoubledManifest: HostCheck = (facts) => {
       'the kubelet loads every file in that directory whose name does not start with a dot',
     ],
     steps: fault.isCertain
-      ? [
-          step(`Keep only ${basename(source)}`, ...moves),
-          ...(facts.isRunning ? [] : restartSteps(facts)),
-          ...(rename && facts.isRunning ? [rename] : []),
-        ]
+      ? keep
       : [
           step(
             'They use different data directories. Keep the one with the current data, and move the others out of that directory. etcdkit compare shows which data is newer.',
