@@ -58,6 +58,8 @@ export interface Host {
   account: Account | undefined;
   /** A directory that systemd gives to that user, with its content, if it has another owner. */
   stateDirectory?: string | undefined;
+  /** Whether the service can create further directories before it starts etcd. */
+  mayCreateDirectories?: boolean;
   /** Files that systemd reads as root, and passes to etcd. */
   credentialFiles?: readonly string[];
   clients: ClientFiles[];

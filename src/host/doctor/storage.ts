@@ -115,10 +115,11 @@ export function findUncreatable(host: Host): string[] {
 
 /** Returns the absent files in `log-outputs` that etcd cannot create. Only its rotation creates their directories. */
 export function findUncreatableLogs(host: Host): string[] {
-  const { account, settings } = host;
-  if (isSwitchedOn(settings, 'enable-log-rotation')) return [];
+  const { account, settings, view, root } = host;
+  const volumes = view.mounts.map(({ outside }) => root.resolve(outside));
+  if (host.mayCreateDirectories || isSwitchedOn(settings, 'enable-log-rotation')) return [];
   return logPathsOf(host).filter((path) => {
-    if (accessError(path, constants.F_OK) !== 'ENOENT') return false;
+    if (accessError(path, constants.F_OK) !== 'ENOENT' || volumes.includes(dirname(path))) return false;
     const parent = statIfVisible(dirname(path));
     return (
       !parent ||

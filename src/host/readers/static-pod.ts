@@ -1,8 +1,8 @@
 /** Reads etcd from the static pod of kubeadm. The kubelet loads every file of its directory without a leading dot. */
-import { lstatSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, join, posix } from 'node:path';
-import { isFile, isThere } from '../../bytes/disk/directory.ts';
+import { entryAt, isDirectory, isFile, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
@@ -183,7 +183,7 @@ function listStopDirectories(root: Root): string[] {
   return STOP_DIRECTORIES.flatMap((directory) => [
     directory,
     ...root.list(directory).flatMap((name) => (STOP_FOLDER.test(name) ? posix.join(directory, name) : [])),
-  ]);
+  ]).filter((path) => isDirectory(root.resolve(path)));
 }
 
 /** Returns the static pod whose manifest has left its directory, unless the API server uses another etcd. */
@@ -199,8 +199,8 @@ export function readStoppedPod(root: Root): Host[] {
     return servers?.some((url) => names.includes(hostOfUrl(url))) ?? true;
   };
   const changedMs = (path: string): number => statSync(root.resolve(path)).ctimeMs;
-  const ownerOf = (path: string): number =>
-    lstatSync(join(root.resolve(posix.dirname(path)), basename(path))).uid;
+  const ownerOf = (path: string): number | undefined =>
+    entryAt(join(root.resolve(posix.dirname(path)), basename(path)))?.uid;
   const isTrusted = (path: string): boolean => ownerOf(path) === ownerOf(KUBERNETES);
   // Any user can write to /tmp, and the kubelet would run that file as root.
   const moved = (isThere(root.resolve(KUBERNETES)) ? listStopDirectories(root) : [])

@@ -182,6 +182,7 @@ function readUnit(root: Root, name: string): Host | undefined {
         ? undefined
         : root.account(last('User')!, last('Group'), groups),
     credentialFiles: [...credentials.values()].flatMap((path) => (path ? localPathIn(view, path) : [])),
+    mayCreateDirectories: ['LogsDirectory', 'RuntimeDirectory', 'ExecStartPre'].some(last),
     stateDirectory: stateDirectory && root.resolve(`/var/lib/${stateDirectory}`),
     clients: [
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),

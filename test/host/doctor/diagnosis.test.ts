@@ -225,8 +225,13 @@ test(
   'finds the manifest in a renamed directory',
   { skip: process.getuid?.() !== 0 && 'needs root' },
   async (t) => {
-    const { causes } = await examine(t, { 'etc/kubernetes/manifests.bak/etcd.yaml': pod()[MANIFEST]! });
-    assert.deepEqual(idsOf(causes), ['manifest-moved']);
+    for (const folder of ['etc/kubernetes/manifests.bak', 'root/m']) {
+      const { causes } = await examine(t, {
+        'etc/kubernetes/admin.conf': '',
+        [`${folder}/etcd.yaml`]: pod()[MANIFEST]!,
+      });
+      assert.deepEqual(idsOf(causes), ['manifest-moved']);
+    }
   },
 );
 
@@ -361,4 +366,10 @@ test('ends a running etcd only under a condition while another fault makes its r
     false,
   );
   assert.equal(await movesWith(forced, { unboundUrls: ['http://192.0.2.1:2380'] }), false);
+});
+
+test('accepts a missing directory of the log that systemd creates', async (t) => {
+  const dropIn = { 'etc/systemd/system/etcd.service.d/log.conf': '[Service]\nLogsDirectory=etcd\n' };
+  const { causes } = await examine(t, { ...unit('ETCD_LOG_OUTPUTS=/var/log/etcd/etcd.log'), ...dropIn });
+  assert.deepEqual(causes, []);
 });

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
@@ -18,6 +19,7 @@ const backupWith = (key: string): Uint8Array => sealed(buildDatabase({ records: 
 interface Case {
   token?: string;
   backup?: Uint8Array;
+  name?: string;
   target?: (server: string) => RestoreTarget;
   environment?: Record<string, string>;
   /** The files of a host on which the server has never run. */
@@ -36,20 +38,22 @@ for (const kind of ['k3s', 'rke2']) {
     const {
       token = `K10abc::server:${PASSWORD}\n`,
       backup = backupWith(`/bootstrap/${HASH}`),
+      name = 'b.db',
       environment = {},
     } = given;
     const root = hostTree(t, {
       ...(given.files ?? { [`${server}/db/etcd/config`]: 'name: a', [`${server}/token`]: token }),
-      'b.db': backup,
+      [name]: backup,
     });
     const target = given.target?.(join(root, server)) ?? { allMembers: 'out' };
-    return await prepareHost(join(root, 'b.db'), { root, target, environment }, plainContext()).then(
+    return await prepareHost(join(root, name), { root, target, environment }, plainContext()).then(
       () => 'restores',
       (error: unknown) => {
         assert.ok(error instanceof ToolError);
         assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
         const parts = {
-          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db`,
+          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db `,
+          ', unpacking': `gunzip -k ${root}/b.db.gz`,
           ', edit': 'remove the setting server',
           ', identity': ' --config=/c.yaml --node-ip=10.0.0.5',
           ', flag': `--token="$${variable}"`,
@@ -63,6 +67,11 @@ for (const kind of ['k3s', 'rke2']) {
 
   const CASES: ReadonlyArray<[title: string, Case, outcome: string]> = [
     ['the right token', {}, 'restore.handover with reset'],
+    [
+      'a gzipped backup',
+      { name: 'b.db.gz', backup: gzipSync(backupWith(`/bootstrap/${HASH}`)) },
+      'restore.handover with reset, unpacking',
+    ],
     [
       'a target in its directory',
       { target: (server) => ({ dataDir: join(server, 'db/etcd') }) },

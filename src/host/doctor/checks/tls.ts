@@ -9,14 +9,7 @@ import {
 } from '../../../format/tls/extensions.ts';
 import { isForHost } from '../../../format/tls/names.ts';
 import { formatMinor, knownVersion } from '../../../store/versions.ts';
-import {
-  chainTo,
-  clientPairsOf,
-  isForClients,
-  isForServers,
-  isValidAt,
-  type PairFile,
-} from '../../certificates.ts';
+import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { clustersOf, hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
@@ -366,8 +359,11 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
 
 /** Without a CA file, etcd trusts only the CAs of the system. */
 function unsetCa(facts: HostFacts): CheckResult {
-  const { host, own, pairs, nowMs } = facts;
-  const hasClientPair = clientPairsOf(pairs, nowMs).length > 0;
+  const { host, own, pairs, peers } = facts;
+  // The real clients may have a CA of the system, so the rejection of a pair that no client uses proves nothing.
+  const hasClientPair =
+    pairs.some(({ role, pem }) => pem && (role === 'operator' || role === 'API server')) ||
+    peers.some(({ metrics }) => metrics);
   const sides = [
     ['peers', 'peer-trusted-ca-file', isShutOut(facts) ? own.peer?.failure : undefined],
     ['clients', 'trusted-ca-file', hasClientPair ? (own.failure ?? own.clientFailures?.[0]) : undefined],
