@@ -31,7 +31,10 @@ export class Root {
   /** Whether these are the files of another machine. The processes and addresses here then say nothing about them. */
   get isForeign(): boolean {
     const id = this.read(MACHINE_ID)?.trim();
-    return Boolean(id) && id !== readIfThere(MACHINE_ID)?.trim();
+    if (id === undefined || this.path === '/') return false;
+    // Clones of an image can share their id, but only a running system has entries in /proc.
+    const isAtRest = isDirectory(this.resolve('/proc')) && this.list('/proc').length === 0;
+    return isAtRest || id !== (readIfThere(MACHINE_ID)?.trim() ?? '');
   }
 
   /** Returns the path on this machine for an absolute path of the host. The result is its own resolution. */

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { symlinkSync } from 'node:fs';
+import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { hostConnectionOf } from '../../src/host/certificates.ts';
 import { findHost } from '../../src/host/find.ts';
 import { dataDirOf, type Host } from '../../src/host/host.ts';
+import { Root } from '../../src/host/root.ts';
 import { settingText } from '../../src/host/settings/launch.ts';
 import { launchErrorsOf } from '../../src/host/settings/launch-errors.ts';
 import { judgeSettings } from '../../src/host/settings/version-check.ts';
@@ -267,4 +268,11 @@ test('finds k3s below the data-dir of its configuration or its unit, and not its
   const nameIn = (more = {}): string | undefined =>
     findHost({ root: hostTree(t, { ...files, ...more }) }).settings.values.get('name')?.text;
   assert.deepEqual([nameIn(), nameIn(unit)], ['a', 'b']);
+});
+
+test('takes a mounted disk for another machine, even with the id of this one', (t) => {
+  const root = hostTree(t, { 'etc/machine-id': new Root().read('/etc/machine-id') ?? '' });
+  assert.equal(new Root(root).isForeign, false);
+  mkdirSync(join(root, 'proc'));
+  assert.equal(new Root(root).isForeign, true);
 });

@@ -181,7 +181,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       summary: 'this member has founded a new cluster, although its former data lies in another directory',
       proof: [
         `${formerData.memberDir} has revision ${formerData.revision} of this member`,
-        `${dataDirOf(host)} was begun later, and is at revision ${revision}`,
+        `${dataDirOf(host)}/member was begun later, and is at revision ${revision}`,
       ],
       steps: [
         step(

@@ -43,7 +43,7 @@ export const checkManifest: HostCheck = ({ host: { manifestFault: fault, source 
   if (fault?.kind !== 'invalid' && fault?.kind !== 'missing') return undefined;
   const isMissing = fault.kind === 'missing';
   return {
-    summary: isMissing ? 'the manifest of etcd is missing' : 'the kubelet cannot use the manifest of etcd',
+    summary: isMissing ? 'the manifest of etcd is missing' : 'the manifest of etcd has an error',
     proof: [
       isMissing
         ? `${source} does not exist, but the API server uses an etcd on this host`

@@ -30,7 +30,7 @@ const isIdle = (pair: PairFile, facts: HostFacts): boolean =>
 
 const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
   step(
-    `Copy ${files} from ${hasPeers(facts) ? 'another member' : 'a backup of this host, or from a client'}.`,
+    `Copy ${files} from ${hasPeers(facts) ? 'another member' : 'a backup of this host, or from a client'}. If the path is wrong, correct it in ${settingsPlace(facts.host)} instead.`,
   );
 
 const NO_INSECURE = 'Do not turn the verification off: any host could then read and change the data.';
