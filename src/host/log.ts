@@ -34,8 +34,9 @@ const SIGNAL = /received signal; shutting down|received \w+ signal, shutting dow
 const FATAL =
   /"level":"(?:fatal|panic)"|level=fatal|failed to verify flags|result 'oom-kill'|code=killed, status=9\/KILL|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
 const FOREIGN_REQUEST = /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster/;
-/** etcd warns of the mode of its directory at every start. */
-const ERROR = /"level":"(?:error|warn)"(?!.*check file permission).*"error":"|level=error| E \| /;
+/** A sound etcd also warns of the mode of its directory, and of its storage version. */
+const ERROR =
+  /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version)).*"error":"|level=error| E \| /;
 
 /** Returns the last runs, oldest first. The list is empty if there is no log. */
 export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun[]> {

@@ -348,6 +348,9 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const known = [
     ...(checked?.damageCount === 0 ? ['its database and its WAL pass the full check'] : []),
     ...(data.wal === 'absent' ? ['it has no WAL'] : []),
+    ...(data.wal === 'absent' && facts.host.root.isForeign
+      ? [`its data may be on a file system that is not mounted below ${facts.host.root.path}`]
+      : []),
     ...facts.siblingMembers.map(
       ({ dataDir }) => `${dataDir} has later data, but the settings do not name it`,
     ),

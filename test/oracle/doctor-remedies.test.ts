@@ -14,7 +14,14 @@ import { test } from 'node:test';
 import { Authority } from '../support/authority.ts';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
-import { assertNoAlarm, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
+import {
+  assertNoAlarm,
+  doctorOf,
+  examine,
+  printedOn,
+  runAsPrinted,
+  withConditionsMet,
+} from './doctor-runs.ts';
 import { databaseOf, overwrite, wipe } from './host-faults.ts';
 import { type Node, PKI, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
@@ -211,4 +218,17 @@ test('saves a member without a leader, and says that it may be behind', { skip }
   await Promise.all([b.stop(), c.stop()]);
   await a.untilLogged(/lost leader/);
   assert.match(await save('alone.db'), /has no leader.*GOOD/s);
+});
+
+test('renews the peer certificate of a wiped first node before it joins', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b] = site.nodes;
+  await a.issue('peer', { from: -2, until: -1 });
+  await restartAfter(a, () => wipe(a));
+  for (const cause of [/^CAUSE FOUND: a certificate has expired/, /^CAUSE FOUND: .* another cluster/]) {
+    const { stdout } = await a.shell(`${doctorOf(a)} --peer ${b.peerUrl}`);
+    assert.match(stdout, cause);
+    await runAsPrinted(a, stdout.split(/^(?:ALSO|WARNING)/m)[0]!);
+  }
+  await site.assertHealthy();
 });

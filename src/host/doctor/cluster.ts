@@ -91,7 +91,9 @@ export function knownMembersOf(facts: HostFacts): Member[] {
   return facts.own.peer?.members ?? ownClusterOf(facts)?.members ?? facts.data.schema?.members ?? [];
 }
 
+/** Returns whether this host needs its peer certificate, in its own cluster or in one that lists it. */
 export function hasPeers(facts: HostFacts): boolean {
+  if (clustersOf(facts).some(({ own }) => own)) return true;
   const members = knownMembersOf(facts);
   return members.length > 0 ? members.length > 1 : initialMembersOf(facts.host.settings).size > 1;
 }
@@ -291,7 +293,7 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
 }
 
 /** Returns whether the data is of another cluster. Without a WAL, only the members in the database show that. */
-function isOfOtherCluster({ data }: HostFacts, cluster: ClusterView): boolean {
+export function isOfOtherCluster({ data }: HostFacts, cluster: ClusterView): boolean {
   if (data.clusterId !== undefined) return data.clusterId !== cluster.id || cluster.hasOtherHistory;
   const stored = data.schema?.members ?? [];
   return stored.length > 0 && cluster.peers.some(({ member }) => stored.every(({ id }) => id !== member!.id));

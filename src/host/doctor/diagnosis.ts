@@ -45,6 +45,15 @@ const RESTART_HAZARDS: readonly string[] = [
   'not-loaded',
 ];
 
+/** The obstacles to a start that remain after a replacement. */
+const JOIN_OBSTACLES: readonly string[] = [
+  'binary-too-old',
+  'bad-setting',
+  'address-changed',
+  'port-in-use',
+  ...TLS_FILES,
+];
+
 /** A row has the id, the effect, the check, and the ids of earlier causes of which it would be a consequence. */
 const CHECKS = [
   ['manifest-invalid', 'cause', settings.checkManifest],
@@ -265,9 +274,10 @@ function runChecks(facts: HostFacts): Diagnosis {
     // Without a manifest, the other checks have no settings.
     if (id === 'manifest-invalid' && result) break;
   }
-  // A member that is to be replaced must stop in any case.
-  for (const one of [...causes, ...warnings].filter(({ id }) => facts.isRunning && !isReplaced(id))) {
-    const others = hazards.filter(({ id }) => id !== one.id).map(({ summary }) => summary);
+  for (const one of facts.isRunning ? [...causes, ...warnings] : []) {
+    const others = hazards
+      .filter(({ id }) => id !== one.id && (!isReplaced(one.id) || JOIN_OBSTACLES.includes(id)))
+      .map(({ summary }) => summary);
     const condition = `A restart of etcd is not safe yet: ${others.join('; ')}. Deal with that first, by hand if need be.`;
     if (others.length > 0) one.steps = guardStop(facts, one.steps, condition);
   }

@@ -26,6 +26,8 @@ import {
   hasStarted,
   hasWritesOfOtherCluster,
   isLeaderDisputed,
+  isOfOtherCluster,
+  knownMembersOf,
   mayBeFoundedEmpty,
   nameOfMember,
   obstacleToReplacing,
@@ -319,7 +321,12 @@ export function replaceSteps(
   const namesake = cluster && urlOfNamesake(facts, cluster);
   if (namesake !== undefined) return [step(`Leave that member in the cluster: it runs at ${namesake}.`)];
   const later = cluster && evidenceOfLaterWrites(facts, cluster);
-  if (later !== undefined && obstacleToReplacing(cluster) !== undefined) {
+  // The revision of a member that was restored without the others can be a mere bump.
+  const mayBeBump =
+    cluster &&
+    isOfOtherCluster(facts, cluster) &&
+    (knownMembersOf(facts).length === 1 || isUnusedRestore(facts));
+  if (later !== undefined && !mayBeBump) {
     return [
       step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
       step(

@@ -81,11 +81,6 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
     if (program === 'etcd' && pod!.apiVersion !== 'v1') return 'its apiVersion is not v1';
     const words = [...(container.command?.slice(1) ?? []), ...(container.args ?? [])];
     if (words.some((word) => typeof word !== 'string')) return 'an argument of its container is not a text';
-    // YAML appends such a line to the argument above it.
-    const folded = words
-      .map((word) => /^--[\w-]+(?:-file|-dir|-urls)=\S* - (--[\w-]+)/.exec(word)?.[1])
-      .find(Boolean);
-    if (folded) return `the line of ${folded} is indented too far`;
     const names = new Set(pod!.spec!.volumes?.map(({ name }) => name));
     const dangling = container.volumeMounts?.find(({ name }) => !names.has(name));
     if (dangling) return `the mount at ${dangling.mountPath} names a volume that the pod lacks`;

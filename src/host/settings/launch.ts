@@ -120,6 +120,9 @@ function parseFlags(args: readonly string[], errors: string[]): Map<string, stri
       continue;
     }
     previous = `--${name}`;
+    // YAML appends such a line of a manifest to the argument above it.
+    const folded = /^--[\w-]+(?:-file|-dir|-urls)=\S* - (--[\w-]+)/.exec(word)?.[1];
+    if (folded) errors.push(`the line of ${folded} is indented too far`);
     const takesValue = isServeFlag(name) ? SERVE_FLAGS[name].kind !== 'boolean' : !rest[0]?.startsWith('-');
     if (value === undefined && takesValue && rest.length === 0 && isServeFlag(name))
       errors.push(`${previous} has no value`);

@@ -373,3 +373,17 @@ test('accepts a missing directory of the log that systemd creates', async (t) =>
   const { causes } = await examine(t, { ...unit('ETCD_LOG_OUTPUTS=/var/log/etcd/etcd.log'), ...dropIn });
   assert.deepEqual(causes, []);
 });
+
+test('names another member that exceeds its quota', async (t) => {
+  const full = (peer: Peer): Peer => ({ ...peer, metrics: { ...peer.metrics!, sizeBytes: 10 } });
+  const { causes } = await diagnoseCluster(t, full, { hasLeader: true });
+  assert.deepEqual(idsOf(causes), ['nospace']);
+  assert.match(causes[0]!.proof.join(), /the database of b/);
+});
+
+test('saves the data of an etcd that a folded line has moved off its volume', async (t) => {
+  const host = findHost({ root: hostTree(t, pod('--data-dir=/var/lib/etcd\n      - --name=a')) });
+  const [cause] = diagnose(await factsOf(t, { host })).causes;
+  assert.match(cause!.proof.join(), /indented too far/);
+  assert.match(commandsOf(cause), /snapshot save/);
+});

@@ -11,6 +11,7 @@ import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { formatMinor } from '../../../store/versions.ts';
 import { hostConnectionOf } from '../../certificates.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
+import { parseGoInteger } from '../../settings/launch-errors.ts';
 import { settingText } from '../../settings/launch.ts';
 import {
   absenteesOf,
@@ -364,14 +365,27 @@ export const checkDivergence: HostCheck = (facts) => {
   };
 };
 
-function usageOf({ own, data, host }: HostFacts): { sizeBytes: number; quotaBytes: number; line: string } {
-  const sizeBytes = own.metrics?.sizeBytes ?? data.sizeBytes ?? 0;
-  const quotaBytes =
-    own.metrics?.quotaBytes || Number(settingText(host.settings, 'quota-backend-bytes')) || DEFAULT_QUOTA;
+/** Returns the usage of the member that is nearest to its quota. Any member can raise the alarm for all. */
+function usageOf(facts: HostFacts): { sizeBytes: number; quotaBytes: number; line: string } {
+  const { own, data, host } = facts;
+  const quota = parseGoInteger(settingText(host.settings, 'quota-backend-bytes'));
+  const all = [
+    {
+      whose: '',
+      sizeBytes: own.metrics?.sizeBytes ?? data.sizeBytes ?? 0,
+      quotaBytes: own.metrics?.quotaBytes || quota || DEFAULT_QUOTA,
+    },
+    ...(ownClusterOf(facts)?.peers ?? []).flatMap(({ member, metrics }) =>
+      metrics?.quotaBytes ? { ...metrics, whose: ` of ${nameOfMember(member!)}` } : [],
+    ),
+  ];
+  const { whose, sizeBytes, quotaBytes } = all.sort(
+    (a, b) => b.sizeBytes / b.quotaBytes - a.sizeBytes / a.quotaBytes,
+  )[0]!;
   return {
     sizeBytes,
     quotaBytes,
-    line: `the database has ${humanizeBytes(sizeBytes)}, and the quota is ${humanizeBytes(quotaBytes)}`,
+    line: `the database${whose} has ${humanizeBytes(sizeBytes)}, and the quota is ${humanizeBytes(quotaBytes)}`,
   };
 }
 
@@ -431,7 +445,7 @@ function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
 
 const growStep = ({ host }: HostFacts): RemedyStep =>
   step(
-    `If it stays large, delete keys or raise quota-backend-bytes in ${settingsPlace(host)}. See docs/recovery/nospace.md.`,
+    `If it stays large, delete keys or raise quota-backend-bytes on every member, here in ${settingsPlace(host)}. See docs/recovery/nospace.md.`,
   );
 
 export const checkQuotaAlarm: HostCheck = (facts) => {

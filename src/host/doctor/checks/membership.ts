@@ -190,10 +190,16 @@ export const checkNewCluster: HostCheck = (facts) => {
       ],
       avoid,
     };
-  if (host.kind !== 'kubeadm' || !isLate || !data.isBootstrapped) return undefined;
+  if (host.kind !== 'kubeadm' || !data.isBootstrapped) return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
     (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
   );
+  if (!isLate)
+    return facts.isRunning && times.walCreatedMs > 0
+      ? notChecked(
+          `this member began empty at ${founded}; if its cluster is older, its data was lost, so stop it`,
+        )
+      : undefined;
   return {
     summary: 'this member has probably lost its data, and has founded an empty cluster',
     proof: [`its WAL was created at ${founded}, but ${host.source} has not changed since ${changed}`],

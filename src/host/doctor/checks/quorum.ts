@@ -260,7 +260,9 @@ export const checkPeers: HostCheck = (facts) => {
       member: member!,
       text: `${nameOfMember(member!)} answers, but ${metrics ? 'has no leader' : 'not on its client port'}`,
     }));
-  const certain = [...absent.filter(({ isCertain }) => isCertain), ...idle];
+  const isUnheard = ({ member }: Absentee): boolean =>
+    facts.wasStalled && facts.own.metrics?.activePeerIds?.includes(member.id) === true;
+  const certain = [...absent.filter((one) => one.isCertain && !isUnheard(one)), ...idle];
   if (certain.length === 0)
     return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
   const foreign = absent.filter(({ hasAnswered }) => hasAnswered);

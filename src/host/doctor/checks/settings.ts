@@ -172,14 +172,17 @@ export const checkDataVolume: HostCheck = (facts) => {
   const mayRun = facts.isRunning || (facts.machine?.portHolders.length ?? 0) > 0;
   // A mistyped flag may be meant as data-dir. etcd exits at it, and never uses the default.
   const isUnset = !facts.host.settings.values.has('data-dir');
+  const { errors } = facts.host.settings;
   if (!mayRun && isUnset && 'proof' in (checkSettings(facts) ?? {})) return undefined;
   const save = `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`;
   return {
     summary: 'etcd keeps its data in its container, which is new at each start',
-    proof,
+    proof: [...proof, ...errors],
     steps: [
       ...(mayRun ? [step('If clients have written to it, save a backup while it still runs', save)] : []),
-      step(`Edit ${settingsPlace(facts.host)}: give that path a hostPath volume with the wanted data.`),
+      step(
+        `Edit ${settingsPlace(facts.host)}: correct that path, or give it a hostPath volume with the wanted data.`,
+      ),
       step('Check again', doctorCommand(facts)),
     ],
     avoid: mayRun
@@ -230,7 +233,7 @@ export const checkSettings: HostCheck = (facts) => {
         ]
       : undefined;
   return {
-    summary: 'etcd rejects its settings',
+    summary: facts.isRunning ? 'its settings have an error' : 'etcd rejects its settings',
     proof,
     steps: changes
       ? (rollback ??
