@@ -22,6 +22,7 @@ import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import type { CertificateFile, PairFile } from '../certificates.ts';
 
 const BODY_BYTES_MAX = 32 << 20;
+const DEADLINE_STRETCH_MAX = 3;
 /** etcd logs a warning for a sync that takes a second. The next bucket of its histogram ends here. */
 const SLOW_SYNC_BUCKET = '1.024';
 
@@ -87,7 +88,15 @@ async function askOnce(
   // Node 20 can collect an `AbortSignal.timeout` inside `AbortSignal.any` before it fires.
   const deadline = new AbortController();
   const abort = (): void => deadline.abort();
-  const timer = setTimeout(abort, signal?.aborted ? 0 : timeoutMs);
+  // Only the time in which this process waits counts. On a busy host, its other handshakes would use up the deadline.
+  const start = performance.eventLoopUtilization();
+  const expire = (): void => {
+    const { idle, active } = performance.eventLoopUtilization(start);
+    const leftMs = Math.min(timeoutMs - idle, DEADLINE_STRETCH_MAX * timeoutMs - idle - active);
+    if (leftMs > 1 && idle + active > 0 && !signal?.aborted) timer = setTimeout(expire, leftMs);
+    else abort();
+  };
+  let timer = setTimeout(expire, signal?.aborted ? 0 : timeoutMs);
   signal?.addEventListener('abort', abort);
   using _ = onDispose(() => {
     clearTimeout(timer);

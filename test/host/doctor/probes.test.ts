@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { createLookup } from '../../../src/host/doctor/lookup.ts';
+import { askPeer } from '../../../src/host/doctor/probes.ts';
+import { fullOnly } from '../../support/tier.ts';
+
+test('does not count its own work against the deadline of a member', { skip: fullOnly }, async (t) => {
+  const server = createServer((_, response) => response.setHeader('x-etcd-cluster-id', '7').end('[]'));
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const timeoutMs = 1000;
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const asked = askPeer(url, { pairs: [], timeoutMs, signal: undefined, lookup: createLookup(timeoutMs) });
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.2 * timeoutMs);
+  assert.equal((await asked).clusterId, 7n);
+});
