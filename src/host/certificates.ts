@@ -137,7 +137,9 @@ export function chainTo(
   nowMs: number,
 ): X509Certificate[] | undefined {
   const issuers = [...authorities, ...intermediates].sort(
-    (a, b) => Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)),
+    (a, b) =>
+      Number(isValidAt(b, nowMs)) - Number(isValidAt(a, nowMs)) ||
+      Date.parse(b.validTo) - Date.parse(a.validTo),
   );
   const chain = leaf ? [leaf] : [];
   for (let last = leaf; last && chain.length < CHAIN_LENGTH_MAX;) {

@@ -335,7 +335,7 @@ test('names both absent voters if one is down and the other rejects this member'
   const { causes } = await diagnoseCluster(t, failing, { hasLeader: false });
   assert.deepEqual(
     causes.map(({ id, proof }) => [id, proof.length]),
-    [['no-quorum', 2]],
+    [['peer-untrusted', 2]],
   );
 });
 

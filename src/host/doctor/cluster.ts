@@ -128,7 +128,7 @@ export interface Absentee {
   member: Member;
   /** Whether that is proven. Otherwise the member may only have rejected the credentials of this process. */
   isCertain: boolean;
-  /** Whether it has answered, but with a certificate that this member rejects. */
+  /** Whether it runs, but one of the two rejects the certificate of the other. */
   isUntrusted: boolean;
   /** Whether its peer port has answered with a trusted certificate, for another cluster. */
   hasAnswered: boolean;
@@ -171,7 +171,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
         failure?.kind !== 'rejected' ||
         isAcceptedElsewhere ||
         (failure.isAboutCertificate && lacksLeader),
-      isUntrusted: distrust !== undefined,
+      isUntrusted: distrust !== undefined || (other === undefined && failure?.isAboutCertificate === true),
       hasAnswered: other !== undefined && distrust === undefined,
       text: `${nameOfMember(member)} at ${url}${hasStarted(member) ? '' : ', which has never started'}: ${reason}`,
     };

@@ -308,6 +308,19 @@ export function promoteStep(
     : step('Give it a vote once it has caught up. If this does not end, run etcdkit doctor again', command);
 }
 
+/** Returns how to continue with the data of this member instead, and what that loses. */
+function keepText(facts: HostFacts, { peers }: ClusterView): string {
+  const [own, theirs] = [
+    ownRevisionOf(facts),
+    Math.max(0, ...peers.map(({ metrics }) => metrics?.revision ?? 0)),
+  ];
+  const loss =
+    theirs > own && own > 0
+      ? `the later writes of the others, which are at revision ${theirs} against ${own} here`
+      : 'every write that only the others have';
+  return `Keeping its data instead loses ${loss}. For that, save a backup of the others, stop them, and follow docs/recovery/quorum-lost.md here.`;
+}
+
 /** Returns the steps that make this host a new member of the cluster, or that say why it must wait. A `doubt` makes them conditional. */
 export function replaceSteps(
   facts: HostFacts,
@@ -330,7 +343,7 @@ export function replaceSteps(
     return [
       step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
       step(
-        'Decide which data is right. To keep that of this member, follow docs/recovery/quorum-lost.md. To give it up, follow docs/recovery/corrupt-member.md.',
+        `Decide which data is right. To give up that of this member, follow docs/recovery/corrupt-member.md. ${keepText(facts, cluster!)}`,
       ),
     ];
   }
@@ -364,7 +377,7 @@ export function replaceSteps(
   const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
   if ((later ?? doubt) !== undefined || hasWritesOfOtherCluster(facts, cluster!))
     return underCondition(
-      `This member may have writes that the others lack: ${later ?? doubt ?? 'it has taken writes in another cluster'}. To keep them, stop the others, and follow docs/recovery/quorum-lost.md here. Go on only to give them up.`,
+      `This member may have writes that the others lack: ${later ?? doubt ?? 'it has taken writes in another cluster'}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
       steps,
     );
   const [{ member, metrics }] = cluster!.peers as [Peer];

@@ -67,7 +67,8 @@ export function judgeSettings(given: EtcdSettings, to: Version, file: string): C
       found('fatal', name, `etcd ${to} does not start with --${name}=${text}`, `remove --${name}`);
   const numberOf = (name: ServeFlag): number | undefined => {
     const text = isKnownTo(to, name) ? settings.get(name)?.text : undefined;
-    return text === undefined ? undefined : parseGoInteger(text);
+    const number = parseGoInteger(text ?? '');
+    return Number.isNaN(number) ? undefined : number;
   };
   return { findings, quotaBytes: numberOf('quota-backend-bytes'), learnersMax: numberOf('max-learners') };
 }

@@ -151,7 +151,7 @@ function planToken(
     const problem = text?.trim()
       ? `the token in ${source} does not fit ${path}, so ${kind} could not decrypt its certificates`
       : `this host has no token in ${source}, and the backup is useless without it`;
-    const place = configured ? `write it to ${source}` : `export it as ${variable}`;
+    const place = configured ? `replace the one in ${source} with it` : `export it as ${variable}`;
     throw new RefusedError('restore.token', problem, {
       hint: `get the token of the cluster that made the backup, and ${place}`,
     });

@@ -82,9 +82,13 @@ export const checkUntrustedPeers: HostCheck = (facts) => {
   const untrusted = lost?.absent.filter(({ isUntrusted }) => isUntrusted) ?? [];
   if (!lost || untrusted.length < lost.lackingCount) return undefined;
   return {
-    summary: 'this member has no quorum, because it rejects the certificates of other members',
-    proof: untrusted.map(({ text }) => text),
-    steps: [step(`Those members run, so correct their certificates. ${askOnHosts(untrusted)}`)],
+    summary: 'this member has no quorum, because certificates are rejected between it and other members',
+    proof: lost.absent.map(({ text }) => text),
+    steps: [
+      step(
+        `Compare the certificates and the CA of ${joinWithAnd(untrusted.map(({ member }) => nameOfMember(member)))} with those here. ${askOnHosts(lost.absent)}`,
+      ),
+    ],
     avoid: 'Do not restore a backup or replace a member: the data is not the cause.',
     isWarning: !facts.isRunning,
   };
