@@ -4,12 +4,11 @@ import { test } from 'node:test';
 import { readLaunch } from '../../src/host/settings/launch.ts';
 import { judgeSettings } from '../../src/host/settings/version-check.ts';
 import { scratch } from '../support/scratch.ts';
-import { isFull } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
 import { freeMemberPorts } from './server.ts';
 import { argumentsFor, failureOf, FORMS, SPECIAL, valuesByKind } from './setting-values.ts';
 
-for (const version of isFull ? (['3.5', '3.6', '3.7'] as const) : (['3.6'] as const))
+for (const version of ['3.5', '3.6', '3.7'] as const)
   for (const form of FORMS)
     test(
       `rejects the same values in the ${form} as etcd ${version}`,
@@ -18,7 +17,7 @@ for (const version of isFull ? (['3.5', '3.6', '3.7'] as const) : (['3.6'] as co
         const place = { directory: scratch(t), ports: await freeMemberPorts() };
         const disagreements = [];
         // The first start creates the data.
-        for (const values of [{}, ...SPECIAL, ...(isFull ? valuesByKind(version, form) : [])]) {
+        for (const values of [{}, ...SPECIAL, ...valuesByKind(version, form)]) {
           const args = argumentsFor(values, form, place);
           const { findings } = judgeSettings(
             readLaunch({ args, environment: {} }, (path) => path),

@@ -151,7 +151,7 @@ export const GATE = [
   ),
   ...within('crash', 'backend-faults backend-power faults level-rebuild log-faults log-power power'),
   ...within('crash', 'cases guarantees'),
-  ...within('oracle', 'agreement api defrag disasters doctor edit migrate restore setting-values take-over'),
+  ...within('oracle', 'agreement api defrag disasters doctor edit migrate restore take-over'),
   'release/restore',
 ];
 
