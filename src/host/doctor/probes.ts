@@ -5,7 +5,7 @@
 import { X509Certificate } from 'node:crypto';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
-import type { LookupFunction } from 'node:net';
+import { isIP, type LookupFunction } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { onDispose } from '../../bytes/closing.ts';
 import { Channel, GO_TRUST } from '../../client/channel.ts';
@@ -126,8 +126,21 @@ async function askOnce(
       ? requestHttps({ ...options, ...tls }, resolve)
       : requestHttp(options, resolve);
     let sourceAddress: string | undefined;
-    sent.on('socket', (socket) => socket.once('secureConnect', () => (sourceAddress = socket.localAddress)));
-    sent.on('error', (error) => reject(Object.assign(error, { sourceAddress }))).end(question.body);
+    let isResolving = host !== '' && isIP(host) === 0;
+    sent.on('socket', (socket) => {
+      socket.once('lookup', () => (isResolving = false));
+      socket.once('secureConnect', () => (sourceAddress = socket.localAddress));
+    });
+    sent.on('error', (error) =>
+      reject(
+        Object.assign(
+          error,
+          { sourceAddress },
+          isResolving && deadline.signal.aborted && { code: 'EAI_AGAIN' },
+        ),
+      ),
+    );
+    sent.end(question.body);
   });
   const raw = response.socket instanceof TLSSocket ? response.socket.getPeerCertificate().raw : undefined;
   const certificate = raw && new X509Certificate(raw);

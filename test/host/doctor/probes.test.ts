@@ -17,3 +17,9 @@ test('does not count its own work against the deadline of a member', { skip: ful
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.2 * timeoutMs);
   assert.equal((await asked).clusterId, 7n);
 });
+
+test('blames the name service, not the member, if the lookup does not end', async () => {
+  const access = { pairs: [], timeoutMs: 10, signal: undefined, lookup: () => {} };
+  const { failure } = await askPeer('https://b.invalid:2380', access);
+  assert.equal(failure!.reason, 'the host name cannot be resolved');
+});
