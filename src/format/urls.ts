@@ -76,3 +76,7 @@ export function findPeerUrlProblem({
   }
   return peerUrls.length === 0 ? `${member} has no peer URL` : undefined;
 }
+
+/** Returns whether the host of a URL is `localhost` or a loopback address. */
+export const isLoopbackUrl = (url: string): boolean =>
+  /^(?:localhost|127\.[\d.]+|\[::1\])$/.test(URL.parse(url)?.hostname ?? '');

@@ -1,5 +1,6 @@
 /** Finds the other members, and asks them. Only an answer leads to further requests. */
 import type { Member } from '../../format/proto/member-json.ts';
+import { isLoopbackUrl } from '../../format/urls.ts';
 import type { MemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { dialUrlOf } from '../certificates.ts';
@@ -106,9 +107,10 @@ export async function findLedMembers(
 
 /** Moves a client URL that is valid only on the member's own host, such as one with 0.0.0.0, to the host of its peer URL. */
 function atHostOf(peerUrl: string, clientUrl: string): string {
-  const local = /(?<=^https?:\/\/)(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(?=:)/;
-  const host = URL.parse(peerUrl)?.hostname;
-  return host && !local.test(peerUrl) ? clientUrl.replace(local, host) : clientUrl;
+  const [host, clientHost = ''] = [peerUrl, clientUrl].map((url) => URL.parse(url)?.hostname);
+  return host && isLoopbackUrl(dialUrlOf(clientUrl)) && !isLoopbackUrl(dialUrlOf(peerUrl))
+    ? clientUrl.replace(clientHost, host)
+    : clientUrl;
 }
 
 async function askFurther(

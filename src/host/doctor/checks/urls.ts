@@ -2,7 +2,7 @@
 import { BlockList, isIP } from 'node:net';
 import { argument } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
-import { addressOf } from '../../../format/urls.ts';
+import { addressOf, isLoopbackUrl } from '../../../format/urls.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
 import type { ServeFlag } from '../../settings/flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
@@ -24,13 +24,12 @@ function isServedBy(url: string, listenUrl: string): boolean {
   return hasHost && wanted.port === listened.port && wanted.isSecure === listened.isSecure;
 }
 
-const isLoopback = (url: string): boolean => /^(?:localhost|127\.[\d.]+|::1)$/.test(hostOfUrl(url));
-
 /** Returns whether the address of a URL is that of another host in a network of this one, so that no NAT leads here. */
 function isOfNeighbour({ machine }: HostFacts, url: string): boolean {
   const { addresses = [], subnets = [], sharesNetwork } = machine ?? {};
   const address = hostOfUrl(url);
-  if (isIP(address) === 0 || isLoopback(url) || addresses.includes(address) || !sharesNetwork) return false;
+  if (isIP(address) === 0 || isLoopbackUrl(url) || addresses.includes(address) || !sharesNetwork)
+    return false;
   const familyOf = (one: string): 'ipv4' | 'ipv6' => (isIP(one) === 4 ? 'ipv4' : 'ipv6');
   const local = new BlockList();
   for (const [own, bits] of subnets.map((cidr) => cidr.split('/')))
@@ -44,7 +43,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
   const own = (cluster?.members ?? knownMembersOf(facts)).find(({ id }) => id === ownIdOf(facts));
   const listened = settingList(settings, 'listen-peer-urls');
   const leadsElsewhere = (url: string): boolean =>
-    (listened.every(isLoopback) && !isLoopback(url)) || isOfNeighbour(facts, url);
+    (listened.every(isLoopbackUrl) && !isLoopbackUrl(url)) || isOfNeighbour(facts, url);
   const isListening = facts.own.peer !== undefined && facts.own.peer.failure?.kind !== 'silent';
   const silent = facts.registered.filter(
     ({ failure }) => failure?.kind === 'silent' && isListening && !facts.wasStalled,
@@ -57,7 +56,8 @@ export const checkPeerUrl: HostCheck = (facts) => {
   const isAlone = knownMembersOf(facts).length === 1;
   const advertised = settingList(settings, 'initial-advertise-peer-urls');
   if (!own || !facts.isRunning) return undefined;
-  const isOnlyLocal = own.peerUrls.every(isLoopback) && !advertised.some(isLoopback) && advertised.length > 0;
+  const isOnlyLocal =
+    own.peerUrls.every(isLoopbackUrl) && !advertised.some(isLoopbackUrl) && advertised.length > 0;
   const hasMoved = !isReached && !own.peerUrls.some(isServed) && advertised.some(isServed);
   if (isAlone ? !isOnlyLocal && !hasMoved : isReached) return undefined;
   const failures = silent.map(({ url, failure }) => `${url}: ${failure!.reason}`);

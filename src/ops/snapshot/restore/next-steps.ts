@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { isSameFile } from '../../../bytes/disk/open-file-holders.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
+import { isLoopbackUrl } from '../../../format/urls.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { compareVersions, TRAITS, type Version } from '../../../store/versions.ts';
 
@@ -268,7 +269,7 @@ function startCommand(member: RestoredMember, restored: Restored): string {
 
 /** Returns the host of a member, with one name for all loopback addresses. */
 function machineOf({ peerUrls }: RestoredMember): string {
-  return hostOf(peerUrls[0]!).replace(/^(?:127\.[\d.]+|\[::1\])$/, 'localhost');
+  return isLoopbackUrl(peerUrls[0]!) ? 'localhost' : hostOf(peerUrls[0]!);
 }
 
 function hostOf(url: string): string {
