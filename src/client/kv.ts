@@ -3,6 +3,7 @@ import { prefixEnd } from '../bytes/memory/order.ts';
 import { ToolError } from '../errors.ts';
 import { type Event, event, type KeyValue, keyValue } from '../format/proto/mvccpb.ts';
 import { RpcError } from '../rpc/status.ts';
+import type { RequestOptions } from './attempts.ts';
 import type { Client } from './client.ts';
 
 /** Decodes an item of `kvs` or `prevKvs`. Responses leave these encoded. */
@@ -26,10 +27,10 @@ export async function readKeys(
   client: Client,
   keys: readonly Uint8Array[],
   revision = 0,
+  options: RequestOptions = {},
 ): Promise<{ found: Array<KeyValue | undefined>; revision: number; clusterId: bigint }> {
-  const { header, responses } = await client.call('Txn', {
-    success: keys.map((key) => ({ requestRange: { key, revision: BigInt(revision) } })),
-  });
+  const success = keys.map((key) => ({ requestRange: { key, revision: BigInt(revision) } }));
+  const { header, responses } = await client.call('Txn', { success }, options);
   const found = responses
     .map(({ responseRange }) => responseRange?.kvs[0])
     .map((bytes) => bytes && keyValue.decode(bytes));

@@ -7,6 +7,7 @@ import { plural } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { Client } from '../../client/client.ts';
 import { grantLease, hasLease, inParts, isEtcdError, isTooLarge, readKeys } from '../../client/kv.ts';
+import { lacksLeader } from '../../client/retry.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, type Finding, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
@@ -125,7 +126,12 @@ interface Run extends Job {
 async function run(job: Job, context: Context): Promise<RestoreKeysReport> {
   const { state, client, options } = job;
   const { from = Uint8Array.of(0), to = new Uint8Array() } = options.range;
-  const { revision: clusterRevision, clusterId } = await readKeys(client, [from]);
+  let rejectionCount = 0;
+  const onFailure = (error: unknown): void => {
+    if (lacksLeader(error) && ++rejectionCount === client.endpoints.length)
+      context.notice?.(`Waiting for a leader at ${client.endpoints.join(',')}.`);
+  };
+  const { revision: clusterRevision, clusterId } = await readKeys(client, [from], 0, { onFailure });
   const header = {
     clusterId: formatId(clusterId),
     sourceRevision: state.revision,
