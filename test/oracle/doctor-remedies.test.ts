@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Authority } from '../support/authority.ts';
 import { fullOnly } from '../support/tier.ts';
+import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
 import {
   assertNoAlarm,
@@ -28,15 +29,8 @@ import { succeeded } from './tools.ts';
 
 const skip = fullOnly || skipReason('3.6');
 
-async function restartAfter(node: Node, change: () => void): Promise<void> {
-  await node.stop('SIGTERM');
-  change();
-  node.start();
-  await node.untilServing();
-}
-
 async function makeCorruptLeader(node: Node): Promise<void> {
-  await restartAfter(node, () => overwrite(databaseOf(node), 'value-7', 'valuE-7'));
+  await node.restartAfter(() => overwrite(databaseOf(node), 'value-7', 'valuE-7'));
   const endpoints = node.site.nodes.map(({ clientUrl }) => clientUrl).join();
   await succeeded(node.etcdctl(`--endpoints=${endpoints}`, 'move-leader', await node.memberId()));
 }
@@ -76,7 +70,7 @@ test('judges the process of a unit whose data directory was edited', { skip }, a
   const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
   mkdirSync(a.path('/run/systemd/units'), { recursive: true });
   symlinkSync('abc', a.path('/run/systemd/units/invocation:etcd.service'));
-  await restartAfter(a, () => (a.wrapper = ['env', 'INVOCATION_ID=abc']));
+  await a.restartAfter(() => (a.wrapper = ['env', 'INVOCATION_ID=abc']));
   a.configure({ 'data-dir': '/srv/etcd' });
   await assertNoAlarm(a, ['not-loaded']);
 });
@@ -124,7 +118,7 @@ test('ends within ten seconds if the resolver hangs', { skip }, async (t) => {
 test('blames the database if it is older than the raft snapshot', { skip }, async (t) => {
   const site = await Site.start(t, 'systemd', '3.6', { 'snapshot-count': '5' });
   const [a] = site.nodes;
-  await restartAfter(a, () => copyFileSync(databaseOf(a), a.path('/old.db')));
+  await a.restartAfter(() => copyFileSync(databaseOf(a), a.path('/old.db')));
   for (let count = 0; count < 15; count++) await succeeded(a.etcdctl('put', 'later', 'x'));
   await a.stop('SIGTERM');
   copyFileSync(a.path('/old.db'), databaseOf(a));
@@ -139,7 +133,7 @@ test('joins a first node that was removed and has founded a cluster', { skip }, 
   const [a, b] = site.nodes;
   await a.stop('SIGTERM');
   await succeeded(b.etcdctl('member', 'remove', await a.memberId()));
-  await restartAfter(a, () => renameSync(join(a.dataDir, 'member'), join(a.dataDir, 'member.bak')));
+  await a.restartAfter(() => renameSync(join(a.dataDir, 'member'), join(a.dataDir, 'member.bak')));
   assert.deepEqual((await examine(a)).causes, ['split-cluster']);
   const commands = withConditionsMet(await printedOn(a)).match(/^ {5}\S.*/gm)!;
   await runAsPrinted(a, (await a.shell(`${commands.join('\n')} --timeout 15s`)).stdout);
@@ -205,7 +199,7 @@ for (const version of ['3.5', '3.6', '3.7'] as const)
 test('makes the registration of a peer URL without TLS conditional', { skip }, async (t) => {
   const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
   const url = a.peerUrl.replace('https', 'http');
-  await restartAfter(a, () => a.configure({ 'listen-peer-urls': url, 'initial-advertise-peer-urls': url }));
+  await a.restartAfter(() => a.configure({ 'listen-peer-urls': url, 'initial-advertise-peer-urls': url }));
   assert.match(await printedOn(a), /# etcdkit ctl .* member update/);
 });
 
@@ -224,11 +218,26 @@ test('renews the peer certificate of a wiped first node before it joins', { skip
   const site = await Site.start(t, 'kubeadm', '3.6');
   const [a, b] = site.nodes;
   await a.issue('peer', { from: -2, until: -1 });
-  await restartAfter(a, () => wipe(a));
+  await a.restartAfter(() => wipe(a));
   for (const cause of [/^CAUSE FOUND: a certificate has expired/, /^CAUSE FOUND: .* another cluster/]) {
     const { stdout } = await a.shell(`${doctorOf(a)} --peer ${b.peerUrl}`);
     assert.match(stdout, cause);
     await runAsPrinted(a, stdout.split(/^(?:ALSO|WARNING)/m)[0]!);
   }
   await site.assertHealthy();
+});
+
+test('says at once that a restore of keys waits for a leader', { skip }, async (t) => {
+  const [a, b, c] = (await Site.start(t, 'kubeadm', '3.6')).nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', a.path('/b.db')));
+  await succeeded(a.etcdctl('del', 'key-1'));
+  a.output = '';
+  await Promise.all([b.stop(), c.stop()]);
+  await a.untilLogged(/lost leader/);
+  a.write('/notes', '');
+  const restore = a.shell('etcdkit kv restore b.db key-1 --host 2>notes', { ETCDKIT_ROOT: a.root });
+  await until(() => readFileSync(a.path('/notes'), 'utf8').includes('Waiting for a leader'), 50);
+  b.start();
+  assert.equal((await restore).code, 0);
+  assert.match((await succeeded(a.etcdctl('get', 'key-1'))).stdout, /value-1/);
 });

@@ -188,6 +188,14 @@ export class Node {
     await this.#exit;
   }
 
+  /** Stops etcd, makes a change, and waits until it serves again. */
+  async restartAfter(change: () => void): Promise<void> {
+    await this.stop('SIGTERM');
+    change();
+    this.start();
+    await this.untilServing();
+  }
+
   /** Starts etcd, and waits until it has exited. */
   async failToStart(symptom: RegExp): Promise<void> {
     this.start();

@@ -1,0 +1,51 @@
+/** Faults of a cluster with one member, where no peer can show what is wrong. */
+import assert from 'node:assert/strict';
+import { cpSync } from 'node:fs';
+import { test, type TestContext } from 'node:test';
+import { fullOnly } from '../support/tier.ts';
+import { skipReason, type Version } from './cache.ts';
+import { assertNoAlarm, doctorOf, printedOn, runAsPrinted } from './doctor-runs.ts';
+import { type Layout, type Node, Site } from './host-site.ts';
+import { freePorts } from './server.ts';
+import { succeeded } from './tools.ts';
+
+const skip = fullOnly || skipReason('3.5') || skipReason('3.6') || skipReason('3.7');
+
+async function startSingle(t: TestContext, layout: Layout, version: Version): Promise<Node> {
+  const [a, b, c] = (await Site.start(t, layout, version)).nodes;
+  for (const node of [c, b]) await succeeded(a.etcdctl('member', 'remove', await node.memberId()));
+  await Promise.all([b.stop(), c.stop()]);
+  await a.untilServing();
+  return a;
+}
+
+test('warns if etcd runs on a copy whose original has later writes', { skip }, async (t) => {
+  const a = await startSingle(t, 'systemd', '3.6');
+  await a.restartAfter(() => cpSync(a.dataDir, a.path('/var/lib/copy'), { recursive: true }));
+  await succeeded(a.etcdctl('put', 'later', 'x'));
+  await assertNoAlarm(a);
+  await a.restartAfter(() => a.configure({ 'data-dir': '/var/lib/copy' }));
+  assert.equal((await succeeded(a.etcdctl('get', 'later'))).stdout, '');
+  await assertNoAlarm(a, ['old-data']);
+});
+
+test('registers the new peer URL of a single member', { skip }, async (t) => {
+  const a = await startSingle(t, 'systemd', '3.6');
+  const url = `https://127.0.0.1:${(await freePorts(1))[0]}`;
+  await a.restartAfter(() => a.configure({ 'listen-peer-urls': url, 'initial-advertise-peer-urls': url }));
+  await assertNoAlarm(a, ['peer-url-changed']);
+  await runAsPrinted(a, (await a.shell(doctorOf(a))).stdout);
+  assert.ok((await succeeded(a.etcdctl('member', 'list'))).stdout.includes(url));
+  await assertNoAlarm(a);
+});
+
+test('advises the old version, not new flags, if an upgrade has skipped one', { skip }, async (t) => {
+  const a = await startSingle(t, 'kubeadm', '3.5');
+  await a.stop('SIGTERM');
+  a.version = '3.7';
+  a.configure({ 'experimental-initial-corrupt-check': 'true' });
+  await a.failToStart(/flag provided but not defined/);
+  const printed = await printedOn(a);
+  assert.match(printed, /Go back to etcd 3\.5/);
+  assert.doesNotMatch(printed, /sed -i/);
+});
