@@ -5,7 +5,7 @@ import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
 import { type CallOptions, ConnectionError, TIMER_MS_MAX, UnsentError } from './client-stream.ts';
 import type { Link, Pool } from './pool.ts';
-import { classify, hasOldAuthRevision, lacksLeader, REPEATABLE } from './retry.ts';
+import { classify, hasOldAuthRevision, isExpiry, lacksLeader, REPEATABLE } from './retry.ts';
 
 const PAUSE_MS_MIN = 25;
 const PAUSE_MS_MAX = 500;
@@ -161,10 +161,3 @@ export class Attempts {
     this.#pool.closed.removeEventListener('abort', this.#cancel);
   }
 }
-
-/** Returns whether the error is one of the forms in which a server reports that the caller's deadline has passed. */
-const isExpiry = (error: unknown): boolean =>
-  error instanceof RpcError &&
-  (error.status === STATUS.deadlineExceeded ||
-    error.status === STATUS.cancelled ||
-    error.message === 'context deadline exceeded');

@@ -7,13 +7,13 @@ import { callOnce } from './client.ts';
 /** The statuses for a missing user or permission. etcd checks those only after the quorum has confirmed the read. */
 const AFTER_READ: readonly number[] = [STATUS.invalidArgument, STATUS.permissionDenied];
 
-/** Returns the reason why the read has failed, or undefined. Throws `ConnectionError`. */
-export async function tryQuorumRead(channel: Channel, timeoutMs: number): Promise<string | undefined> {
+/** Returns the error of the read, or undefined. Throws `ConnectionError`. */
+export async function tryQuorumRead(channel: Channel, timeoutMs: number): Promise<RpcError | undefined> {
   try {
     await callOnce(channel, 'Range', { key: Uint8Array.of(0), countOnly: true }, timeoutMs);
     return undefined;
   } catch (error) {
     if (!(error instanceof RpcError) || error instanceof ConnectionError) throw error;
-    return AFTER_READ.includes(error.status) ? undefined : error.message;
+    return AFTER_READ.includes(error.status) ? undefined : error;
   }
 }

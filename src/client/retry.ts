@@ -75,3 +75,10 @@ export function classify(method: MethodName, error: unknown): Failure {
     ? 'unavailable'
     : 'final';
 }
+
+/** Returns whether the error is one of the forms in which a server reports that the caller's deadline has passed. */
+export const isExpiry = (error: unknown): boolean =>
+  error instanceof RpcError &&
+  (error.status === STATUS.deadlineExceeded ||
+    error.status === STATUS.cancelled ||
+    error.message === 'context deadline exceeded');

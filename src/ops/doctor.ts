@@ -34,8 +34,8 @@ import {
 } from '../host/doctor/diagnosis.ts';
 import { accessOf, gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
 import { readMachine } from '../host/doctor/machine.ts';
-import { askHashes } from '../host/doctor/peers.ts';
-import { askCurrentRevision, type HashPoint } from '../host/doctor/probes.ts';
+import { askHashes, type HashSource } from '../host/doctor/peers.ts';
+import { askCurrentRevision, type HashPoint, type ProbeAccess } from '../host/doctor/probes.ts';
 import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import {
@@ -163,8 +163,8 @@ async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise
   const own = { name: ownNameOf(facts), revision: ownRevisionOf(facts), clientUrl: ownUrl };
   const members = [
     { ...own, hasLeader: facts.own.metrics?.hasLeader },
-    ...(ownClusterOf(facts)?.peers ?? []).flatMap(({ member, metrics }) =>
-      metrics ? { ...metrics, name: nameOfMember(member!) } : [],
+    ...(ownClusterOf(facts)?.peers ?? []).flatMap(({ member, metrics, stall }) =>
+      metrics ? { ...metrics, name: nameOfMember(member!), hasLeader: metrics.hasLeader && !stall } : [],
     ),
   ];
   const ahead = members.toSorted((a, b) => b.revision - a.revision)[0]!;
@@ -181,23 +181,32 @@ async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise
   if (behind.length > 0) facts.revisionGap = { ahead, behind };
 }
 
-const peerUrlsOf = ({ peers }: ClusterView): Map<bigint, string> =>
-  new Map(peers.map(({ member, url }) => [member!.id, url]));
+const hashSourcesOf = ({ peers }: ClusterView, access: ProbeAccess): HashSource[] =>
+  peers.filter(({ stall }) => !stall).map(({ member, url }) => ({ id: member!.id, url, access }));
 
 /** Returns the highest revision that all members have reached, or undefined if none has reported one. */
 function commonPoint({ id, peers }: ClusterView, ownRevision?: number): HashPoint | undefined {
-  const revisions = [ownRevision, ...peers.map(({ metrics }) => metrics?.revision)].flatMap(
+  const revisions = [ownRevision, ...peers.map(({ metrics, stall }) => !stall && metrics?.revision)].flatMap(
     (one) => one || [],
   );
   if (revisions.length === 0) return undefined;
   return { clusterId: id, revision: Math.min(...revisions), isLatest: new Set(revisions).size === 1 };
 }
 
-/** A compaction that is still running changes the hash of some versions. */
-async function askTwiceIfDifferent(
-  ask: () => Promise<Map<bigint, RevisionHash>>,
+/** Returns the hashes together with the `known` ones, and marks a peer that has dropped the request. */
+async function collectHashes(
+  facts: HostFacts,
+  sources: readonly HashSource[],
+  point: HashPoint,
+  known: ReadonlyArray<readonly [bigint, RevisionHash]> = [],
 ): Promise<Map<bigint, RevisionHash>> {
+  const ask = async (): Promise<Map<bigint, RevisionHash>> => {
+    const { hashes, droppedUrl } = await askHashes(sources, point);
+    facts.peers = facts.peers.map((peer) => (peer.url === droppedUrl ? { ...peer, stall: 'hash' } : peer));
+    return new Map([...known, ...hashes]);
+  };
   const first = await ask();
+  // A compaction that is still running changes the hash of some versions.
   return new Set([...first.values()].map(({ hash }) => hash)).size > 1 ? await ask() : first;
 }
 
@@ -208,7 +217,7 @@ async function addHashesOfOthers(facts: HostFacts, options: GatherOptions): Prom
   if (!point || cluster.peers.length < 2 || obstacleToReplacing(cluster) !== undefined) return;
   if (cluster.peers.some(({ metrics }) => metrics && metrics.sizeBytes > HASHED_BYTES_MAX)) return;
   const access = accessOf(facts.pairs, options).peer;
-  facts.hashesOfOthers = await askTwiceIfDifferent(() => askHashes(peerUrlsOf(cluster), point, access));
+  facts.hashesOfOthers = await collectHashes(facts, hashSourcesOf(cluster, access), point);
 }
 
 /** Compares this member with the others. */
@@ -223,20 +232,11 @@ async function addHashes(facts: HostFacts, options: GatherOptions, context: Cont
     facts.pairs,
     isLarge ? { ...options, timeoutMs: ALARM_HASH_TIMEOUT_MS } : options,
   ).peer;
-  const peers = peerUrlsOf(cluster);
-  const own = new Map(facts.own.peer && [[ownId, facts.own.peer.url]]);
+  const { url, members } = facts.own.peer ?? {};
+  const own = members ? [{ id: ownId, url: url!, access: { ...access, authorities: undefined } }] : [];
   const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
-  const ask = async (): Promise<Map<bigint, RevisionHash>> => {
-    const askOwn = facts.isRunning
-      ? askHashes(own, point, { ...access, authorities: undefined })
-      : stored
-        ? [[ownId, stored] as const]
-        : [];
-    return new Map(
-      (await Promise.all([askOwn, askHashes(peers, point, access)])).flatMap((hashes) => [...hashes]),
-    );
-  };
-  facts.hashes = await askTwiceIfDifferent(ask);
+  const sources = [...own, ...hashSourcesOf(cluster, access)];
+  facts.hashes = await collectHashes(facts, sources, point, stored && [[ownId, stored]]);
   if (!isOutvoted(facts.hashes, ownId) || (isLarge && facts.isRunning)) return;
   // Members with one history apply the same entries, so one that has applied its own correctly is not corrupt.
   const { verdict, facts: found } = facts.verify ?? (await verifyFiles(facts, context));
@@ -327,7 +327,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
         ...(own.metrics?.hasLeader
           ? [
               step(
-                'It has a leader. Check that its disk does not hang, and that the others can connect to its peer port.',
+                'It has a leader. Check that no disk hangs, here or on the other hosts, and that the others can connect to its peer port.',
               ),
             ]
           : []),

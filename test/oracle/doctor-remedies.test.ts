@@ -241,3 +241,23 @@ test('says at once that a restore of keys waits for a leader', { skip }, async (
   assert.equal((await restore).code, 0);
   assert.match((await succeeded(a.etcdctl('get', 'key-1'))).stdout, /value-1/);
 });
+
+test('keeps the quorum if two running peers have an unnoticed damaged page', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  for (let count = 0; count < 8; count++)
+    await succeeded(a.etcdctl('put', `large-${count}`, 'x'.repeat(1500)));
+  await succeeded(a.etcdctl('defrag', '--cluster'));
+  for (const path of [b, c].map(databaseOf)) {
+    const bytes = readFileSync(path);
+    const at = bytes.indexOf('value-7') & -4096;
+    writeFileSync(path, bytes.fill(0, at, at + 4096), { flag: 'r+' });
+  }
+  assert.match((await examine(a)).text, /has dropped the request for its hash/);
+  await succeeded(a.etcdctl('put', 'still', 'served'));
+  await examine(a);
+  const writes = await Promise.all(
+    [b, c].map((node) => node.etcdctl('--command-timeout=10s', 'put', 'x', 'y')),
+  );
+  assert.ok(writes.some(({ code }) => code === 0));
+});

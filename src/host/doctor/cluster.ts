@@ -183,7 +183,7 @@ export function hasBareQuorum(facts: HostFacts): boolean {
   const cluster = ownClusterOf(facts);
   if (!cluster || cluster.own?.isLearner || !facts.own.metrics?.hasLeader) return false;
   const voters = cluster.peers.filter(
-    ({ member, metrics }) => !member!.isLearner && metrics?.hasLeader !== false,
+    ({ member, metrics, stall }) => !member!.isLearner && metrics?.hasLeader !== false && !stall,
   );
   return (
     cluster.members.filter(({ isLearner }) => !isLearner).length > 1 &&
@@ -193,7 +193,15 @@ export function hasBareQuorum(facts: HostFacts): boolean {
 
 /** A hash reads every page, so it can stall a member with unnoticed damage. A degraded cluster that serves is spared. */
 export const isHashUnsafe = (facts: HostFacts): boolean =>
-  facts.own.health?.isHealthy === true && hasBareQuorum(facts) && absenteesOf(facts).length > 0;
+  facts.own.health?.isHealthy === true &&
+  hasBareQuorum(facts) &&
+  (absenteesOf(facts).length > 0 || facts.peers.some(({ stall }) => stall));
+
+/** Describes a peer that has stalled. */
+export const STALLS = {
+  read: 'has not served a read in time',
+  hash: 'has dropped the request for its hash, so its database may be damaged and it may hang now',
+} as const;
 
 export const hasAnsweringLeader = ({ peers }: ClusterView): boolean =>
   peers.some(({ metrics }) => metrics?.isLeader);
@@ -213,6 +221,7 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
         ? `the client port of ${nameOfMember(voter)} rejects this host, and may need ETCDCTL_CERT and ETCDCTL_KEY`
         : `${nameOfMember(voter)} has not answered on its client port`;
     if (!peer.metrics.hasLeader) return `${nameOfMember(voter)} has no leader`;
+    if (peer.stall) return `${nameOfMember(voter)} ${STALLS[peer.stall]}`;
   }
   const learner = cluster.members.find((one) => one.isLearner && one !== cluster.own);
   // A second voter that fails to start ends the quorum, and by default a cluster admits only one learner.

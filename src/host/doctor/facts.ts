@@ -159,6 +159,8 @@ export interface HostFacts {
     redirectedUrls?: string[];
     /** The reason why a client that trusts the CA of the server still rejects its chain. */
     chainFault?: string | undefined;
+    /** Whether a slow sync has ended while a read failed. The metrics alone also count those of the past. */
+    hasNewSlowSync?: boolean;
     /** The reason why there are no metrics. */
     failure?: ProbeFailure | undefined;
   };
@@ -479,9 +481,10 @@ async function askOwn(
     ? { ...reported, isHealthy: false, reason: `${listened}: ${ofListener.reason}` }
     : reported;
   const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
-  return 'hasLeader' in metrics
-    ? { metrics, health, clientFailures, chainFault }
-    : { failure: metrics, health };
+  if (!('hasLeader' in metrics)) return { failure: metrics, health };
+  const later = health?.isHealthy || metrics.slowSyncCount === 0 ? metrics : await askMetrics(url, access);
+  const hasNewSlowSync = 'hasLeader' in later && later.slowSyncCount > metrics.slowSyncCount;
+  return { metrics, health, clientFailures, chainFault, hasNewSlowSync };
 }
 
 /** With the v2 API, `/health` sends a request through raft, at which a later etcd can panic. etcd 3.4 always does that. */

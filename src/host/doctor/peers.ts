@@ -13,6 +13,7 @@ import {
   askPeer,
   askRemoval,
   type HashPoint,
+  isReadStalled,
   type MemberMetrics,
   type PeerAnswer,
   type ProbeAccess,
@@ -26,6 +27,8 @@ export interface Peer extends PeerAnswer {
   member?: Member | undefined;
   /** Set only if a client URL of that entry has answered with the id of the entry. */
   metrics?: (MemberMetrics & { clientUrl: string }) | undefined;
+  /** The request at which it has stalled. Its metrics still show a leader if its disk or its database hangs. */
+  stall?: 'read' | 'hash' | undefined;
   /** Whether its client port has rejected the credentials of this process. */
   hasRejectedClient?: boolean;
   /** Set if it has the id of this member's cluster, but does not list this member. False if it has never known it. */
@@ -131,17 +134,34 @@ async function askFurther(
   ]);
   const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
   const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');
-  return { ...answer, member, metrics, hasRejectedClient, hasRemoved };
+  const isStalled = metrics
+    ? metrics.hasLeader && (await isReadStalled(metrics.clientUrl, access.client))
+    : all.some((one) => 'kind' in one && one.kind === 'silent' && one.sourceAddress);
+  return { ...answer, member, metrics, hasRejectedClient, hasRemoved, stall: isStalled ? 'read' : undefined };
 }
 
-/** Asks the members at these peer URLs for their hashes. A member that does not answer is left out. */
+/** A member to ask for its hash. */
+export interface HashSource {
+  id: bigint;
+  /** Its peer URL. */
+  url: string;
+  access: ProbeAccess;
+}
+
+/**
+ * Asks for the hashes. A damaged page makes a member drop the request and stall. So they are asked one at a time, and none
+ * after the first that does not answer. `droppedUrl` is the URL of that one, unless it was only too slow.
+ */
 export async function askHashes(
-  members: ReadonlyMap<bigint, string>,
+  members: readonly HashSource[],
   point: HashPoint,
-  access: ProbeAccess,
-): Promise<Map<bigint, RevisionHash>> {
-  const hashes = await Promise.all(
-    [...members].map(async ([id, url]) => [id, await askHash(url, point, access)] as const),
-  );
-  return new Map(hashes.flatMap(([id, hash]) => (hash ? [[id, hash] as const] : [])));
+): Promise<{ hashes: Map<bigint, RevisionHash>; droppedUrl?: string }> {
+  const hashes = new Map<bigint, RevisionHash>();
+  for (const { id, url, access } of members) {
+    const answer = await askHash(url, point, access);
+    if (answer && 'kind' in answer)
+      return answer.kind === 'rejected' ? { hashes, droppedUrl: url } : { hashes };
+    if (answer) hashes.set(id, answer);
+  }
+  return { hashes };
 }

@@ -11,6 +11,7 @@ import { onDispose } from '../../bytes/closing.ts';
 import { Channel, GO_TRUST } from '../../client/channel.ts';
 import { callOnce } from '../../client/client.ts';
 import { tryQuorumRead } from '../../client/quorum-read.ts';
+import { isExpiry } from '../../client/retry.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { parseJson, stringifyJson } from '../../format/proto/json-ids.ts';
@@ -375,7 +376,7 @@ export function askHealthByRead(
       tryQuorumRead(channel, timeoutMs),
     ]);
     const alarm = status ? /alarm:(\w+)/.exec(status.errors.join())?.[1]?.toLowerCase() : storedAlarm;
-    const reason = alarm ? `ALARM ${alarm.toUpperCase()}` : failure ? `a read fails: ${failure}` : '';
+    const reason = alarm ? `ALARM ${alarm.toUpperCase()}` : failure ? `a read fails: ${failure.message}` : '';
     return { isHealthy: reason === '', alarm, reason };
   });
 }
@@ -388,6 +389,12 @@ export async function askCurrentRevision(url: string, access: ProbeAccess): Prom
   const hasRead = await withGrpc(url, access, async (...call) => !(await tryQuorumRead(...call)));
   const metrics = hasRead ? await askMetrics(url, access) : undefined;
   return metrics && 'revision' in metrics ? metrics.revision || undefined : undefined;
+}
+
+/** Returns whether a member accepts a read through its quorum, and does not end it in time. A rejection is an answer. */
+export async function isReadStalled(url: string, access: ProbeAccess): Promise<boolean> {
+  const failure = await withGrpc(url, access, tryQuorumRead);
+  return failure !== undefined && isExpiry(failure);
 }
 
 /** Returns Node's code for the reason why a client with the CAs of `access` rejects the chain of a server, if it does. */
@@ -455,20 +462,21 @@ export interface HashPoint {
   isLatest: boolean;
 }
 
-/** Returns the hash of the keys up to a revision, as the members ask each other for it. */
+/** Returns the hash of the keys up to a revision, as the members ask each other for it. Undefined if the member answers without one. */
 export async function askHash(
   url: string,
   point: HashPoint,
   access: ProbeAccess,
-): Promise<RevisionHash | undefined> {
+): Promise<RevisionHash | ProbeFailure | undefined> {
   const { clusterId, revision, isLatest } = point;
   const headers = { 'x-etcd-cluster-id': formatId(clusterId) };
   // For the revision of a compaction, etcd fails or returns the hash from that time. Only 0 reads the keys again.
   const body = JSON.stringify({ revision: isLatest ? 0 : revision });
-  const { answer } = await ask(url, { path: '/members/hashkv', body, headers }, access);
+  const { answer, failure } = await ask(url, { path: '/members/hashkv', body, headers }, access);
+  if (!answer) return failure;
   const numberOf = (name: string): number =>
-    Number(new RegExp(`"${name}":\\s*(-?\\d+)`).exec(answer?.body ?? '')?.[1]);
-  if (answer?.distrust !== undefined || Number.isNaN(numberOf('hash'))) return undefined;
+    Number(new RegExp(`"${name}":\\s*(-?\\d+)`).exec(answer.body)?.[1]);
+  if (answer.distrust !== undefined || Number.isNaN(numberOf('hash'))) return undefined;
   if (isLatest && numberOf('revision') !== revision)
     return await askHash(url, { ...point, isLatest: false }, access);
   return {

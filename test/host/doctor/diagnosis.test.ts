@@ -387,3 +387,22 @@ test('saves the data of an etcd that a folded line has moved off its volume', as
   assert.match(cause!.proof.join(), /indented too far/);
   assert.match(commandsOf(cause), /snapshot save/);
 });
+
+test('blames a few slow syncs for a failed read only if one has ended during the read', async (t) => {
+  const metrics = { ...METRICS, syncCount: 600, slowSyncCount: 3 };
+  const causesWith = async (hasNewSlowSync: boolean): Promise<string[]> =>
+    idsOf(diagnose(await factsOf(t, { own: { metrics, hasNewSlowSync } })).causes);
+  assert.deepEqual([await causesWith(false), await causesWith(true)], [[], ['slow-disk']]);
+});
+
+test('warns of a peer that reports a leader and serves no read, and replaces no member meanwhile', async (t) => {
+  const stalled = (peer: Peer): Peer => (peer.member!.name === 'c' ? { ...peer, stall: 'read' } : peer);
+  const { warnings } = await diagnoseCluster(t, stalled, { hasLeader: true });
+  assert.ok(idsOf(warnings).includes('peer-down'));
+  const { causes } = await diagnoseCluster(t, stalled, {
+    ...DOWN,
+    hasLeader: false,
+    data: { wal: 'absent' },
+  });
+  assert.match(JSON.stringify(causes), /Keep the files of this member: c has not served a read/);
+});

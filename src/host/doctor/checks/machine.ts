@@ -307,7 +307,7 @@ export const checkLowDisk: HostCheck = ({ disks, data }) => {
   );
 };
 
-export const checkSlowDisk: HostCheck = ({ own: { metrics, health }, isRunning, host }) => {
+export const checkSlowDisk: HostCheck = ({ own: { metrics, hasNewSlowSync }, isRunning, host }) => {
   if (!metrics || metrics.isFromStatus)
     return isRunning ? notChecked('etcd has not sent its metrics') : undefined;
   const { syncCount, slowSyncCount, syncTotalMs = 0 } = metrics;
@@ -322,6 +322,6 @@ export const checkSlowDisk: HostCheck = ({ own: { metrics, health }, isRunning, 
     ],
     steps: [step(`Find what else uses the disk of ${dataDirOf(host)}, or give etcd an SSD of its own.`)],
     avoid: 'Do not restart or defragment etcd: both add load to the disk.',
-    isWarning: !isFrequent && (health?.isHealthy === true || slowSyncCount <= 1),
+    isWarning: !isFrequent && !hasNewSlowSync,
   };
 };

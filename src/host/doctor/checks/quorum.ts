@@ -16,9 +16,10 @@ import {
   ownClusterOf,
   ownIdOf,
   quorumOf,
+  STALLS,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { urlsOf } from '../peers.ts';
+import { type Peer, urlsOf } from '../peers.ts';
 import {
   ctlCommand,
   moveAsideSteps,
@@ -256,14 +257,15 @@ export const checkPeers: HostCheck = (facts) => {
   // A firewall in front of the client ports would hide those of all members.
   const areClientPortsOpen =
     !facts.wasStalled && (peers.some(({ metrics }) => metrics) || facts.ledMembers.length > 0);
-  const idle = peers
-    .filter(({ metrics, member }) =>
-      metrics ? !metrics.hasLeader : areClientPortsOpen && hasStarted(member!),
-    )
-    .map(({ member, metrics }) => ({
-      member: member!,
-      text: `${nameOfMember(member!)} answers, but ${metrics ? 'has no leader' : 'not on its client port'}`,
-    }));
+  const faultOf = ({ member, metrics, stall }: Peer): string | false => {
+    if (!metrics) return areClientPortsOpen && hasStarted(member!) && 'not on its client port';
+    if (!metrics.hasLeader) return 'has no leader';
+    return stall !== undefined && STALLS[stall];
+  };
+  const idle = peers.filter(faultOf).map((peer) => ({
+    member: peer.member!,
+    text: `${nameOfMember(peer.member!)} answers, but ${faultOf(peer)}`,
+  }));
   const isUnheard = ({ member }: Absentee): boolean =>
     facts.wasStalled && facts.own.metrics?.activePeerIds?.includes(member.id) === true;
   const certain = [...absent.filter((one) => one.isCertain && !isUnheard(one)), ...idle];
@@ -281,7 +283,7 @@ export const checkPeers: HostCheck = (facts) => {
       avoid: 'Do not let clients use both clusters meanwhile: they do not share their writes.',
     };
   return {
-    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${peers.some(({ metrics }) => metrics?.hasLeader === false) ? 'take part in the cluster' : 'be reached'}`,
+    summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${peers.some(({ metrics, stall }) => metrics?.hasLeader === false || stall) ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),
     steps: [step(askOnHosts(certain))],
     avoid: 'Do not stop another member meanwhile.',
