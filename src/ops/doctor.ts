@@ -3,6 +3,7 @@
  * if etcd is down and nothing explains that, it verifies the files and runs the table again. It changes nothing.
  */
 import { setMaxListeners } from 'node:events';
+import { joinWithAnd } from '../bytes/text/humanize.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { verifyWal } from '../check/verify-wal.ts';
@@ -14,6 +15,7 @@ import { hasAlarm } from '../host/doctor/checks/data.ts';
 import {
   clusterToJoin,
   type ClusterView,
+  findNeededStalls,
   hasPeers,
   isHashUnsafe,
   isJoining,
@@ -302,6 +304,12 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
   };
 }
 
+const retryStep = (facts: HostFacts): RemedyStep =>
+  step(
+    'In case it has just started or this host is busy, check again with more time',
+    `${doctorCommand(facts)} --timeout 10s`,
+  );
+
 function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const { isRunning, own, data, verify: checked, machine } = facts;
   const lastError = facts.runs.at(-1)?.lastError;
@@ -311,6 +319,14 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
       lastError,
       steps: [step('Check again from there', `nsenter -n -t ${machine.pid} ${doctorCommand(facts)}`)],
     };
+  if (own.health?.isHealthy) {
+    const names = joinWithAnd(findNeededStalls(facts).map(({ member }) => nameOfMember(member!)));
+    return {
+      facts: [`it serves reads, but writes may fail: the quorum needs the stalled ${names}`],
+      lastError,
+      steps: [step('Run etcdkit doctor on the other hosts.'), retryStep(facts)],
+    };
+  }
   if (isRunning) {
     const state =
       own.health?.reason ||
@@ -338,10 +354,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
         ...(own.failure?.kind === 'rejected'
           ? [step('If its clients need a certificate, export ETCDCTL_CERT and ETCDCTL_KEY.')]
           : []),
-        step(
-          'In case it has just started or this host is busy, check again with more time',
-          `${doctorCommand(facts)} --timeout 10s`,
-        ),
+        retryStep(facts),
       ],
     };
   }

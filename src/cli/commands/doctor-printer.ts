@@ -32,7 +32,7 @@ function headlineOf({ verdict, causes, warnings, isRunning }: DoctorReport): str
   if (verdict === 'HEALTHY')
     return `${verdict}${warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : ''}: etcd serves reads through its quorum`;
   if (isRunning === undefined) return `${verdict}: the files show no cause`;
-  return `${verdict}: etcd ${isRunning ? 'runs, but has served no read' : 'is not running'}, and no check shows why`;
+  return `${verdict}: etcd ${isRunning ? 'runs, but may not serve its clients' : 'is not running'}, and no check shows why`;
 }
 
 function hostLines({ host, memberCount, isRunning, clusterId, causes }: DoctorReport): string {

@@ -191,6 +191,15 @@ export function hasBareQuorum(facts: HostFacts): boolean {
   );
 }
 
+/** Returns the stalled voters that the quorum needs. They can confirm a read, and still store no write. */
+export function findNeededStalls(facts: HostFacts): Peer[] {
+  const { members = [], peers = [] } = ownClusterOf(facts) ?? {};
+  const stalled = peers.filter(({ member, stall }) => stall && !member!.isLearner);
+  const absent = absenteesOf(facts).filter(({ member }) => !member.isLearner);
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters.length - absent.length - stalled.length < quorumOf(members) ? stalled : [];
+}
+
 /** A hash reads every page, so it can stall a member with unnoticed damage. A degraded cluster that serves is spared. */
 export const isHashUnsafe = (facts: HostFacts): boolean =>
   facts.own.health?.isHealthy === true &&

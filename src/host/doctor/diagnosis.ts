@@ -7,6 +7,7 @@ import * as quorum from './checks/quorum.ts';
 import * as settings from './checks/settings.ts';
 import * as tls from './checks/tls.ts';
 import * as urls from './checks/urls.ts';
+import { findNeededStalls } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { guardQuorum, guardStop, holdSteps, step, stepsFor, wouldFoundCluster } from './remedies.ts';
 
@@ -175,6 +176,7 @@ const CHECKS = [
     'entries-lost',
   ],
   ['old-data', 'warning', membership.checkOldData, ...REPLACED],
+  ['probe-failing', 'warning', urls.checkProbes, 'bad-setting'],
   ['not-loaded', 'warning', settings.checkUnloadedSettings],
   [
     'peer-down',
@@ -281,7 +283,8 @@ function runChecks(facts: HostFacts): Diagnosis {
     const condition = `A restart of etcd is not safe yet: ${others.join('; ')}. Deal with that first, by hand if need be.`;
     if (others.length > 0) one.steps = guardStop(facts, one.steps, condition);
   }
-  const verdict = causes.length > 0 ? 'CAUSE FOUND' : facts.own.health?.isHealthy ? 'HEALTHY' : 'UNDECIDED';
+  const isHealthy = facts.own.health?.isHealthy && findNeededStalls(facts).length === 0;
+  const verdict = causes.length > 0 ? 'CAUSE FOUND' : isHealthy ? 'HEALTHY' : 'UNDECIDED';
   return { verdict, ...found };
 }
 

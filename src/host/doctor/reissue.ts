@@ -160,6 +160,11 @@ export function issueSteps(
       ...restart,
     ];
   }
+  // kubeadm would use the CA and the files of this machine.
+  if (facts.host.root.isForeign && how === 'create')
+    return [
+      step('Start that host, and run etcdkit doctor there for the commands that issue the certificates.'),
+    ];
   const commands = unique.flatMap(({ path, keyPath }, at) =>
     how === 'renew'
       ? `kubeadm certs renew ${names[at]}${certDirFlag(facts, unique[at]!)}`

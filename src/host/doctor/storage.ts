@@ -244,12 +244,21 @@ export interface DiskSpace {
   holdsWal: boolean;
   /** Bytes that etcd's user may still write. It is 0 if no inode is left. */
   freeBytes: number;
-  /** Bytes that are already allocated for the next WAL segment. */
+  /** Bytes that are already allocated for the next WAL segment, or for a database that the leader is sending. */
   spareBytes: number;
   sizeBytes: number;
   lacksInodes: boolean;
   isReadOnly: boolean;
 }
+
+const childrenOf = (path: string): string[] =>
+  accessError(path, constants.R_OK) === undefined && isDirectory(path)
+    ? listNames(path).map((name) => join(path, name))
+    : [];
+
+/** etcd receives the database of the leader under a temporary name, and then renames it (api/snap/db.go). */
+const listIncomingDatabases = (dataDir: string): string[] =>
+  childrenOf(join(dataDir, 'member/snap')).filter((path) => /(?:\/tmp\d+|\.snap\.db)$/.test(path));
 
 /** Returns the space for the WAL, and for the database. */
 export function readDiskSpace(host: Host): DiskSpace[] {
@@ -261,7 +270,11 @@ export function readDiskSpace(host: Host): DiskSpace[] {
     const freeBlocks = (host.account?.uid ?? 0) === 0 ? bfree : bavail;
     const lacksInodes = files > 0 && ffree === 0;
     const isReadOnly = accessError(path, constants.W_OK) === 'EROFS';
-    const spareBytes = (statIfVisible(join(directory, SPARE_SEGMENT))?.blocks ?? 0) * STAT_BLOCK_BYTES;
+    const spares = at === 0 ? [join(directory, SPARE_SEGMENT)] : listIncomingDatabases(directory);
+    const spareBytes = spares.reduce(
+      (sum, one) => sum + (statIfVisible(one)?.blocks ?? 0) * STAT_BLOCK_BYTES,
+      0,
+    );
     return {
       path,
       holdsWal: at === 0,
@@ -298,10 +311,6 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
     accessError(path, constants.F_OK) === undefined ? statSync(path)[name] : 0;
   const writtenMs = (directory: string): number => timeOf(join(directory, 'member/snap/db'), 'mtimeMs');
   const [dataDir, parent] = [dataDirOf(host), dirname(dataDirOf(host))];
-  const childrenOf = (path: string): string[] =>
-    accessError(path, constants.R_OK) === undefined && isDirectory(path)
-      ? listNames(path).map((name) => join(path, name))
-      : [];
   const dataChangedMs = writtenMs(dataDir);
   const memberDir = join(dataDir, 'member');
   // A copy that preserves times is created after its last change.

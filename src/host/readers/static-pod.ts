@@ -39,12 +39,19 @@ interface SecurityContext {
   supplementalGroups?: number[];
 }
 
+interface Probe {
+  httpGet?: { host?: string; port?: number | string };
+}
+
 interface Container {
   name?: string;
   image?: string;
   command?: string[];
   args?: string[];
   workingDir?: string;
+  ports?: Array<{ name?: string; containerPort: number }>;
+  livenessProbe?: Probe;
+  startupProbe?: Probe;
   env?: Array<{ name: string; value?: string; valueFrom?: unknown }>;
   volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string; readOnly?: boolean }>;
   securityContext?: SecurityContext;
@@ -62,7 +69,10 @@ interface Pod {
 }
 
 /** The container of one program in a manifest. */
-export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version' | 'release' | 'unresolved'> {
+export interface PodProgram extends Pick<
+  Host,
+  'view' | 'account' | 'version' | 'release' | 'unresolved' | 'probes'
+> {
   launch: Launch;
   podName: string | undefined;
 }
@@ -91,6 +101,14 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
   }
 }
 
+function probesOf({ livenessProbe, startupProbe, ports }: Container): Host['probes'] {
+  return [livenessProbe, startupProbe].flatMap((probe) => {
+    const { host, port } = probe?.httpGet ?? {};
+    const number = typeof port === 'string' ? ports?.find(({ name }) => name === port)?.containerPort : port;
+    return host && number ? { host, port: number } : [];
+  });
+}
+
 function programOf({ spec, metadata }: Pod, container: Container, root: Root): PodProgram {
   const { command = [], args = [], env = [], volumeMounts = [], image = '' } = container;
   const environment = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
@@ -117,6 +135,7 @@ function programOf({ spec, metadata }: Pod, container: Container, root: Root): P
   const variable = env.find(({ name, valueFrom }) => valueFrom && isUsed(name));
   return {
     podName: metadata?.name,
+    probes: probesOf(container),
     unresolved: WRAPPERS.includes(basename(command[0] ?? ''))
       ? `starts etcd through ${basename(command[0]!)}`
       : variable && `takes ${variable.name} from the kubelet`,
@@ -227,6 +246,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     account,
     release,
     unresolved,
+    probes,
   } = isInvalid ? {} : read;
   const operator = {
     caFile: root.resolve(`${PKI}/ca.crt`),
@@ -243,6 +263,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     account,
     release,
     unresolved,
+    probes,
     clients: [...(isFile(operator.certFile) ? [operator] : []), ...(apiServerOf(root)?.clients ?? [])],
     service: undefined,
     log: { podDirectory: root.resolve('/var/log/pods') },

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { readPairFiles } from '../../../src/host/certificates.ts';
 import { type Cause, diagnose, unexplainedErrorOf } from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findBrokenLinks, findUnmounted } from '../../../src/host/doctor/storage.ts';
@@ -128,7 +129,11 @@ test('issues a certificate again with its names, in its directory', async (t) =>
     '--cert-file=/ssl/etcd/server.crt',
     '--key-file=/ssl/etcd/server.key',
   )[MANIFEST]!.replaceAll('/etc/kubernetes/pki', '/ssl');
-  const { causes } = await examine(t, { [MANIFEST]: manifest, 'ssl/etcd/server.crt': cert });
+  const files = { [MANIFEST]: manifest, 'ssl/etcd/server.crt': cert };
+  // kubeadm must not run on the machine that has only mounted the disk.
+  assert.equal(commandsOf((await examine(t, files)).causes[0]), '');
+  const host = findHost({ root: hostTree(t, files) });
+  const { causes } = diagnose(await factsOf(t, { host, pairs: readPairFiles(host) }));
   assert.match(
     commandsOf(causes[0]),
     /"certificatesDir":"\/ssl".*"serverCertSANs":\["db.corp","etcd.corp"\]/,
@@ -405,4 +410,44 @@ test('warns of a peer that reports a leader and serves no read, and replaces no 
     data: { wal: 'absent' },
   });
   assert.match(JSON.stringify(causes), /Keep the files of this member: c has not served a read/);
+});
+
+test('is not healthy if the quorum needs a stalled member', async (t) => {
+  const verdictWith = async (...names: string[]): Promise<string> => {
+    const stalled = (peer: Peer): Peer =>
+      names.includes(peer.member!.name) ? { ...peer, stall: 'read' } : peer;
+    return (await diagnoseCluster(t, stalled, { hasLeader: true })).verdict;
+  };
+  assert.deepEqual([await verdictWith('c'), await verdictWith('b', 'c')], ['HEALTHY', 'UNDECIDED']);
+});
+
+test('names a disk without room for the database of the leader', async (t) => {
+  const causesWith = async (commitIndex: number, spareBytes: number): Promise<string[]> => {
+    const metrics = { isLeader: true, commitIndex, sizeBytes: 9e8, quotaBytes: 8e9 };
+    const ahead = (peer: Peer): Peer => ({ ...peer, metrics: { ...peer.metrics!, ...metrics } });
+    const disk = { path: '/', holdsWal: false, sizeBytes: 9e9, lacksInodes: false, isReadOnly: false };
+    const disks = [{ ...disk, freeBytes: 5e8, spareBytes }];
+    return idsOf(
+      (await diagnoseCluster(t, ahead, { hasLeader: true, own: { metrics: METRICS }, disks })).causes,
+    );
+  };
+  assert.deepEqual(await causesWith(9000, 0), ['disk-full']);
+  assert.deepEqual(await causesWith(9000, 5e8), []);
+  assert.deepEqual(await causesWith(20, 0), []);
+});
+
+test('warns of a probe that misses the port of the metrics', async (t) => {
+  const probe = `    ports: [{ name: probe, containerPort: 2381 }]
+    livenessProbe: { httpGet: { host: 127.0.0.1, port: probe } }
+`;
+  const warnsWith = async (host: string): Promise<boolean> => {
+    const manifest = pod(`--listen-metrics-urls=http://${host}:2381`)[MANIFEST]!;
+    const { warnings } = await examine(t, { [MANIFEST]: manifest.replace('    image', `${probe}$&`) });
+    return idsOf(warnings).includes('probe-failing');
+  };
+  assert.deepEqual(await Promise.all(['127.0.0.1', '0.0.0.0', '10.0.0.1'].map(warnsWith)), [
+    false,
+    false,
+    true,
+  ]);
 });

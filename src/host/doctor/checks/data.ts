@@ -269,7 +269,7 @@ function revisionGapFault({ ahead, behind }: NonNullable<HostFacts['revisionGap'
       ),
     ],
     steps: [
-      step(`Keep the files of ${ahead.name}. It has writes that another member lacks.`),
+      step(`Keep the files of ${ahead.name}. It may have writes that another member lacks.`),
       step(
         'Decide which data is right. If most members have it, replace the others as in docs/recovery/corrupt-member.md. Otherwise save a backup of each, and follow docs/recovery/quorum-lost.md with a member that has it. That loses the writes that only the others have.',
       ),

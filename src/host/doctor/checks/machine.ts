@@ -5,7 +5,7 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
-import { clustersOf, knownMembersOf, misplacedDataDirOf } from '../cluster.ts';
+import { clustersOf, knownMembersOf, misplacedDataDirOf, ownClusterOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts, type Holder } from '../machine.ts';
 import {
@@ -26,6 +26,8 @@ import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 const RESERVE_BYTES = 4 * SEGMENT_SIZE;
 /** Room for one large request in the database. */
 const GROWTH_BYTES = 1 << 20;
+/** By default, a leader keeps at least this many entries for a member that is behind. */
+const KEPT_ENTRY_COUNT = 5000;
 const LINES_MAX = 4;
 const INIT_PID = 1;
 /** The default interval of etcd's heartbeats. */
@@ -264,29 +266,50 @@ export const checkDisk: HostCheck = (facts) => {
   };
 };
 
+/** Returns the size of the leader's database if this member runs and needs a copy of it, or else 0. */
+function awaitedBytesOf(facts: HostFacts): number {
+  const { own, data, runs, isRunning } = facts;
+  const leader = ownClusterOf(facts)?.peers.find(({ metrics }) => metrics?.isLeader)?.metrics;
+  if (!leader || !isRunning || own.health?.isHealthy || own.metrics?.hasLeader === false) return 0;
+  const lag = leader.commitIndex - Math.max(own.metrics?.commitIndex ?? 0, data.schema?.consistentIndex ?? 0);
+  const hasFailed = runs.at(-1)?.lastError?.includes('no space left on device');
+  return lag > (hasFailed ? 0 : KEPT_ENTRY_COUNT) ? leader.sizeBytes : 0;
+}
+
 export const checkFullDisk: HostCheck = (facts) => {
   if (facts.disks.length === 0) return notChecked('the data directory is hidden; run this as root');
-  const full = facts.disks.find(({ freeBytes, spareBytes, holdsWal }) =>
-    holdsWal ? freeBytes + spareBytes < SEGMENT_SIZE : freeBytes < GROWTH_BYTES,
-  );
+  const awaitedBytes = awaitedBytesOf(facts);
+  const tooSmall = facts.disks.find((one) => !one.holdsWal && one.freeBytes + one.spareBytes < awaitedBytes);
+  const full =
+    tooSmall ??
+    facts.disks.find(({ freeBytes, spareBytes, holdsWal }) =>
+      holdsWal ? freeBytes + spareBytes < SEGMENT_SIZE : freeBytes < GROWTH_BYTES,
+    );
   if (!full) return undefined;
   const mount = `"$(df --output=target ${pathArgument(full.path)} | tail -1)"`;
   return {
     summary: 'the disk of etcd is full',
-    proof: [spaceLine(full), `etcd needs ${humanizeBytes(SEGMENT_SIZE)} for its next WAL segment`],
+    proof: [
+      spaceLine(full),
+      tooSmall
+        ? `etcd is behind, and needs ${humanizeBytes(awaitedBytes)} for the database of the leader`
+        : `etcd needs ${humanizeBytes(SEGMENT_SIZE)} for its next WAL segment`,
+    ],
     steps: [
       step(
         'List the largest directories',
         `du -xh${full.lacksInodes ? ' --inodes' : ''} -d 3 ${mount} | sort -h | tail`,
       ),
       step(
-        `${full.lacksInodes ? 'Remove files' : `Free at least ${humanizeBytes(RESERVE_BYTES)}`} outside of member/, such as logs or images. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,
+        `${full.lacksInodes ? 'Remove files' : `Free at least ${humanizeBytes(RESERVE_BYTES + (awaitedBytes || (facts.data.sizeBytes ?? 0)))}`} outside of member/, such as logs or images. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,
       ),
       ...(facts.isRunning ? [] : restartSteps(facts)),
     ],
     avoid: NO_WAL_REMOVAL,
     // etcd exits at the next write that enlarges its database.
-    isCurrent: facts.disks.some(({ freeBytes, holdsWal }) => !holdsWal && freeBytes < GROWTH_BYTES),
+    isCurrent:
+      tooSmall !== undefined ||
+      facts.disks.some(({ freeBytes, holdsWal }) => !holdsWal && freeBytes < GROWTH_BYTES),
   };
 };
 
