@@ -451,3 +451,16 @@ test('warns of a probe that misses the port of the metrics', async (t) => {
     true,
   ]);
 });
+
+test('does not blame earlier stops for a failed read of the running etcd', async (t) => {
+  const run = {
+    startedMs: Date.now(),
+    stoppedAfterMs: 1000,
+    lastError: undefined,
+    foreignRequestMs: Number.NaN,
+    isFatal: false,
+  };
+  const facts = await factsOf(t, { data: { wal: 'used' }, runs: [run, run, run] });
+  assert.deepEqual(idsOf(diagnose({ ...facts, ...DOWN }).causes), ['killed']);
+  assert.deepEqual(diagnose(facts).causes, []);
+});

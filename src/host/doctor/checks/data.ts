@@ -517,5 +517,7 @@ export const checkKills: HostCheck = (facts) => {
     ],
     steps: [look, ...(isRunning || host.kind === 'kubeadm' ? [] : startSteps(facts))],
     avoid: 'Do not restore a backup: etcd has not failed.',
+    // Earlier stops do not explain why the current run fails.
+    isWarning: isRunning,
   };
 };
