@@ -29,7 +29,7 @@ const KUBEADM_PAIRS: Readonly<Record<PairFile['role'], readonly [file: string, n
 };
 
 /** Returns whether kubeadm writes both files of the pair. Any other file may belong to another program. */
-function isOfKubeadm({ role, path, keyPath }: PairFile): boolean {
+export function isOfKubeadm({ role, path, keyPath }: PairFile): boolean {
   const [file] = KUBEADM_PAIRS[role];
   return basename(path) === `${file}.crt` && keyPath === path.replace(/crt$/, 'key');
 }

@@ -15,7 +15,7 @@ import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts
 import { clustersOf, hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Peer } from '../peers.ts';
-import { calledHostsOf, findUnlistedSources, issueSteps } from '../reissue.ts';
+import { calledHostsOf, findUnlistedSources, isOfKubeadm, issueSteps } from '../reissue.ts';
 import { type RemedyStep, restartSteps, settingsPlace, step, underCondition } from '../remedies.ts';
 import { type CheckResult, type HostCheck, type HostFault, notChecked } from './check.ts';
 
@@ -79,6 +79,9 @@ function unusableList({ revocationLists, own, version, isRunning }: HostFacts): 
   };
 }
 
+const withPaths = (problem: string, paths: readonly string[]): string =>
+  paths.some((path) => problem.includes(path)) ? problem : `${paths.join(' with ')}: ${problem}`;
+
 export const checkTlsFiles: HostCheck = (facts) => {
   if (facts.missingFiles.length > 0) {
     return {
@@ -126,11 +129,8 @@ export const checkTlsFiles: HostCheck = (facts) => {
   return {
     summary: 'a certificate or a key is missing or unusable',
     proof: [
-      ...new Set(
-        [...broken, ...authorities].map(({ path, problem }) =>
-          problem!.includes(path) ? problem! : `${path}: ${problem}`,
-        ),
-      ),
+      ...broken.map(({ problem, path, keyPath }) => withPaths(problem!, [path, keyPath].filter(Boolean))),
+      ...authorities.map(({ problem, path }) => withPaths(problem!, [path])),
     ],
     steps:
       paths.length > 0
@@ -344,11 +344,16 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
       ),
     ];
   }
-  const steps = issueSteps(
-    facts,
-    found.map(({ pair }) => pair),
-    'create',
+  // No program uses the pair of the operator, but the runbooks do.
+  const stale = facts.pairs.filter(
+    (pair) =>
+      pair.role === 'operator' &&
+      isOfKubeadm(pair) &&
+      pair.pem &&
+      pair.authorities &&
+      !chainTo(pair.certificates, pair.authorities.certificates, facts.nowMs),
   );
+  const steps = issueSteps(facts, [...found.map(({ pair }) => pair), ...stale], 'create');
   const isCaConfirmed = !hasPeers(facts) || clustersOf(facts).length > 0;
   if (isCaConfirmed || !found.some(({ isUnsigned }) => isUnsigned)) return steps;
   return underCondition(
