@@ -39,6 +39,8 @@ export interface MemberSummary {
   isBehindSnapshot?: boolean;
   /** The reason why this process may not read a file. */
   accessError?: string;
+  /** The error of a read that has failed in the device or its file system. */
+  deviceError?: string;
 }
 
 /** Never throws for bad data. The member may be running. */
@@ -56,6 +58,8 @@ export function readMemberSummary({
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       if (error.code === 'io.permission') summary.accessError = error.message;
+      if ((error.cause as NodeJS.ErrnoException | undefined)?.code === 'EIO')
+        summary.deviceError = error.message;
     }
   }
   return summary;

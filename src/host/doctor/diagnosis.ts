@@ -116,7 +116,7 @@ const CHECKS = [
     'other-cluster',
   ],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
-  ['data-incompatible', 'start', data.checkStartObstacle, 'stray-entry', ...DAMAGE],
+  ['data-incompatible', 'start', data.checkStartObstacle, 'binary-too-old', 'stray-entry', ...DAMAGE],
   ['diverged', 'cause', data.checkDivergence, 'duplicate-member', ...IDENTITY, ...DAMAGE, 'entries-lost'],
   [
     'manifest-moved',

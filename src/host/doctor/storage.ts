@@ -1,6 +1,15 @@
 /** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, readFileSync, realpathSync, type Stats, statfsSync, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  readFileSync,
+  realpathSync,
+  type Stats,
+  type StatsFs,
+  statfsSync,
+  statSync,
+} from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
@@ -23,6 +32,11 @@ import { isSwitchedOn, settingList } from '../settings/launch.ts';
 const SPARE_SEGMENT = '0.tmp';
 /** The directories in which kubeadm and the packages of etcd put the data directory. */
 const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
+const EXT4_MAGIC = 0xef53;
+/** ext4 keeps 2 % of the device (fs/ext4/super.c). That is a larger share of the blocks that statfs reports. */
+const EXT4_KEPT = { share: 0.025, blocksMax: 4096 };
+/** Newer kernels leave a failed ext4 at `rw`, and add one of the last two. */
+const FAILURE_OPTIONS = ['ro', 'emergency_ro', 'shutdown'];
 const DER_SEQUENCE = 0x30;
 const STAT_BLOCK_BYTES = 512;
 const BITS = { r: 4, w: 2, x: 1 } as const;
@@ -248,7 +262,10 @@ export interface DiskSpace {
   spareBytes: number;
   sizeBytes: number;
   lacksInodes: boolean;
+  /** Whether the mount of this process is read-only. That of etcd can be another one. */
   isReadOnly: boolean;
+  /** The option that shows that the file system takes no writes through any mount. */
+  failure?: string | undefined;
 }
 
 const childrenOf = (path: string): string[] =>
@@ -260,14 +277,36 @@ const childrenOf = (path: string): string[] =>
 const listIncomingDatabases = (dataDir: string): string[] =>
   childrenOf(join(dataDir, 'member/snap')).filter((path) => /(?:\/tmp\d+|\.snap\.db)$/.test(path));
 
+/** On ext4, root may use more blocks than other users, but not those that the file system keeps for its metadata. */
+export function freeBlocksOfRoot({
+  type,
+  bavail,
+  bfree,
+  blocks,
+}: Omit<StatsFs, 'bsize' | 'files' | 'ffree'>): number {
+  const kept = Math.min(EXT4_KEPT.blocksMax, Math.ceil(blocks * EXT4_KEPT.share));
+  return type === EXT4_MAGIC ? Math.max(bavail, bfree - kept) : bavail;
+}
+
+/** Returns the option of a failed file system at a real path. `mountInfo` has the format of proc_pid_mountinfo(5). */
+export function findMountFailure(path: string, mountInfo: string): string | undefined {
+  const mounts = Array.from(mountInfo.matchAll(/^(?:\S+ ){4}(\S+) .* (\S+)$/gm), ([, point, options]) => ({
+    point: join(point!.replaceAll('\\040', ' '), '/'),
+    options: options!.split(','),
+  }));
+  const holding = mounts.filter(({ point }) => `${path}/`.startsWith(point));
+  const innermost = holding.sort((a, b) => a.point.length - b.point.length).at(-1);
+  return innermost?.options.find((option) => FAILURE_OPTIONS.includes(option));
+}
+
 /** Returns the space for the WAL, and for the database. */
 export function readDiskSpace(host: Host): DiskSpace[] {
   return [hostWalDirOf(host), dataDirOf(host)].flatMap((directory, at) => {
     if (accessError(directory, constants.F_OK) === 'EACCES') return [];
     const path = nearestExisting(directory);
-    const { bavail, bfree, bsize, blocks, files, ffree } = statfsSync(path);
-    // Some blocks are reserved for root.
-    const freeBlocks = (host.account?.uid ?? 0) === 0 ? bfree : bavail;
+    const stats = statfsSync(path);
+    const { bavail, bsize, blocks, files, ffree } = stats;
+    const freeBlocks = (host.account?.uid ?? 0) === 0 ? freeBlocksOfRoot(stats) : bavail;
     const lacksInodes = files > 0 && ffree === 0;
     const isReadOnly = accessError(path, constants.W_OK) === 'EROFS';
     const spares = at === 0 ? [join(directory, SPARE_SEGMENT)] : listIncomingDatabases(directory);
@@ -283,6 +322,7 @@ export function readDiskSpace(host: Host): DiskSpace[] {
       spareBytes,
       sizeBytes: blocks * bsize,
       isReadOnly,
+      failure: findMountFailure(realpathSync(path), readProcessFile('/proc/self/mountinfo') ?? ''),
     };
   });
 }

@@ -228,8 +228,13 @@ export const checkWalDamage: HostCheck = (facts) => {
   };
 };
 
-export const checkStartObstacle: HostCheck = ({ verify, version, host }) => {
-  const obstacle = verify?.starts.find((one) => version && one.version === formatMinor(version))?.obstacle;
+/** Returns why the etcd of this host cannot start, if the full check has found a reason. */
+export const startObstacleOf = ({ verify, version }: HostFacts): string | undefined =>
+  verify?.starts.find((one) => version && one.version === formatMinor(version))?.obstacle;
+
+export const checkStartObstacle: HostCheck = (facts) => {
+  const { version, host } = facts;
+  const obstacle = startObstacleOf(facts);
   if (obstacle === undefined) return undefined;
   const minor = formatMinor(version!);
   return {

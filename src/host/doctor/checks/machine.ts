@@ -255,13 +255,17 @@ export const checkOpenFiles: HostCheck = ({ machine, own }) => {
 };
 
 export const checkDisk: HostCheck = (facts) => {
-  const { disks, host } = facts;
-  const readOnly = host.root.isForeign ? undefined : disks.find(({ isReadOnly }) => isReadOnly);
-  if (!readOnly) return undefined;
+  const { disks, host, data } = facts;
+  const disk = host.root.isForeign ? undefined : disks.find((one) => one.isReadOnly || one.failure);
+  if (!disk && data.deviceError === undefined) return undefined;
   return {
-    summary: 'the disk of etcd is read-only',
-    proof: [`the file system of ${readOnly.path} is mounted read-only`],
-    steps: [step('The kernel does that after a disk error. Read its log', 'dmesg --level=err,crit')],
+    summary: `the disk of etcd ${data.deviceError ? 'has failed' : 'is read-only'}`,
+    proof: [
+      data.deviceError ?? `the file system of ${disk!.path} has the mount option ${disk!.failure ?? 'ro'}`,
+    ],
+    steps: [step('Look for a disk error in the log of the kernel', 'dmesg --level=err,crit')],
+    // etcd exits at its next write.
+    isCurrent: (data.deviceError ?? disk?.failure) !== undefined,
     avoid: 'Do not run fsck before you have copied the data directory.',
   };
 };
@@ -283,7 +287,7 @@ export const checkFullDisk: HostCheck = (facts) => {
   const full =
     tooSmall ??
     facts.disks.find(({ freeBytes, spareBytes, holdsWal }) =>
-      holdsWal ? freeBytes + spareBytes < SEGMENT_SIZE : freeBytes < GROWTH_BYTES,
+      holdsWal ? freeBytes + spareBytes < SEGMENT_SIZE + GROWTH_BYTES : freeBytes < GROWTH_BYTES,
     );
   if (!full) return undefined;
   const mount = `"$(df --output=target ${pathArgument(full.path)} | tail -1)"`;
@@ -293,7 +297,7 @@ export const checkFullDisk: HostCheck = (facts) => {
       spaceLine(full),
       tooSmall
         ? `etcd is behind, and needs ${humanizeBytes(awaitedBytes)} for the database of the leader`
-        : `etcd needs ${humanizeBytes(SEGMENT_SIZE)} for its next WAL segment`,
+        : `etcd needs ${humanizeBytes(SEGMENT_SIZE)} for its next WAL segment, and room for its database to grow`,
     ],
     steps: [
       step(

@@ -271,6 +271,9 @@ export const checkPeers: HostCheck = (facts) => {
   const certain = [...absent.filter((one) => one.isCertain && !isUnheard(one)), ...idle];
   if (certain.length === 0)
     return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
+  const founders = certain.filter(
+    ({ member }) => facts.data.isBootstrapped && member.name !== '' && !hasStarted(member),
+  );
   const foreign = absent.filter(({ hasAnswered }) => hasAnswered);
   const names = joinWithAnd(
     (foreign.length > 0 ? foreign : certain).map(({ member }) => nameOfMember(member)),
@@ -285,7 +288,14 @@ export const checkPeers: HostCheck = (facts) => {
   return {
     summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${peers.some(({ metrics, stall }) => metrics?.hasLeader === false || stall) ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),
-    steps: [step(askOnHosts(certain))],
+    steps: [
+      step(askOnHosts(certain)),
+      ...founders.map(({ member }) =>
+        step(
+          `If ${member.name} has run before, this cluster was founded anew after a wipe. Then stop its clients, and keep the files of ${member.name}.`,
+        ),
+      ),
+    ],
     avoid: 'Do not stop another member meanwhile.',
   };
 };

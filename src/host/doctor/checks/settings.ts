@@ -34,6 +34,7 @@ import {
   wouldFoundCluster,
 } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
+import { startObstacleOf } from './data.ts';
 
 /** The kubelet stops a pod within this time after its manifest has left. */
 const STOP_MS_MAX = 60_000;
@@ -162,7 +163,7 @@ export const checkVersion: HostCheck = (facts) => {
     ],
     avoid: `Do not ${joined ? 'add the member again yet' : 'delete the data'}: the old version cannot join a newer cluster.`,
     // etcd 3.4 does not read these marks. The full check shows whether it can start.
-    isWarning: !joined && known !== undefined && !isSupportedVersion(known),
+    isWarning: !joined && known !== undefined && !isSupportedVersion(known) && !startObstacleOf(facts),
   };
 };
 

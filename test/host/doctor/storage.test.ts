@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
+import { findMountFailure, freeBlocksOfRoot } from '../../../src/host/doctor/storage.ts';
+import { factsOf, METRICS } from '../../support/doctor-facts.ts';
+
+test('counts for root the reserved blocks of ext4, but not those of its metadata', () => {
+  const freeWith = (bfree: number, type = 0xef53): number =>
+    freeBlocksOfRoot({ type, bfree, bavail: 0, blocks: 498_138 });
+  assert.deepEqual([freeWith(4096), freeWith(5096), freeWith(5096, 0x9123683e)], [0, 1000, 0]);
+});
+
+test('finds the failure of the innermost file system, and ignores a read-only bind mount', () => {
+  const mountInfo = `1 0 8:1 / / ro - erofs /dev/a ro
+2 1 8:2 / /var ro shared:1 - ext4 /dev/b rw,errors=remount-ro
+3 2 8:3 / /var/etcd rw - ext4 /dev/c rw,errors=remount-ro,emergency_ro
+`;
+  assert.deepEqual(
+    ['/srv', '/var/etcd2', '/var/etcd'].map((path) => findMountFailure(path, mountInfo)),
+    ['ro', undefined, 'emergency_ro'],
+  );
+});
+
+test('names a disk that has room for a WAL segment and nothing else', async (t) => {
+  const disk = {
+    path: '/',
+    holdsWal: true,
+    spareBytes: 0,
+    sizeBytes: 9e9,
+    lacksInodes: false,
+    isReadOnly: false,
+  };
+  const { causes } = diagnose(await factsOf(t, { isRunning: false, disks: [{ ...disk, freeBytes: 64e6 }] }));
+  assert.equal(causes[0]?.id, 'disk-full');
+});
+
+test('names an I/O error although etcd still has a leader', async (t) => {
+  const data = { wal: 'unknown', deviceError: 'input/output error' } as const;
+  const { causes } = diagnose(await factsOf(t, { data, own: { metrics: METRICS } }));
+  assert.equal(causes[0]?.id, 'disk-read-only');
+});
