@@ -67,8 +67,8 @@ export interface Host {
   service: Service | undefined;
   /** The log of a static pod, or that of a unit. */
   log: { podDirectory: string } | { unit: string } | undefined;
-  /** The addresses of the probes whose failure makes the kubelet stop etcd. */
-  probes?: Array<{ host: string; port: number }> | undefined;
+  /** The URLs of the probes whose failure makes the kubelet stop etcd. */
+  probeUrls?: string[] | undefined;
   manifestFault?: ManifestFault | undefined;
   /** The reason why only a running process shows the settings, such as `takes NODE from the kubelet`. */
   unresolved?: string | undefined;

@@ -1,5 +1,6 @@
 /** Reads etcd from the static pod of kubeadm. The kubelet loads every file of its directory without a leading dot. */
 import { statSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isThere } from '../../bytes/disk/directory.ts';
@@ -40,7 +41,7 @@ interface SecurityContext {
 }
 
 interface Probe {
-  httpGet?: { host?: string; port?: number | string };
+  httpGet?: { scheme?: string; host?: string; port?: number | string };
 }
 
 interface Container {
@@ -71,7 +72,7 @@ interface Pod {
 /** The container of one program in a manifest. */
 export interface PodProgram extends Pick<
   Host,
-  'view' | 'account' | 'version' | 'release' | 'unresolved' | 'probes'
+  'view' | 'account' | 'version' | 'release' | 'unresolved' | 'probeUrls'
 > {
   launch: Launch;
   podName: string | undefined;
@@ -101,11 +102,11 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
   }
 }
 
-function probesOf({ livenessProbe, startupProbe, ports }: Container): Host['probes'] {
+function probeUrlsOf({ livenessProbe, startupProbe, ports }: Container): string[] {
   return [livenessProbe, startupProbe].flatMap((probe) => {
-    const { host, port } = probe?.httpGet ?? {};
+    const { scheme = 'HTTP', host, port } = probe?.httpGet ?? {};
     const number = typeof port === 'string' ? ports?.find(({ name }) => name === port)?.containerPort : port;
-    return host && number ? { host, port: number } : [];
+    return host && number ? `${scheme.toLowerCase()}://${isIPv6(host) ? `[${host}]` : host}:${number}` : [];
   });
 }
 
@@ -135,7 +136,7 @@ function programOf({ spec, metadata }: Pod, container: Container, root: Root): P
   const variable = env.find(({ name, valueFrom }) => valueFrom && isUsed(name));
   return {
     podName: metadata?.name,
-    probes: probesOf(container),
+    probeUrls: probeUrlsOf(container),
     unresolved: WRAPPERS.includes(basename(command[0] ?? ''))
       ? `starts etcd through ${basename(command[0]!)}`
       : variable && `takes ${variable.name} from the kubelet`,
@@ -246,7 +247,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     account,
     release,
     unresolved,
-    probes,
+    probeUrls,
   } = isInvalid ? {} : read;
   const operator = {
     caFile: root.resolve(`${PKI}/ca.crt`),
@@ -263,7 +264,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     account,
     release,
     unresolved,
-    probes,
+    probeUrls,
     clients: [...(isFile(operator.certFile) ? [operator] : []), ...(apiServerOf(root)?.clients ?? [])],
     service: undefined,
     log: { podDirectory: root.resolve('/var/log/pods') },

@@ -440,16 +440,13 @@ test('warns of a probe that misses the port of the metrics', async (t) => {
   const probe = `    ports: [{ name: probe, containerPort: 2381 }]
     livenessProbe: { httpGet: { host: 127.0.0.1, port: probe } }
 `;
-  const warnsWith = async (host: string): Promise<boolean> => {
-    const manifest = pod(`--listen-metrics-urls=http://${host}:2381`)[MANIFEST]!;
+  const warnsWith = async (origin: string): Promise<boolean> => {
+    const manifest = pod(`--listen-metrics-urls=${origin}:2381`)[MANIFEST]!;
     const { warnings } = await examine(t, { [MANIFEST]: manifest.replace('    image', `${probe}$&`) });
     return idsOf(warnings).includes('probe-failing');
   };
-  assert.deepEqual(await Promise.all(['127.0.0.1', '0.0.0.0', '10.0.0.1'].map(warnsWith)), [
-    false,
-    false,
-    true,
-  ]);
+  const origins = ['http://127.0.0.1', 'http://0.0.0.0', 'http://10.0.0.1', 'https://127.0.0.1'];
+  assert.deepEqual(await Promise.all(origins.map(warnsWith)), [false, false, true, true]);
 });
 
 test('does not blame earlier stops for a failed read of the running etcd', async (t) => {

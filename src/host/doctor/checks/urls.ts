@@ -169,18 +169,11 @@ export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
 export const checkProbes: HostCheck = ({ host }) => {
   const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
   const listened = flags.flatMap((flag) => settingList(host.settings, flag));
-  const isServed = (address: string): boolean =>
-    listened.some((url) => ['http', 'https'].some((scheme) => isServedBy(`${scheme}://${address}`, url)));
-  const failing = (host.probes ?? [])
-    .map((probe) => `${isIP(probe.host) === 6 ? `[${probe.host}]` : probe.host}:${probe.port}`)
-    .filter((address) => !isServed(address));
+  const failing = (host.probeUrls ?? []).filter((url) => !listened.some((one) => isServedBy(url, one)));
   if (failing.length === 0) return undefined;
   return {
-    summary: 'the kubelet probes an address on which etcd does not listen, so it will stop etcd',
-    proof: [
-      ...failing.map((address) => `a probe calls ${address}`),
-      `etcd listens on ${listened.join(', ')}`,
-    ],
+    summary: 'the kubelet probes a URL on which etcd does not listen, so it will stop etcd',
+    proof: [...failing.map((url) => `a probe calls ${url}`), `etcd listens on ${listened.join(', ')}`],
     steps: [step(`Correct the probes or listen-metrics-urls in ${settingsPlace(host)}.`)],
   };
 };
