@@ -1,13 +1,13 @@
 /** Faults of a cluster with one member, where no peer can show what is wrong. */
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason, type Version } from './cache.ts';
-import { assertNoAlarm, doctorOf, printedOn, runAsPrinted } from './doctor-runs.ts';
+import { assertNoAlarm, doctorOf, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
 import { type Layout, type Node, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
-import { succeeded } from './tools.ts';
+import { runTool, succeeded } from './tools.ts';
 
 const skip = fullOnly || skipReason('3.5') || skipReason('3.6') || skipReason('3.7');
 
@@ -48,4 +48,17 @@ test('advises the old version, not new flags, if an upgrade has skipped one', { 
   const printed = await printedOn(a);
   assert.match(printed, /Go back to etcd 3\.5/);
   assert.doesNotMatch(printed, /sed -i/);
+});
+
+test('allows the start of a restore with a single member on one host only', { skip }, async (t) => {
+  const { nodes } = await Site.start(t, 'systemd', '3.6');
+  const [, b] = nodes;
+  await succeeded(b.etcdctl('snapshot', 'save', b.path('/b.db')));
+  await Promise.all(nodes.map((node) => node.stop()));
+  rmSync(b.dataDir, { recursive: true });
+  await succeeded(
+    runTool('3.6', 'etcdutl', ['snapshot', 'restore', b.path('/b.db'), `--data-dir=${b.dataDir}`]),
+  );
+  assert.match((await examine(b)).text, /no other host starts from a restore/);
+  assert.doesNotMatch(await printedOn(b), /^ +systemctl start/m);
 });

@@ -161,6 +161,15 @@ export const isUnusedRestore = ({ data }: HostFacts): boolean =>
 export const isForced = (host: Host): boolean =>
   !isRancher(host) && isSwitchedOn(host.settings, 'force-new-cluster');
 
+/** Restores with different lists of members begin separate clusters. */
+function restoreConditionOf({ data }: HostFacts): string {
+  const rest =
+    data.schema?.members.length === 1
+      ? 'no other host starts from a restore. This one lists a single member, so any other must join it without data'
+      : 'all restored hosts have their data in place, from one backup and with the same --initial-cluster that lists them all';
+  return `A restore begins a new cluster. Run etcdkit doctor on the other hosts. Start etcd only when all members of the old cluster are stopped, and ${rest}`;
+}
+
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
@@ -175,7 +184,7 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
       ),
     ];
   const text = hasWal
-    ? 'A restore begins a new cluster. Run etcdkit doctor on the other hosts. Start etcd only when all members of the old cluster are stopped, and each restored member has its data in place'
+    ? restoreConditionOf(facts)
     : `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
   return [conditionalStep(text, ...(facts.host.service?.start ?? []))];
 }
@@ -356,7 +365,7 @@ export function replaceSteps(
       step('When all others answer with a leader, check again', doctorCommand(facts)),
       step(
         cluster && endpointsOfOthers(cluster).length >= quorumOf(cluster.members)
-          ? 'The cluster still has a quorum. If several members are lost for good, replace them one at a time, as in docs/recovery/corrupt-member.md.'
+          ? 'The cluster still has a quorum. If several members are lost for good, remove them all, and add them one at a time, as in docs/recovery/corrupt-member.md.'
           : 'If most members are damaged or lost for good, follow docs/recovery/quorum-lost.md.',
       ),
     ];

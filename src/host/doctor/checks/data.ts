@@ -464,7 +464,7 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
         }
       : undefined;
   const disarm = step(
-    'Clear the alarm. If it returns, follow docs/recovery/nospace.md',
+    'Clear the alarm. If it returns, delete keys or raise quota-backend-bytes, as in docs/recovery/nospace.md',
     `${voterCommand(facts)} alarm disarm`,
   );
   return {
