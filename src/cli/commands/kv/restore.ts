@@ -121,6 +121,8 @@ function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview:
   const values = new Map(given);
   const notes: string[] = [];
   values.delete('dry-run');
+  // The parser has turned it into --write-out.
+  values.delete('json');
   if (given.has('endpoints')) values.set('endpoints', flags.endpoints.join(','));
   const isPasswordInUser = flags.password === undefined && flags.user?.includes(':');
   if (isPasswordInUser) values.set('user', flags.user!.split(':')[0]!);
