@@ -1,5 +1,5 @@
 /** Reads the flags that select the etcd of a host, and takes connection settings from it. */
-import { UsageError } from '../errors.ts';
+import { ToolError, UsageError } from '../errors.ts';
 import type { hostConnectionOf } from '../host/certificates.ts';
 import type { HostOptions } from '../host/find.ts';
 import { flagText, type FlagValues } from './flags.ts';
@@ -43,8 +43,20 @@ export async function readHostConnection(
         hint: `leave out ${flagText('root')}, and pass ${flagText('endpoints')} with the TLS files`,
       },
     );
-  const { readMachine, readRunningHost, withLoadedPorts } = await import('../host/doctor/machine.ts');
-  const pid = (await readMachine(host))?.pid;
+  const { findOutdatedProcess, readMachine, readRunningHost, withLoadedPorts } =
+    await import('../host/doctor/machine.ts');
+  const machine = await readMachine(host);
+  const pid = machine?.pid;
+  const other = machine?.portHolders.find(({ isMember }) => isMember);
+  // The announcement would pass the data of another etcd off as that of this one.
+  if (isAnnounced && other && pid === undefined && !findOutdatedProcess(host, machine))
+    throw new ToolError(
+      'host.unresolved',
+      `${other.description} has the port of ${other.url}, but not the data of ${host.source}`,
+      {
+        hint: `to use that etcd, pass ${flagText('installation')} process; otherwise run: etcdkit doctor`,
+      },
+    );
   const connection = connectionOf(
     withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
   );

@@ -62,3 +62,23 @@ test('allows the start of a restore with a single member on one host only', { sk
   assert.match((await examine(b)).text, /no other host starts from a restore/);
   assert.doesNotMatch(await printedOn(b), /^ +systemctl start/m);
 });
+
+test('takes no backup from another etcd on the port of the host', { skip }, async (t) => {
+  const a = await startSingle(t, 'systemd', '3.6');
+  await a.restartAfter(() => a.configure({ 'data-dir': '/var/lib/other' }));
+  a.configure({ 'data-dir': '/var/lib/etcd' });
+  for (const command of ['backup backups', 'snapshot save b.db']) {
+    const { code, output } = await a.shell(`etcdkit ${command}`, { ETCDKIT_ROOT: a.root });
+    assert.equal(code, 1, output);
+    assert.match(output, /but\s+not\s+the\s+data/);
+  }
+});
+
+test('prints a command that runs after a dry run with --json', { skip }, async (t) => {
+  const a = await startSingle(t, 'systemd', '3.6');
+  await succeeded(a.etcdctl('snapshot', 'save', a.path('/b.db')));
+  await succeeded(a.etcdctl('del', 'key-1'));
+  const { stdout } = await a.shell(`etcdkit kv restore b.db key-1 --host --root ${a.root} --dry-run --json`);
+  assert.equal((await a.shell(/etcdkit kv restore[^"]+/.exec(stdout)![0])).code, 0);
+  assert.match((await succeeded(a.etcdctl('get', 'key-1'))).stdout, /value-1/);
+});
