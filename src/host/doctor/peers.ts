@@ -68,7 +68,10 @@ export async function askPeers(
       .get(url)!;
   const askListed = async (answer: PeerAnswer | undefined): Promise<unknown> =>
     Promise.all(urlsOf(answer?.members).map((url) => asked.get(url) ?? ask(url).then(askListed)));
-  const initial = [...initialMembersOf(host.settings).values()].flat();
+  // k3s and RKE2 drop the setting after their first start. Its default is not a peer.
+  const initial = host.settings.values.has('initial-cluster')
+    ? [...initialMembersOf(host.settings).values()].flat()
+    : ownUrls;
   const seeds = [...storedUrls, ...(guessedUrls ? initial : []), ...givenUrls];
   const guessed: PeerAnswer[] = [];
   const askGuessed = async (url: string): Promise<unknown> => {

@@ -73,10 +73,10 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     ...own.flatMap((one) => [one.path, one.keyPath, one.authorities?.path]),
     settings.file,
   ].flatMap((one) => (one === undefined || host.credentialFiles?.includes(one) ? [] : one));
-  // The kubelet mounts a volume as root, so the directories above it do not matter.
+  // The kubelet mounts a volume as root, so the directories above it do not matter. RKE2 mounts each path by itself.
   const tops = [view.root.path, ...view.mounts.map(({ outside }) => dirname(view.root.resolve(outside)))];
   const parentsOf = (path: string): string[] =>
-    tops.includes(dirname(path)) || path === dirname(path)
+    host.kind === 'rke2' || tops.includes(dirname(path)) || path === dirname(path)
       ? []
       : [...parentsOf(dirname(path)), dirname(path)];
   const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [

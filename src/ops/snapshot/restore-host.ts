@@ -54,7 +54,7 @@ export async function prepareHost(
       ...hosts.filter((host) => host.kind === kind).map((host) => realPathOf(join(host.source, '../../..'))),
     ].some((server) => `${realPathOf(directory)}/`.includes(`${server}/db/`));
   const isInstalled = (kind: RancherKind): boolean =>
-    hosts.length === 1 ? hosts[0]!.kind === kind : hosts.length === 0 && hasServer(root, kind);
+    hosts.length === 0 ? hasServer(root, kind) : hosts.some((host) => host.kind === kind);
   const kind =
     kinds.find(isTarget) ?? (isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined);
   if (kind !== undefined) {

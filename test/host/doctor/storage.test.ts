@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
+import { chmodSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
-import { findMountFailure, freeBlocksOfRoot } from '../../../src/host/doctor/storage.ts';
+import { findDenials, findMountFailure, freeBlocksOfRoot } from '../../../src/host/doctor/storage.ts';
+import { findHost } from '../../../src/host/find.ts';
 import { factsOf, METRICS } from '../../support/doctor-facts.ts';
+import { hostTree, podManifest } from '../../support/host-trees.ts';
 
 test('counts for root the reserved blocks of ext4, but not those of its metadata', () => {
   const freeWith = (bfree: number, type = 0xef53): number =>
@@ -38,4 +42,15 @@ test('names an I/O error although etcd still has a leader', async (t) => {
   const data = { wal: 'unknown', deviceError: 'input/output error' } as const;
   const { causes } = diagnose(await factsOf(t, { data, own: { metrics: METRICS } }));
   assert.equal(causes[0]?.id, 'disk-read-only');
+});
+
+test('ignores the directories above the mounts of RKE2', (t) => {
+  const server = 'var/lib/rancher/rke2/server';
+  const root = hostTree(t, {
+    [`${server}/db/etcd/config`]: `data-dir: /${server}/db/etcd`,
+    [`${server}/../agent/pod-manifests/etcd.yaml`]: podManifest({ args: [], uid: 54_321 }),
+  });
+  chmodSync(join(root, server), 0o700);
+  const parts = findDenials(findHost({ root }), []).map(({ part }) => part);
+  assert.deepEqual([parts.includes('parent'), parts.includes('data')], [false, true]);
 });

@@ -159,7 +159,12 @@ function endSteps(holders: readonly Holder[], facts: HostFacts): RemedyStep[] {
   const pids = [...new Set(holders.map(({ pid }) => pid))];
   if (!member && !pids.includes(INIT_PID))
     return [
-      step(`Stop ${holders[0]!.description}, or the service that runs it`, `kill ${pids.join(' ')}`),
+      step(
+        `Stop ${holders[0]!.description}, or the service that runs it`,
+        `kill ${pids.join(' ')}`,
+        // A suspended process handles the signal only once it continues.
+        `kill -CONT ${pids.join(' ')} 2>/dev/null || true`,
+      ),
       ...restartSteps(facts),
     ];
   return [
