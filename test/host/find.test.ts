@@ -276,3 +276,11 @@ test('takes a mounted disk for another machine, even with the id of this one', (
   mkdirSync(join(root, 'proc'));
   assert.equal(new Root(root).isForeign, true);
 });
+
+test('takes the peer URL of a restarted k3s from its listen URLs', (t) => {
+  const config = 'listen-peer-urls: https://127.0.0.1:2380,https://10.0.0.1:2380';
+  const { settings } = findHost({
+    root: hostTree(t, { 'var/lib/rancher/k3s/server/db/etcd/config': config }),
+  });
+  assert.equal(settings.values.get('initial-advertise-peer-urls')?.text, 'https://10.0.0.1:2380');
+});

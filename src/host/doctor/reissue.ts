@@ -38,13 +38,8 @@ export function isOfKubeadm({ role, path, keyPath }: PairFile): boolean {
 function currentPeerUrls(facts: HostFacts): string[] {
   const { host, registered, ownUrls } = facts;
   const known = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? ownUrls;
-  const isAdvertised = host.settings.values.has('initial-advertise-peer-urls');
-  if (!isAdvertised && !isRancher(host)) return known;
-  // After their first start, k3s and RKE2 have their address only in the listen URLs.
-  const advertised = settingList(
-    host.settings,
-    isAdvertised ? 'initial-advertise-peer-urls' : 'listen-peer-urls',
-  );
+  if (!host.settings.values.has('initial-advertise-peer-urls')) return known;
+  const advertised = settingList(host.settings, 'initial-advertise-peer-urls');
   const own = facts.pairs.find(({ role }) => role === 'peer')?.leaf;
   const reached = registered.flatMap(({ url, certificate }) =>
     own && certificate?.raw.equals(own.raw) ? url : [],

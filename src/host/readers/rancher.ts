@@ -1,10 +1,12 @@
 /** Reads etcd from k3s and RKE2, which write its configuration file at each start. */
 import { posix } from 'node:path';
 import { isThere } from '../../bytes/disk/directory.ts';
+import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseYaml } from '../../format/yaml.ts';
+import { dialUrlOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
 import type { Root } from '../root.ts';
-import { readLaunch } from '../settings/launch.ts';
+import { type EtcdSettings, readLaunch, settingList } from '../settings/launch.ts';
 import { readPodProgram } from './static-pod.ts';
 import { readUnitCommand } from './unit.ts';
 
@@ -100,6 +102,15 @@ export function readRancherServers(root: Root): Host[] {
     .map((kind) => hostOf(root, kind));
 }
 
+/** After their first start, k3s and RKE2 have the peer URL of the host only among the listen URLs. */
+function withPeerUrl(settings: EtcdSettings): EtcdSettings {
+  const flag = 'initial-advertise-peer-urls';
+  const text = settingList(settings, 'listen-peer-urls').find((url) => !isLoopbackUrl(dialUrlOf(url)));
+  const listened = settings.values.get('listen-peer-urls');
+  if (!text || !listened || settings.values.has(flag)) return settings;
+  return { ...settings, values: new Map(settings.values).set(flag, { ...listened, text }) };
+}
+
 function hostOf(root: Root, kind: RancherKind): Host {
   const server = rancherServerDirectory(root, kind);
   const config = `${server}/db/etcd/config`;
@@ -115,7 +126,9 @@ function hostOf(root: Root, kind: RancherKind): Host {
     kind,
     root,
     source: root.resolve(config),
-    settings: readLaunch({ args: ['--config-file', config], environment: {} }, (file) => root.resolve(file)),
+    settings: withPeerUrl(
+      readLaunch({ args: ['--config-file', config], environment: {} }, (file) => root.resolve(file)),
+    ),
     view: { root, workingDirectory: server, mounts: [] },
     version,
     account,
