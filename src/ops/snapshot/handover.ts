@@ -58,17 +58,16 @@ export async function planHandover(
     throw new (report!.verdict === 'DAMAGED' ? CorruptError : ToolError)(damage.code, damage.message, {
       hint: recover,
     });
-  const plainPath = input.isUnpacked ? path.replace(/(?<=\.db)\.gz$/, '') : path;
-  const isGzipped = plainPath !== path && !isThere(plainPath);
-  const isReadable =
-    report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || isGzipped || path.endsWith('.zip'));
+  // Some releases of k3s cannot restore their own .zip (k3s-io/k3s#14526). gunzip reads one that has a single file.
+  const plainPath = input.isUnpacked ? path.replace(/(?:(?<=\.db)\.gz|\.zip)$/, '') : path;
+  const canUnpack = plainPath !== path && !isThere(plainPath);
+  const unpack = `gunzip -k${path.endsWith('.zip') ? ' -S .zip' : ''} ${pathArgument(path)}`;
+  const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
   if (!isReadable || options.isRewritten) {
     const text = 'write one first, with any --until, and restore that';
-    return new RefusedError(
-      'restore.handover',
-      `${kind} restores its etcd itself, from a plain or zipped backup`,
-      { steps: [{ text, command: recover }] },
-    );
+    return new RefusedError('restore.handover', `${kind} restores its etcd itself, from a plain backup`, {
+      steps: [{ text, command: recover }],
+    });
   }
   const hashes = await readOpenedState(input, { report: () => {} }, async ({ rows }) => {
     using keys = await KeyDirectory.read(rows, {
@@ -109,7 +108,7 @@ export async function planHandover(
             ]
           : []),
         ...tokenSteps,
-        ...(isGzipped ? [{ text: 'unpack the backup', command: `gunzip -k ${pathArgument(path)}` }] : []),
+        ...(canUnpack ? [{ text: 'unpack the backup', command: unpack }] : []),
         { text: 'stop every server', command: `systemctl stop ${unit}${stopPods}` },
         { text: 'restore on this server', command: reset },
         { text: 'start this server', command: `systemctl start ${unit}` },

@@ -10,6 +10,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
 import type { RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
 import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
+import { zipOf } from '../../support/archives.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
 
 const PASSWORD = 'hunter2';
@@ -54,6 +55,7 @@ for (const kind of ['k3s', 'rke2']) {
         const parts = {
           ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db `,
           ', unpacking': `gunzip -k ${root}/b.db.gz`,
+          ', unzipping': `gunzip -k -S .zip ${root}/b.db.zip`,
           ', edit': 'remove the setting server',
           ', identity': ' --config=/c.yaml --node-ip=10.0.0.5',
           ', flag': `--token="$${variable}"`,
@@ -71,6 +73,11 @@ for (const kind of ['k3s', 'rke2']) {
       'a gzipped backup',
       { name: 'b.db.gz', backup: gzipSync(backupWith(`/bootstrap/${HASH}`)) },
       'restore.handover with reset, unpacking',
+    ],
+    [
+      'a zipped backup',
+      { name: 'b.db.zip', backup: zipOf({ 'b.db': backupWith(`/bootstrap/${HASH}`) }) },
+      'restore.handover with reset, unzipping',
     ],
     [
       'a target in its directory',
