@@ -50,6 +50,7 @@ const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
     /no leader|certificate (?:has )?expired|certificate is not yet valid/,
     'run etcdkit doctor on the host of that member',
   ],
+  [/not supported for learner/, 'run this on the host of a voter, or give its endpoint'],
   [/before secure TLS connection/, 'use http:// for a server without TLS'],
   [
     /certificate(?![\w.-]*[\w-])/,
