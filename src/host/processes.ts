@@ -13,7 +13,8 @@ export interface TcpSocket {
   local: SocketEnd;
   remote: SocketEnd;
   isListening: boolean;
-  inode: string;
+  /** The visible processes that have it open. A child inherits the sockets of its parent. */
+  pids: number[];
 }
 
 const LISTEN_STATE = '0A';
@@ -69,13 +70,14 @@ export function listSockets(): TcpSocket[] | undefined {
   const [four, six = ''] = ['tcp', 'tcp6'].map((name) => readProcessFile(`/proc/net/${name}`));
   if (four === undefined) return undefined;
   const rows = `${four}${six}`.split('\n').map((line) => line.trim().split(/\s+/));
+  const owners = readSocketOwners();
   return rows
     .filter(([number = '']) => number.endsWith(':'))
     .map((row) => ({
       local: endOf(row[1]!),
       remote: endOf(row[2]!),
       isListening: row[3] === LISTEN_STATE,
-      inode: row[9]!,
+      pids: [...(owners.get(`socket:[${row[9]}]`) ?? [])],
     }));
 }
 
@@ -92,11 +94,11 @@ function endOf(text: string): SocketEnd {
   return { host, port: Number.parseInt(port, 16) };
 }
 
-/** Returns the pid for the inode of each socket whose process is visible. */
-export function socketOwners(): Map<string, number> {
-  const owners = new Map<string, number>();
+/** Returns the visible pids for each link such as `socket:[123]`. */
+function readSocketOwners(): Map<string, Set<number>> {
+  const owners = new Map<string, Set<number>>();
   for (const pid of listPids())
-    for (const { target: name } of listOpenFiles(pid))
-      if (name.startsWith('socket:[')) owners.set(name.slice('socket:['.length, -1), pid);
+    for (const { target } of listOpenFiles(pid))
+      if (target.startsWith('socket:[')) owners.set(target, (owners.get(target) ?? new Set()).add(pid));
   return owners;
 }

@@ -29,8 +29,11 @@ function causeText({ proof, steps, avoid }: Cause): string {
 
 function headlineOf({ verdict, causes, warnings, isRunning }: DoctorReport): string {
   if (verdict === 'CAUSE FOUND') return `${verdict}: ${causes[0]!.summary}`;
+  const service = warnings.some(({ id }) => id === 'learner')
+    ? 'follows its leader, but only as a learner'
+    : 'serves reads through its quorum';
   if (verdict === 'HEALTHY')
-    return `${verdict}${warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : ''}: etcd serves reads through its quorum`;
+    return `${verdict}${warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : ''}: etcd ${service}`;
   if (isRunning === undefined) return `${verdict}: the files show no cause`;
   return `${verdict}: etcd ${isRunning ? 'runs, but may not serve its clients' : 'is not running'}, and no check shows why`;
 }

@@ -173,7 +173,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
         (failure.isAboutCertificate && lacksLeader),
       isUntrusted: distrust !== undefined || (other === undefined && failure?.isAboutCertificate === true),
       hasAnswered: other !== undefined && distrust === undefined,
-      text: `${nameOfMember(member)} at ${url}${hasStarted(member) ? '' : ', which has never started'}: ${reason}`,
+      text: `${nameOfMember(member)} at ${url}${hasStarted(member) ? '' : ', whose first start this member has not seen'}: ${reason}`,
     };
   });
 }

@@ -48,6 +48,7 @@ import {
 import { createLookup } from './lookup.ts';
 import {
   findOutdatedProcess,
+  HEALTH_FLAGS,
   type MachineFacts,
   readHostVersion,
   readMachine,
@@ -448,8 +449,7 @@ async function askOwn(
   { data, pairs, loaded }: Pick<HostFacts, 'data' | 'pairs' | 'loaded'>,
   access: ProbeAccess,
 ): Promise<HostFacts['own']> {
-  const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
-  const url = dialUrlOf(flags.flatMap((flag) => settingList(settings, flag))[0] ?? '');
+  const url = dialUrlOf(HEALTH_FLAGS.flatMap((flag) => settingList(settings, flag))[0] ?? '');
   const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
   const [listened = ''] = settingList(settings, 'listen-client-urls').map(dialUrlOf);
   // The other pairs of the host must not hide that the one client which matters is rejected.

@@ -18,7 +18,6 @@ import {
   readProcessFile,
   readProcessLink,
   type SocketEnd,
-  socketOwners,
   type TcpSocket,
 } from '../processes.ts';
 import { findProgram, passesArguments } from '../program.ts';
@@ -28,12 +27,9 @@ import { linkAt, Root } from '../root.ts';
 import type { ServeFlag } from '../settings/flags.ts';
 import { type EtcdSettings, settingList, settingText } from '../settings/launch.ts';
 
-const LISTEN_FLAGS = [
-  'listen-peer-urls',
-  'listen-client-urls',
-  'listen-client-http-urls',
-  'listen-metrics-urls',
-] as const;
+/** The flags of the ports that can serve `/health` and `/metrics`, the best one first. */
+export const HEALTH_FLAGS = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
+const LISTEN_FLAGS = ['listen-peer-urls', ...HEALTH_FLAGS.toReversed()] as const;
 const ARP_INCOMPLETE = '0x0';
 const PORT_FLAGS = [...LISTEN_FLAGS, 'advertise-client-urls'] as const;
 
@@ -63,8 +59,8 @@ export interface MachineFacts {
   sharesNetwork?: boolean;
   /** The number of descriptors that it has open, and its limit. */
   openFiles?: { count: number; countMax: number };
-  /** The holders of etcd's ports, other than `pid`. */
-  portHolders: Array<Holder & { url: string }>;
+  /** The holders of etcd's ports, other than `pid`. With `isShared`, `pid` listens there too. */
+  portHolders: Array<Holder & { url: string; isShared?: boolean }>;
   /** The visible holders of the database's lock, unless `pid` has it. */
   lockHolders: Holder[];
   /** Whether only `/proc/locks` suggests a lock. That table cannot tell all file systems apart. */
@@ -76,6 +72,8 @@ export interface MachineFacts {
   subnets?: string[];
   /** The endpoints of the API server that lead to a client port of this etcd. */
   clientUrls: string[];
+  /** Whether the API server has no other endpoint. */
+  isOnlyEndpoint?: boolean;
   /** Its endpoints on this machine at which nothing listens with their scheme, and whether it has no others. */
   deadClientUrls: { urls: string[]; areAll: boolean };
   /** The files of the data that `pid` has open, and that its settings no longer lead to. */
@@ -84,6 +82,8 @@ export interface MachineFacts {
   replacedVolumes: Mount[];
   /** Guessed peer URLs of the processes that are connected to the peer port. */
   callerUrls: string[];
+  /** Whether `pid` listens on its peer ports, and has no connection there. */
+  isPeerPortIdle?: boolean;
   /** Guessed peer URLs of the hosts that have lately exchanged packets with this one. */
   neighbourUrls?: string[];
 }
@@ -100,30 +100,30 @@ function tcpEndOf(url: string): SocketEnd | undefined {
 const overlaps = (a: SocketEnd, b: SocketEnd | undefined): boolean =>
   a.port === b?.port && (a.host === b.host || isUnspecified(a.host) || isUnspecified(b.host));
 
+const listenersAt = (url: string, sockets: readonly TcpSocket[]): TcpSocket[] =>
+  sockets.filter(({ isListening, local }) => isListening && overlaps(local, tcpEndOf(url)));
+
 /** Returns undefined if the system does not list its sockets. */
 export async function readMachine(host: Host): Promise<MachineFacts | undefined> {
   const sockets = listSockets();
   if (!sockets) return undefined;
-  const owners = socketOwners();
   const urls = LISTEN_FLAGS.flatMap((flag) => settingList(host.settings, flag));
-  const listeners = urls.flatMap((url) => {
-    const socket = sockets.find(({ isListening, local }) => isListening && overlaps(local, tcpEndOf(url)));
-    return socket ? { url, pid: owners.get(socket.inode) } : [];
-  });
   const databasePath = memberDatabaseOf(join(dataDirOf(host), 'member'));
   const database = identityIfVisible(databasePath);
   const writers = database ? writersOf(database) : [];
   const hasDeleted = (pid: number): boolean =>
     listOpenFiles(pid).some(({ target }) => target === `${databasePath} (deleted)`);
   // etcd listens before it opens its database, and keeps running if that is deleted.
-  const listening = listeners
-    .map((one) => one.pid)
-    .find(
-      (one) => one !== undefined && (writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one)),
-    );
+  const listening = urls
+    .flatMap((url) => listenersAt(url, sockets))
+    .flatMap(({ pids }) => pids)
+    .filter((one) => writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one));
   const lockers = database ? lockersOf(database) : [];
-  // An etcd that has failed after its start can keep the lock without its ports.
-  const pid = listening ?? lockers.find((one) => hasSameSettings(one, host));
+  // With reuse-port, a second etcd listens while it waits for the lock. One that has failed can keep only the lock.
+  const pid =
+    listening.find((one) => lockers.includes(one)) ??
+    listening[0] ??
+    lockers.find((one) => hasSameSettings(one, host));
   const isBound = await Promise.all(urls.map(canBind));
   const running = (pid === undefined ? undefined : readRunningHost(pid)) ?? host;
   const interfaces = Object.values(networkInterfaces()).flatMap((list = []) => list);
@@ -134,9 +134,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     pid,
     sharesNetwork,
     ...(pid !== undefined && { openFiles: { count: listOpenFiles(pid).length, countMax: fileLimitOf(pid) } }),
-    portHolders: (sharesNetwork ? listeners : [])
-      .filter((one) => pid === undefined || one.pid !== pid)
-      .map((one) => ({ ...one, ...holderOf(one.pid) })),
+    portHolders: sharesNetwork ? urls.flatMap((url) => findPortHolders(url, sockets, pid)) : [],
     lockHolders: lockers.some((one) => one === pid) ? [] : lockers.map(holderOf),
     mayHaveHiddenLock: lockers.length === 0 && isLockedByOther(databasePath),
     unboundUrls: urls.filter((_, at) => sharesNetwork && !isBound[at]),
@@ -145,9 +143,31 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     ...sortClientUrls({ ...host, settings: running.settings }, { addresses, sockets }),
     detached: pid === undefined ? [] : findDetached(pid, host.kind === 'systemd' ? running : host, host.kind),
     replacedVolumes: findReplacedVolumes(host, running),
-    callerUrls: callersOf(host, { sockets, owners }),
+    callerUrls: callersOf(host, sockets),
+    isPeerPortIdle: pid !== undefined && isPeerPortIdle(running, sockets, pid),
     neighbourUrls: neighboursOf(host),
   };
+}
+
+function findPortHolders(
+  url: string,
+  sockets: readonly TcpSocket[],
+  ownPid: number | undefined,
+): MachineFacts['portHolders'] {
+  const listeners = listenersAt(url, sockets);
+  const isOwn = ({ pids }: TcpSocket): boolean => pids.some((pid) => pid === ownPid);
+  const own = listeners.find(isOwn);
+  return listeners
+    .filter((one) => !isOwn(one) && (!own || one.local.host === own.local.host))
+    .flatMap(({ pids }) => (pids.length > 0 ? pids.map(holderOf) : holderOf(undefined)))
+    .map((holder) => ({ ...holder, url, isShared: own !== undefined }));
+}
+
+function isPeerPortIdle({ settings }: Host, sockets: readonly TcpSocket[], pid: number): boolean {
+  return settingList(settings, 'listen-peer-urls').every((url) => {
+    const own = sockets.filter(({ pids, local }) => pids.includes(pid) && overlaps(local, tcpEndOf(url)));
+    return own.length > 0 && own.every(({ isListening }) => isListening);
+  });
 }
 
 const fileLimitOf = (pid: number): number =>
@@ -158,7 +178,7 @@ const networkOf = (pid: number): string | undefined => readProcessLink(`/proc/${
 function sortClientUrls(
   { root, settings }: Host,
   { addresses, sockets }: { addresses: readonly string[]; sockets: readonly TcpSocket[] },
-): Pick<MachineFacts, 'clientUrls' | 'deadClientUrls'> {
+): Pick<MachineFacts, 'clientUrls' | 'isOnlyEndpoint' | 'deadClientUrls'> {
   const all = apiServerOf(root)?.servers ?? [];
   const local = all.filter(
     (url) => /^https?:/.test(url) && URL.canParse(url) && addresses.includes(tcpEndOf(url)?.host ?? ''),
@@ -168,10 +188,12 @@ function sortClientUrls(
   const isDead = (url: string): boolean =>
     listenersOf(url).length > 0
       ? listenersOf(url).every((one) => addressOf(one).isSecure !== addressOf(url).isSecure)
-      : !sockets.some(({ isListening, local: end }) => isListening && overlaps(end, tcpEndOf(url)));
+      : listenersAt(url, sockets).length === 0;
   const urls = local.filter(isDead);
+  const clientUrls = local.filter((url) => listenersOf(url).length > 0);
   return {
-    clientUrls: local.filter((url) => listenersOf(url).length > 0),
+    clientUrls,
+    isOnlyEndpoint: all.length > 0 && clientUrls.length === all.length,
     deadClientUrls: { urls, areAll: urls.length === all.length },
   };
 }
@@ -295,21 +317,16 @@ function canBind(url: string): Promise<boolean> {
  * A member that has lost its data may know no peer, but its former peers keep calling it. A remote caller is assumed
  * to use the same port. For a local one, its listening ports are known.
  */
-function callersOf(
-  host: Host,
-  { sockets, owners }: { sockets: TcpSocket[]; owners: Map<string, number> },
-): string[] {
+function callersOf(host: Host, sockets: readonly TcpSocket[]): string[] {
   const urls = settingList(host.settings, 'listen-peer-urls').flatMap((url) => {
     const own = tcpEndOf(url);
     const inbound = sockets.filter(({ isListening, local }) => !isListening && overlaps(local, own));
     const ends = inbound.flatMap(({ remote }) => {
       const far = sockets.find(({ local }) => local.host === remote.host && local.port === remote.port);
       if (!far) return { host: remote.host, port: own!.port };
-      const pid = owners.get(far.inode);
       return sockets
         .filter(
-          (one) =>
-            pid !== undefined && one.isListening && owners.get(one.inode) === pid && hasMemberOpen(pid),
+          (one) => one.isListening && far.pids.some((pid) => one.pids.includes(pid) && hasMemberOpen(pid)),
         )
         .map(({ local }) => local);
     });

@@ -461,3 +461,24 @@ test('does not blame earlier stops for a failed read of the running etcd', async
   assert.deepEqual(idsOf(diagnose({ ...facts, ...DOWN }).causes), ['killed']);
   assert.deepEqual(diagnose(facts).causes, []);
 });
+
+test('offers no restore from a member that has never had keys', async (t) => {
+  const failure = { kind: 'silent', reason: 'connection refused', isAboutCertificate: false } as const;
+  const restoresAt = async (revision: number): Promise<boolean> => {
+    const data = { wal: 'unused', memberId: 1n, clusterId: 7n, hasKeyWrites: false, revision } as const;
+    const { causes } = await diagnoseCluster(t, ({ url }) => ({ url, failure }), { hasLeader: false, data });
+    assert.deepEqual(idsOf(causes), ['no-quorum']);
+    return JSON.stringify(causes).includes('etcdkit restore');
+  };
+  assert.deepEqual([await restoresAt(1), await restoresAt(9)], [false, true]);
+});
+
+test('warns if the peers answer, and none of them is connected', async (t) => {
+  const warnsWith = async (isPeerPortIdle: boolean): Promise<boolean> => {
+    const machine = { ...MACHINE, isPeerPortIdle };
+    const registered = [{ url: 'http://a:2380', members: MEMBERS }];
+    const { warnings } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, machine, registered });
+    return idsOf(warnings).includes('peer-port-idle');
+  };
+  assert.deepEqual([await warnsWith(false), await warnsWith(true)], [false, true]);
+});

@@ -65,7 +65,12 @@ function repairSteps(facts: HostFacts): RemedyStep[] {
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   if (!cluster && facts.machine && facts.peers.length === 0 && facts.storedUrls.length > 0)
     return recoverSteps(facts);
-
+  // The settings can still name former members.
+  if (!cluster && facts.machine && facts.data.schema?.members.length === 1)
+    return underCondition(
+      'Its database lists no other member, and none answers. Go on only if it was the only member.',
+      recoverSteps(facts),
+    );
   if (cluster || facts.peers.length > 0) return replaceSteps(facts, cluster);
   return [askPeerStep(facts), step('If it has none, follow docs/recovery/no-valid-backup.md.')];
 }

@@ -165,7 +165,7 @@ function endSteps(holders: readonly Holder[], facts: HostFacts): RemedyStep[] {
         // A suspended process handles the signal only once it continues.
         `kill -CONT ${pids.join(' ')} 2>/dev/null || true`,
       ),
-      ...restartSteps(facts),
+      ...(facts.machine?.portHolders.some(({ isShared }) => isShared) ? [] : restartSteps(facts)),
     ];
   return [
     step(
@@ -209,6 +209,8 @@ export const checkPorts: HostCheck = (facts) => {
     proof: visible.map(({ url, description }) => `${description} has the port of ${url}`),
     steps: endSteps(visible, facts),
     avoid: 'Do not move etcd to another port: its clients and peers would not find it.',
+    // The kernel gives each of the processes a part of the connections.
+    isCurrent: visible.some(({ isShared }) => isShared),
   };
 };
 

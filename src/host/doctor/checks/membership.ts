@@ -21,6 +21,7 @@ import {
   nameOfMember,
   obstacleToReplacing,
   ownClusterOf,
+  ownIdOf,
   ownNameOf,
   ownRevisionOf,
   quorumOf,
@@ -36,6 +37,7 @@ import {
   doctorCommand,
   remainingStep,
   isUnusedRestore,
+  loginSteps,
   moveAsideSteps,
   promoteStep,
   type RemedyStep,
@@ -533,20 +535,40 @@ export const checkNestedRestore: HostCheck = (facts) => {
   };
 };
 
+/** A learner passes `/health`, but rejects the writes and the default reads of its clients. */
 export const checkLearner: HostCheck = (facts) => {
+  const { isRunning, machine, host } = facts;
+  const own = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts));
+  if (!own?.isLearner || !isRunning) return undefined;
   const cluster = ownClusterOf(facts);
-  if (
-    !cluster?.own?.isLearner ||
-    !facts.isRunning ||
-    endpointsOfOthers(cluster).length === 0 ||
-    isRancher(facts.host)
-  )
-    return undefined;
-  const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
+  const voters = cluster ? endpointsOfOthers(cluster) : [];
+  const isNeeded = machine?.isOnlyEndpoint === true || isRancher(host);
+  const promote =
+    voters.length > 0
+      ? [
+          ...loginSteps(facts),
+          promoteStep(ctlCommand(facts, voters), own.peerUrls[0]!, { mayBeStandby: !isNeeded }),
+        ]
+      : [
+          step(
+            `To give it a vote, run etcdkit ctl --host member promote ${formatId(own.id)} on the host of a voter.`,
+          ),
+        ];
   return {
-    summary: 'this member is a learner',
-    proof: ['it has no vote, and serves no writes'],
-    steps: [promoteStep(ctl, cluster.own.peerUrls[0]!, { mayBeStandby: true })],
+    summary: 'this member is a learner, so it rejects its clients',
+    proof: [
+      'it has no vote, and serves only serializable reads',
+      ...(machine?.isOnlyEndpoint ? ['kube-apiserver.yaml has no other member in --etcd-servers'] : []),
+    ],
+    steps: isRancher(host)
+      ? [
+          step(
+            `${host.kind} promotes it once it has caught up. If that takes minutes, read the log of the leader.`,
+          ),
+        ]
+      : promote,
+    avoid: 'Do not remove and add the member: it would begin again as a learner.',
+    isCurrent: isNeeded && facts.own.metrics?.hasLeader === true,
   };
 };
 

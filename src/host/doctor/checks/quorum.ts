@@ -10,6 +10,7 @@ import {
   type Absentee,
   absenteesOf,
   hasAnsweringLeader,
+  hasNeverHadKeys,
   hasStarted,
   knownMembersOf,
   nameOfMember,
@@ -119,21 +120,14 @@ export const checkIsolation: HostCheck = (facts) => {
   };
 };
 
-export const checkQuorum: HostCheck = (facts) => {
-  if (!facts.machine) return withoutMachine(facts);
-  const lost = findLostQuorum(facts, { needsProof: true });
-  if (!lost) return undefined;
-  const { absent, voterCount, lackingCount } = lost;
-  if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
-    return notChecked('this host was too busy to wait for the answers; raise --timeout');
-  if (absent.some((one) => isLed(facts, one))) return undefined;
-  if (absent.filter(({ isUntrusted }) => isUntrusted).length >= lackingCount) return undefined;
-  const busy = absent.filter(({ member }) =>
-    facts.peers.some(({ url, failure }) => member.peerUrls.includes(url) && failure?.sourceAddress),
-  );
-  // Only a running etcd completes the handshake. It may be starting, or short of CPU time.
-  if (busy.length >= lackingCount && facts.own.metrics?.hasLeader !== false)
-    return notChecked(`${busy.map(({ text }) => text).join('; ')}; run etcdkit doctor there`);
+/** Returns the conditional steps that make a new cluster from the data of the remaining members. */
+function rebuildSteps(facts: HostFacts): RemedyStep[] {
+  if (hasNeverHadKeys(facts))
+    return [
+      step(
+        'This member has no keys, so do not restore from it. If no other host has the data either, follow docs/recovery/all-members-gone.md.',
+      ),
+    ];
   const remaining = knownMembersOf(facts).filter(
     (one) =>
       (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
@@ -152,7 +146,7 @@ export const checkQuorum: HostCheck = (facts) => {
       `${name} may have later writes. Stop its etcd, and copy its data directory with its WAL to ${copies[at]} here.`,
     ),
   );
-  const rebuild = underCondition('Go on only if the data of those members is lost for good.', [
+  return underCondition('Go on only if the data of those members is lost for good.', [
     step(
       'Stop etcd on their hosts first, or keep those off. Wiped members found an empty cluster once this one stops.',
     ),
@@ -165,6 +159,23 @@ export const checkQuorum: HostCheck = (facts) => {
     restoreStep(facts, survivors),
     step('Add new members one at a time.'),
   ]);
+}
+
+export const checkQuorum: HostCheck = (facts) => {
+  if (!facts.machine) return withoutMachine(facts);
+  const lost = findLostQuorum(facts, { needsProof: true });
+  if (!lost) return undefined;
+  const { absent, voterCount, lackingCount } = lost;
+  if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
+    return notChecked('this host was too busy to wait for the answers; raise --timeout');
+  if (absent.some((one) => isLed(facts, one))) return undefined;
+  if (absent.filter(({ isUntrusted }) => isUntrusted).length >= lackingCount) return undefined;
+  const busy = absent.filter(({ member }) =>
+    facts.peers.some(({ url, failure }) => member.peerUrls.includes(url) && failure?.sourceAddress),
+  );
+  // Only a running etcd completes the handshake. It may be starting, or short of CPU time.
+  if (busy.length >= lackingCount && facts.own.metrics?.hasLeader !== false)
+    return notChecked(`${busy.map(({ text }) => text).join('; ')}; run etcdkit doctor there`);
   const rival = absent.find(({ hasAnswered }) => hasAnswered)?.member;
   const rivalRevision = facts.peers.find(({ url }) => rival?.peerUrls.includes(url))?.metrics?.revision ?? 0;
   return {
@@ -184,7 +195,7 @@ export const checkQuorum: HostCheck = (facts) => {
           step(
             `${askOnHosts(absent)} If etcd has just started there, wait 15 s. If it runs, check the network and the firewall.`,
           ),
-          ...(busy.length > 0 ? [] : rebuild),
+          ...(busy.length > 0 ? [] : rebuildSteps(facts)),
         ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
     // The missing quorum does not end etcd, unless a probe, a timeout or the hash of another cluster stops it.
@@ -202,7 +213,8 @@ export const checkSplit: HostCheck = (facts) => {
   const { host, own, peers, guessed, pairs, givenUrls } = facts;
   const members = knownMembersOf(facts);
   if (members.length === 0 || !own.metrics?.hasLeader) return undefined;
-  const named = [...[...initialMembersOf(host.settings).values()].flat(), ...givenUrls];
+  const initial = [...initialMembersOf(host.settings).values()].flat();
+  const named = [...initial, ...givenUrls];
   // kubeadm creates a CA for each cluster.
   const hasOwnCa =
     host.kind === 'kubeadm' && pairs.some(({ role, authorities }) => role === 'peer' && authorities);
@@ -233,7 +245,9 @@ export const checkSplit: HostCheck = (facts) => {
     ],
     steps: [
       step(
-        'If that is intended, name only the current members in initial-cluster, and skip the other steps.',
+        separate.some(({ url }) => initial.includes(url))
+          ? 'If that is intended, name only the current members in initial-cluster, and skip the other steps.'
+          : 'If that is intended, skip the other steps.',
       ),
       step(
         'Otherwise stop the clients, and save a backup on each host',
@@ -271,9 +285,9 @@ export const checkPeers: HostCheck = (facts) => {
   const certain = [...absent.filter((one) => one.isCertain && !isUnheard(one)), ...idle];
   if (certain.length === 0)
     return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
-  const founders = certain.filter(
-    ({ member }) => facts.data.isBootstrapped && member.name !== '' && !hasStarted(member),
-  );
+  // A member learns of the starts of the others only from a leader.
+  const mayBeNew = facts.data.isBootstrapped && facts.data.wal === 'used';
+  const founders = certain.filter(({ member }) => mayBeNew && member.name !== '' && !hasStarted(member));
   const foreign = absent.filter(({ hasAnswered }) => hasAnswered);
   const names = joinWithAnd(
     (foreign.length > 0 ? foreign : certain).map(({ member }) => nameOfMember(member)),

@@ -8,7 +8,7 @@ import type { ServeFlag } from '../../settings/flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { endpointsOfOthers, knownMembersOf, ownClusterOf, ownIdOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { isUnspecified } from '../machine.ts';
+import { HEALTH_FLAGS, isUnspecified } from '../machine.ts';
 import { conditionalStep, ctlCommand, loginSteps, settingsPlace, step } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 
@@ -110,6 +110,21 @@ export const checkPeerUrl: HostCheck = (facts) => {
   };
 };
 
+/** Each member keeps connections open to the peer port of every other one. */
+export const checkPeerCalls: HostCheck = (facts) => {
+  const callers = ownClusterOf(facts)?.peers.filter(({ metrics }) => metrics) ?? [];
+  if (!facts.machine?.isPeerPortIdle || !facts.own.peer?.members || callers.length === 0) return undefined;
+  return {
+    summary: 'no other member is connected to the peer port of this one',
+    proof: callers.map(({ url }) => `${url} answers, but has no connection to that port`),
+    steps: [
+      step(
+        'Check that the firewall admits calls to the peer port and the client port. Run etcdkit doctor on another host to test both.',
+      ),
+    ],
+  };
+};
+
 export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
   if (!own.health?.isHealthy) return undefined;
   const { urls = [], areAll } = machine?.deadClientUrls ?? {};
@@ -167,8 +182,7 @@ export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
 };
 
 export const checkProbes: HostCheck = ({ host }) => {
-  const flags = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
-  const listened = flags.flatMap((flag) => settingList(host.settings, flag));
+  const listened = HEALTH_FLAGS.flatMap((flag) => settingList(host.settings, flag));
   const failing = (host.probeUrls ?? []).filter((url) => !listened.some((one) => isServedBy(url, one)));
   if (failing.length === 0) return undefined;
   return {

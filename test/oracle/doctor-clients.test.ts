@@ -1,0 +1,49 @@
+/** Faults with which a member passes `/health`, and still fails its clients. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { podManifest } from '../support/host-trees.ts';
+import { fullOnly } from '../support/tier.ts';
+import { skipReason } from './cache.ts';
+import { assertNoAlarm, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
+import { wipe } from './host-faults.ts';
+import { Node, Site } from './host-site.ts';
+import { succeeded } from './tools.ts';
+
+const skip = fullOnly || skipReason('3.6');
+
+test('promotes a learner on which the API server depends', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [, b, c] = site.nodes;
+  await c.stop();
+  wipe(c);
+  await succeeded(b.etcdctl('member', 'remove', await c.memberId()));
+  await succeeded(b.etcdctl('member', 'add', 'c', '--learner', `--peer-urls=${c.peerUrl}`));
+  c.configure({ 'initial-cluster-state': 'existing' });
+  c.start();
+  await c.untilLogged(/ready to serve client requests/);
+  const callOnly = (...urls: string[]): void =>
+    c.write(
+      '/etc/kubernetes/manifests/kube-apiserver.yaml',
+      podManifest({ args: [`--etcd-servers=${urls.join()}`] }).replace('- etcd\n', '- kube-apiserver\n'),
+    );
+  callOnly(b.clientUrl, c.clientUrl);
+  await assertNoAlarm(c, ['learner']);
+  assert.match(await printedOn(c), /only as a learner/);
+  callOnly(c.clientUrl);
+  assert.deepEqual((await examine(c)).causes, ['learner']);
+  await runAsPrinted(c, await printedOn(c));
+  await site.assertHealthy();
+});
+
+test('ends a second etcd that shares the ports, and not the first', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6', { 'socket-reuse-port': 'true' });
+  const [a] = site.nodes;
+  const second = new Node(site, a.name, []);
+  site.cleanups.push(() => second.signal('SIGKILL'));
+  second.start();
+  await second.untilLogged(/flocked by another process/);
+  assert.equal((await examine(a)).causes[0], 'port-in-use');
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+  assert.equal(second.isRunning, false);
+});
