@@ -4,6 +4,7 @@ import { ToolError, UsageError } from '../errors.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
 import { flagText, type FlagValues } from './flags.ts';
 import { environmentForHost, type HostCall, readHostConnection } from './host-flags.ts';
+import { writeNotice } from './output.ts';
 import type { CONNECTION_FLAGS } from './shared-flags.ts';
 
 /** Like `askedCluster`, for commands that need one particular member. */
@@ -67,10 +68,12 @@ export async function askedOrHostCluster(
   if (call.given.has('endpoints') && flags.endpoints.every((one) => one === ''))
     throw new UsageError('usage.arguments', `${flagText('endpoints')} is empty`);
   if (asked && (isAsked ? !flags.host : !isSelected)) return asked;
-  const own = await readHostConnection(call, { isAnnounced: !isAsked }).catch((error: unknown) => {
+  const own = await readHostConnection(call, { needsEndpoint: !isAsked }).catch((error: unknown) => {
     if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;
   });
   if (!own) return undefined;
+  const login = own.certFile === undefined ? '' : ` with ${own.certFile}`;
+  if (!isAsked) writeNotice(`using ${own.endpoint}${login}, from ${own.source}`);
   const endpoints = isAsked ? flags.endpoints : [own.endpoint];
   const given = askedCluster({ ...flags, endpoints }, environmentForHost(environment, own))!;
   const { certFile, keyFile } = given.certFile === undefined && given.keyFile === undefined ? own : given;

@@ -3,7 +3,6 @@ import { ToolError, UsageError } from '../errors.ts';
 import type { hostConnectionOf } from '../host/certificates.ts';
 import type { HostOptions } from '../host/find.ts';
 import { flagText, type FlagValues } from './flags.ts';
-import { writeNotice } from './output.ts';
 import type { HOST_FLAGS } from './shared-flags.ts';
 
 export interface HostCall {
@@ -21,15 +20,15 @@ export function assertHostFlag(flags: HostCall['flags'] & { host: boolean }): vo
   if (name && !flags.host) throw new UsageError('usage', `${flagText(name)} needs ${flagText('host')}`);
 }
 
-export type HostConnection = ReturnType<typeof hostConnectionOf>;
+export type HostConnection = ReturnType<typeof hostConnectionOf> & { source: string };
 
 /**
- * Returns the endpoint and the TLS files of the host's etcd. With `isAnnounced`, it names them on stderr. Throws
- * `host.` and `io.` errors.
+ * Returns the endpoint and the TLS files of the host's etcd. With `needsEndpoint`, it fails if another etcd has that
+ * port. Throws `host.` and `io.` errors.
  */
 export async function readHostConnection(
   call: HostCall,
-  { isAnnounced = false } = {},
+  { needsEndpoint = true } = {},
 ): Promise<HostConnection> {
   const { findHost } = await import('../host/find.ts');
   const { hostConnectionOf: connectionOf } = await import('../host/certificates.ts');
@@ -48,8 +47,7 @@ export async function readHostConnection(
   const machine = await readMachine(host);
   const pid = machine?.pid;
   const other = machine?.portHolders.find(({ isMember }) => isMember);
-  // The announcement would pass the data of another etcd off as that of this one.
-  if (isAnnounced && other && pid === undefined && !findOutdatedProcess(host, machine))
+  if (needsEndpoint && other && (pid === undefined || other.isShared) && !findOutdatedProcess(host, machine))
     throw new ToolError(
       'host.unresolved',
       `${other.description} has the port of ${other.url}, but not the data of ${host.source}`,
@@ -60,10 +58,7 @@ export async function readHostConnection(
   const connection = connectionOf(
     withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
   );
-  const { endpoint, certFile } = connection;
-  const login = certFile === undefined ? '' : ` with ${certFile}`;
-  if (isAnnounced) writeNotice(`using ${endpoint}${login}, from ${host.source}`);
-  return connection;
+  return { ...connection, source: host.source };
 }
 
 /**

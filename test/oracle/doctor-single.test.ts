@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason, type Version } from './cache.ts';
 import { assertNoAlarm, doctorOf, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
+import { databaseOf, overwrite } from './host-faults.ts';
 import { type Layout, type Node, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
 import { runTool, succeeded } from './tools.ts';
@@ -63,11 +64,11 @@ test('allows the start of a restore with a single member on one host only', { sk
   assert.doesNotMatch(await printedOn(b), /^ +systemctl start/m);
 });
 
-test('takes no backup from another etcd on the port of the host', { skip }, async (t) => {
+test('does not use another etcd on the port of the host', { skip }, async (t) => {
   const a = await startSingle(t, 'systemd', '3.6');
   await a.restartAfter(() => a.configure({ 'data-dir': '/var/lib/other' }));
   a.configure({ 'data-dir': '/var/lib/etcd' });
-  for (const command of ['backup backups', 'snapshot save b.db']) {
+  for (const command of ['backup backups', 'snapshot save b.db', 'ctl --host put a b']) {
     const { code, output } = await a.shell(`etcdkit ${command}`, { ETCDKIT_ROOT: a.root });
     assert.equal(code, 1, output);
     assert.match(output, /but\s+not\s+the\s+data/);
@@ -81,4 +82,12 @@ test('prints a command that runs after a dry run with --json', { skip }, async (
   const { stdout } = await a.shell(`etcdkit kv restore b.db key-1 --host --root ${a.root} --dry-run --json`);
   assert.equal((await a.shell(/etcdkit kv restore[^"]+/.exec(stdout)![0])).code, 0);
   assert.match((await succeeded(a.etcdctl('get', 'key-1'))).stdout, /value-1/);
+});
+
+test('offers to recover a single member whose settings still name its former peers', { skip }, async (t) => {
+  const a = await startSingle(t, 'systemd', '3.6');
+  await a.stop('SIGTERM');
+  a.configure({ 'initial-cluster': a.site.initialCluster });
+  overwrite(databaseOf(a), 'value-7', 'valuE-7');
+  assert.match(await printedOn(a), /only if it was the only\s+member[^]*# etcdkit recover/);
 });

@@ -61,7 +61,8 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
       readCtlArguments(words, { ...CTL_FLAGS, ...command.flags }, line.path.length);
     const { flags, given } = read(argv);
     assertHostFlag(flags);
-    const host = flags.host ? await readHostConnection({ flags, environment }) : undefined;
+    const needsEndpoint = !given.has('endpoints');
+    const host = flags.host ? await readHostConnection({ flags, environment }, { needsEndpoint }) : undefined;
     const words = [
       ...variablesAsFlags(host ? environmentForHost(environment, host) : environment, given),
       ...argv,
