@@ -3,6 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
+import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
+import { checkCtlOperands, findCtlCommand, readCtlArguments } from '../../src/cli/ctl/line.ts';
+import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
 import { goldenFiles, parseGolden } from '../support/golden.ts';
 
 const WIDTH = 100;
@@ -47,6 +50,14 @@ test('every suggested command is valid', async () => {
   );
   assert.ok(commands.length > 50);
   for (const text of new Set(commands)) {
+    if (text.startsWith('ctl ')) {
+      const words = text.split(' ').slice(1);
+      const { command, path } = findCtlCommand(words, CTL_COMMANDS, 'etcdkit ctl');
+      assert.ok(command, text);
+      const { operands } = readCtlArguments(words, { ...CTL_FLAGS, ...command.flags }, path.length);
+      checkCtlOperands(command.operands, operands);
+      continue;
+    }
     const { problem, command, operands } = await readCommandLine(
       text
         .split(/ +#/)[0]!

@@ -101,7 +101,7 @@ interface Restored {
 export function peerUrlNotes({ members: [member, ...others] }: Restored): string[] {
   if (others.length > 0 || member?.peerUrls.join() !== DEFAULT_PEER_URLS) return [];
   return [
-    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run: etcdctl member update ${formatId(member.id)} --peer-urls=URL`,
+    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run: etcdkit ctl member update ${formatId(member.id)} --peer-urls=URL`,
   ];
 }
 
@@ -114,7 +114,7 @@ export function startWarnings({ members, targetVersion }: Restored, old: SchemaS
   if (members.length > 1 && old.members.length > 1 && isIdReused) {
     warnings.push(
       'the new cluster reuses member ids of the old one: stop and restore all members, or etcd panics (tocommit is out of range)',
-      'to replace one member of a running cluster instead, run etcdctl member remove and member add, then start it on an empty data directory with --initial-cluster-state existing',
+      'to replace one member of a running cluster instead, run etcdkit ctl member remove and member add, then start it on an empty data directory with --initial-cluster-state existing',
     );
   }
   const obstacle = nonUtf8Name(old, parseVersion(targetVersion));
