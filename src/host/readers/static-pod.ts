@@ -20,6 +20,7 @@ import {
 } from '../host.ts';
 import type { Root } from '../root.ts';
 import { type Launch, readLaunch, settingList, settingText, startsMember } from '../settings/launch.ts';
+import { checkPod, type Pod, type PodContainer } from './pod-spec.ts';
 
 const KUBERNETES = '/etc/kubernetes';
 const MANIFESTS = `${KUBERNETES}/manifests`;
@@ -34,41 +35,6 @@ const STOP_FOLDER = /^(?!kubeadm-|patches$)/;
 const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
 const MANIFEST_BYTES_MAX = 1 << 20;
 
-interface SecurityContext {
-  runAsUser?: number;
-  runAsGroup?: number;
-  supplementalGroups?: number[];
-}
-
-interface Probe {
-  httpGet?: { scheme?: string; host?: string; port?: number | string };
-}
-
-interface Container {
-  name?: string;
-  image?: string;
-  command?: string[];
-  args?: string[];
-  workingDir?: string;
-  ports?: Array<{ name?: string; containerPort: number }>;
-  livenessProbe?: Probe;
-  startupProbe?: Probe;
-  env?: Array<{ name: string; value?: string; valueFrom?: unknown }>;
-  volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string; readOnly?: boolean }>;
-  securityContext?: SecurityContext;
-}
-
-interface Pod {
-  apiVersion?: string;
-  kind?: string;
-  metadata?: { name?: string };
-  spec?: {
-    containers?: Container[];
-    volumes?: Array<{ name: string; hostPath?: { path: string } }>;
-    securityContext?: SecurityContext;
-  };
-}
-
 /** The container of one program in a manifest. */
 export interface PodProgram extends Pick<
   Host,
@@ -76,15 +42,17 @@ export interface PodProgram extends Pick<
 > {
   launch: Launch;
   podName: string | undefined;
+  /** The reason why the kubelet rejects the pod, although its settings are readable. */
+  rejection?: string | undefined;
 }
 
 /** Returns the container that runs `program`, or the reason why the text has none. The reason quotes no argument. */
 export function readPodProgram(text: string, program: string, root: Root): PodProgram | string {
   try {
     const pod = parseYaml(firstDocumentOf(text), { uniqueKeys: false, logLevel: 'error' }) as Pod | null;
-    const runs = ({ command = [], args = [], name }: Container): boolean =>
+    const runs = ({ command = [], args = [], name }: PodContainer): boolean =>
       basename(command[0] ?? name ?? '') === program && startsMember([...command.slice(1), ...args]);
-    const wraps = ({ command: [first = ''] = [], name }: Container): boolean =>
+    const wraps = ({ command: [first = ''] = [], name }: PodContainer): boolean =>
       name === program && WRAPPERS.includes(basename(first));
     const containers = (pod?.kind === 'Pod' && pod.spec?.containers) || [];
     const container = containers.find(runs) ?? containers.find(wraps);
@@ -95,14 +63,15 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
     const names = new Set(pod!.spec!.volumes?.map(({ name }) => name));
     const dangling = container.volumeMounts?.find(({ name }) => !names.has(name));
     if (dangling) return `the mount at ${dangling.mountPath} names a volume that the pod lacks`;
-    return programOf(pod!, container, root);
+    const [rejection] = checkPod(pod!);
+    return { ...programOf(pod!, container, root), rejection };
   } catch (error) {
     const line = (error as { linePos?: Array<{ line: number }> }).linePos?.[0]?.line;
     return line === undefined ? 'a field of its pod has the wrong type' : `line ${line} is not valid YAML`;
   }
 }
 
-function probeUrlsOf({ livenessProbe, startupProbe, ports }: Container): string[] {
+function probeUrlsOf({ livenessProbe, startupProbe, ports }: PodContainer): string[] {
   return [livenessProbe, startupProbe].flatMap((probe) => {
     const { scheme = 'HTTP', host, port } = probe?.httpGet ?? {};
     const number = typeof port === 'string' ? ports?.find(({ name }) => name === port)?.containerPort : port;
@@ -110,9 +79,9 @@ function probeUrlsOf({ livenessProbe, startupProbe, ports }: Container): string[
   });
 }
 
-function programOf({ spec, metadata }: Pod, container: Container, root: Root): PodProgram {
+function programOf({ spec, metadata }: Pod, container: PodContainer, root: Root): PodProgram {
   const { command = [], args = [], env = [], volumeMounts = [], image = '' } = container;
-  const environment = Object.fromEntries(env.map(({ name, value = '' }) => [name, value]));
+  const environment = Object.fromEntries(env.map(({ name, value }) => [name, String(value ?? '')]));
   const expand = (word: string): string =>
     word.replaceAll(/\$\((\w+)\)/g, (whole, name: string) => environment[name] ?? whole);
   const mounts = volumeMounts.flatMap(({ name, mountPath, subPath = '', readOnly }) => {
@@ -239,6 +208,7 @@ export const hostOfUrl = (url: string): string => URL.parse(url)?.hostname.repla
 function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Host {
   const read = readPodProgram(root.read(path) ?? '', 'etcd', root);
   const isInvalid = typeof read === 'string';
+  const reason = isInvalid ? read : read.rejection;
   const bareView: ProcessView = { root, workingDirectory: '/', mounts: [] };
   const {
     launch = { args: [], environment: {} },
@@ -268,7 +238,7 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     clients: [...(isFile(operator.certFile) ? [operator] : []), ...(apiServerOf(root)?.clients ?? [])],
     service: undefined,
     log: { podDirectory: root.resolve('/var/log/pods') },
-    manifestFault: isInvalid && fault?.kind !== 'missing' ? { kind: 'invalid', reason: read } : fault,
+    manifestFault: fault ?? (reason === undefined ? undefined : { kind: 'invalid', reason }),
   };
   return { ...host, service: serviceOf(host) };
 }
