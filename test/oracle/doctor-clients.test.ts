@@ -47,3 +47,13 @@ test('ends a second etcd that shares the ports, and not the first', { skip }, as
   await site.assertHealthy();
   assert.equal(second.isRunning, false);
 });
+
+test('issues the server pair before the peer pair', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  for (const name of ['peer', 'server']) await a.issue(name, { names: ['10.0.0.9'] });
+  const printed = await printedOn(a);
+  assert.match(printed, /certs etcd-server[^]*certs etcd-peer/);
+  await runAsPrinted(a, printed);
+  await site.assertHealthy();
+});

@@ -132,7 +132,9 @@ export function issueSteps(
 ): RemedyStep[] {
   const { kind, service } = facts.host;
   const restart = facts.isRunning ? [] : restartSteps(facts);
-  const unique = [...new Map(pairs.map((pair) => [pair.path, pair])).values()];
+  // A new peer pair lets etcd join and open its client port. It exits if the server pair is missing at that moment.
+  const ordered = pairs.toSorted((a, b) => Number(b.role === 'server') - Number(a.role === 'server'));
+  const unique = [...new Map(ordered.map((pair) => [pair.path, pair])).values()];
   if (isRancher(facts.host))
     return [
       step(

@@ -163,6 +163,11 @@ function datedCertificates({ pairs, nowMs }: HostFacts): Dated[] {
 
 const dateText = (date: string): string => `${new Date(date).toISOString().slice(0, 16)}Z`;
 
+const nameOf = ({ path, pair, isAuthority, certificate }: Dated): string =>
+  isAuthority && path === pair.path
+    ? `the CA ${certificate.subject.replaceAll('\n', ', ')} in ${path}`
+    : path;
+
 function renewSteps(facts: HostFacts, found: readonly Dated[]): RemedyStep[] {
   const authority = found.find(({ isAuthority }) => isAuthority);
   if (!authority)
@@ -173,7 +178,9 @@ function renewSteps(facts: HostFacts, found: readonly Dated[]): RemedyStep[] {
     );
   return [
     step(
-      `Extend the CA in ${authority.path} with its old key and name, copy it to all members, and restart them one at a time.`,
+      authority.path === authority.pair.path
+        ? `Replace ${nameOf(authority)} with a renewed one that has the same key and name. Check the other members too.`
+        : `Extend the CA in ${authority.path} with its old key and name, copy it to all members, and restart them one at a time.`,
     ),
   ];
 }
@@ -183,10 +190,6 @@ export const checkExpiry: HostCheck = (facts) => {
   const invalid = datedCertificates(facts).filter(({ certificate }) => !isValidAt(certificate, nowMs));
   if (invalid.length === 0) return undefined;
   const isEarly = ({ certificate }: Dated): boolean => Date.parse(certificate.validFrom) > nowMs;
-  const nameOf = ({ path, pair, isAuthority, certificate }: Dated): string =>
-    isAuthority && path === pair.path
-      ? `the CA ${certificate.subject.replaceAll('\n', ', ')} in ${path}`
-      : path;
   const lineOf = (one: Dated): string =>
     isEarly(one)
       ? `${nameOf(one)} is valid only from ${dateText(one.certificate.validFrom)}`
@@ -208,9 +211,7 @@ export const checkComingExpiry: HostCheck = (facts) => {
   if (found.length === 0) return undefined;
   return {
     summary: `a certificate expires within ${plural(Math.ceil(Math.min(...found.map(daysLeft))), 'day')}`,
-    proof: [
-      ...new Set(found.map(({ path, certificate }) => `${path} expires at ${dateText(certificate.validTo)}`)),
-    ],
+    proof: [...new Set(found.map((one) => `${nameOf(one)} expires at ${dateText(one.certificate.validTo)}`))],
     steps: renewSteps({ ...facts, isRunning: true }, found),
   };
 };
