@@ -24,7 +24,9 @@ export const unit = (variables: string): Record<string, string> => ({
 export async function factsOf(t: TestContext, over: Partial<HostFacts>): Promise<HostFacts> {
   const host = findHost({ root: hostTree(t, { 'etc/machine-id': 'another', ...pod() }) });
   const facts = await gatherFacts(host, { timeoutMs: 1000, signal: undefined });
-  return { ...facts, data: { ...facts.data, isBootstrapped: true }, isRunning: true, ...over };
+  // The manifest is older than any run that a test puts in the log.
+  const times = { ...facts.times, sourceMovedMs: 0 };
+  return { ...facts, times, data: { ...facts.data, isBootstrapped: true }, isRunning: true, ...over };
 }
 
 export const MEMBERS = ['a', 'b', 'c'].map((name, at) => ({

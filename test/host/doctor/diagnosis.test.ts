@@ -449,7 +449,7 @@ test('warns of a probe that misses the port of the metrics', async (t) => {
   assert.deepEqual(await Promise.all(origins.map(warnsWith)), [false, false, true, true]);
 });
 
-test('does not blame earlier stops for a failed read of the running etcd', async (t) => {
+test('does not blame earlier stops for a failed read, or after an edit of the manifest', async (t) => {
   const run = {
     startedMs: Date.now(),
     stoppedAfterMs: 1000,
@@ -460,6 +460,8 @@ test('does not blame earlier stops for a failed read of the running etcd', async
   const facts = await factsOf(t, { data: { wal: 'used' }, runs: [run, run, run] });
   assert.deepEqual(idsOf(diagnose({ ...facts, ...DOWN }).causes), ['killed']);
   assert.deepEqual(diagnose(facts).causes, []);
+  facts.times.sourceMovedMs = run.startedMs + 1;
+  assert.deepEqual(diagnose({ ...facts, ...DOWN }).causes, []);
 });
 
 test('offers no restore from a member that has never had keys', async (t) => {
@@ -481,4 +483,12 @@ test('warns if the peers answer, and none of them is connected', async (t) => {
     return idsOf(warnings).includes('peer-port-idle');
   };
   assert.deepEqual([await warnsWith(false), await warnsWith(true)], [false, true]);
+});
+
+test('only warns of a disk without inodes while etcd serves', async (t) => {
+  const disk = { path: '/', holdsWal: false, sizeBytes: 9e9, freeBytes: 0, spareBytes: 0, isReadOnly: false };
+  const verdictWith = async (lacksInodes: boolean): Promise<string> =>
+    (await diagnoseCluster(t, (peer) => peer, { hasLeader: true, disks: [{ ...disk, lacksInodes }] }))
+      .verdict;
+  assert.deepEqual([await verdictWith(true), await verdictWith(false)], ['HEALTHY', 'CAUSE FOUND']);
 });

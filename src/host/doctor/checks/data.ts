@@ -11,6 +11,7 @@ import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { formatMinor } from '../../../store/versions.ts';
 import { hostConnectionOf } from '../../certificates.ts';
 import { dataDirOf, hostWalDirOf } from '../../host.ts';
+import type { LoggedRun } from '../../log.ts';
 import { parseGoInteger } from '../../settings/launch-errors.ts';
 import { settingText } from '../../settings/launch.ts';
 import {
@@ -500,7 +501,11 @@ export const checkKills: HostCheck = (facts) => {
   const count = host.log && 'podDirectory' in host.log ? 2 : 3;
   const ended = (isRunning ? runs.slice(0, -1) : runs).slice(-count);
   const isShort = ({ stoppedAfterMs = Infinity }): boolean => stoppedAfterMs < SHORT_RUN_MS;
+  // The kubelet stops etcd whenever the operator edits or moves the manifest.
+  const precedesEdit = ({ startedMs }: LoggedRun): boolean =>
+    host.kind === 'kubeadm' && startedMs < facts.times.sourceMovedMs;
   if (
+    ended.some(precedesEdit) ||
     (ended.length < count && (ended[0]?.restartCount ?? 0) < count) ||
     !ended.every(isShort) ||
     !(facts.nowMs - ended.at(-1)!.startedMs < RECENT_RUN_MS) ||

@@ -320,7 +320,7 @@ export const checkFullDisk: HostCheck = (facts) => {
     // etcd exits at the next write that enlarges its database.
     isCurrent:
       tooSmall !== undefined ||
-      facts.disks.some(({ freeBytes, holdsWal }) => !holdsWal && freeBytes < GROWTH_BYTES),
+      facts.disks.some((one) => !one.holdsWal && !one.lacksInodes && one.freeBytes < GROWTH_BYTES),
   };
 };
 
