@@ -21,7 +21,7 @@ export interface PodContainer {
   ports?: Array<{ name?: string; containerPort: number }>;
   livenessProbe?: Probe;
   startupProbe?: Probe;
-  env?: Array<{ name: string; value?: string; valueFrom?: unknown }>;
+  env?: Array<{ name: string; value?: string | number | boolean | null; valueFrom?: unknown }>;
   volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string; readOnly?: boolean }>;
   securityContext?: SecurityContext;
 }
