@@ -57,3 +57,17 @@ test('issues the server pair before the peer pair', { skip }, async (t) => {
   await runAsPrinted(a, printed);
   await site.assertHealthy();
 });
+
+test('compares no backup with the endpoints of two clusters', { skip }, async (t) => {
+  const { nodes, folder } = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b] = nodes;
+  await succeeded(b.etcdctl('snapshot', 'save', a.path('/b.db')));
+  await a.restartAfter(() => wipe(a));
+  const tls = `--cacert=${folder}/ca.crt --cert=${folder}/admin.crt --key=${folder}/admin.key`;
+  for (const order of [nodes, nodes.toReversed()]) {
+    const endpoints = order.map(({ clientUrl }) => clientUrl).join();
+    const { code, output } = await a.shell(`etcdkit verify b.db --endpoints ${endpoints} ${tls}`);
+    assert.equal(code, 1, output);
+    assert.match(output, /several\s+clusters/);
+  }
+});

@@ -36,7 +36,7 @@ export function verifyAgainstCluster(
   context: Context,
 ): Promise<VerifyReport> {
   const compare: VerifySnapshotOptions['compare'] = async (input, { isSound }) => {
-    await assertLeader(input, server);
+    await assertOneCluster(input, server);
     return (
       (await findMemberMismatch(input, server)) ?? (isSound ? compareWithCluster(input, server) : undefined)
     );
@@ -44,14 +44,28 @@ export function verifyAgainstCluster(
   return verifySnapshot(path, { ...options, compare }, context);
 }
 
-/** A member without a leader can lag, so it proves nothing about the input. Throws `backup.unhealthy` if none has one. */
-function assertLeader({ name, context }: OpenedInput, server: EndpointOptions): Promise<void> {
+/**
+ * Throws `backup.unhealthy` unless the endpoints lead to one cluster that has a leader. A member without one can lag, so
+ * it proves nothing about the input.
+ */
+function assertOneCluster({ name, context }: OpenedInput, server: EndpointOptions): Promise<void> {
   return withClient(server, context.signal, async (client) => {
-    const hasLeader = async (endpoint: string): Promise<boolean> =>
-      (await client.at(endpoint).call('Status', {}, { timeoutMs: STATUS_TIMEOUT_MS })).leader !== 0n;
-    const answers = await Promise.allSettled(client.endpoints.map(hasLeader));
+    const answers = await Promise.allSettled(
+      client.endpoints.map(async (endpoint) => {
+        const { leader, header } = await client
+          .at(endpoint)
+          .call('Status', {}, { timeoutMs: STATUS_TIMEOUT_MS });
+        return { endpoint, hasLeader: leader !== 0n, cluster: formatId(header?.clusterId ?? 0n) };
+      }),
+    );
     const answered = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-    if (answered.length === 0 || answered.includes(true)) return;
+    if (new Set(answered.map(({ cluster }) => cluster)).size > 1) {
+      const list = answered.map(({ endpoint, cluster }) => `${endpoint} is of ${cluster}`).join(', ');
+      throw new ToolError('backup.unhealthy', `cannot compare ${name} with several clusters: ${list}`, {
+        hint: 'pass the endpoints of one cluster; etcdkit doctor on each host shows why they differ',
+      });
+    }
+    if (answered.length === 0 || answered.some(({ hasLeader }) => hasLeader)) return;
     throw new ToolError(
       'backup.unhealthy',
       `cannot compare ${name} with ${client.endpoints.join(',')}: there is no leader`,
