@@ -1,6 +1,6 @@
 /** Helpers to list directories and test paths. */
-import { existsSync, lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { existsSync, lstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
 import { ioError } from './io-error.ts';
 
 /** Returns the sorted names in a directory, or an empty list if it does not exist. Throws `io.` errors. */
@@ -70,5 +70,15 @@ export function isDirectory(path: string): boolean {
     return statSync(path).isDirectory();
   } catch {
     return false;
+  }
+}
+
+/** Resolves the links in the part of a path that exists. Returns the absolute path if that fails. */
+export function realPathOf(path: string): string {
+  try {
+    const existing = nearestExisting(resolve(path));
+    return join(realpathSync(existing), relative(existing, resolve(path)));
+  } catch {
+    return resolve(path);
   }
 }

@@ -1,17 +1,8 @@
 /** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
-import {
-  accessSync,
-  constants,
-  readFileSync,
-  realpathSync,
-  type Stats,
-  type StatsFs,
-  statfsSync,
-  statSync,
-} from 'node:fs';
+import { accessSync, constants, readFileSync, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { isDirectory, isFile, listNames, nearestExisting } from '../../bytes/disk/directory.ts';
+import { isDirectory, isFile, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { listensWithTls, type PairFile } from '../certificates.ts';
 import {
@@ -249,7 +240,7 @@ export function findUnmounted(host: Host): string | undefined {
     .filter((point) =>
       [dataDirOf(host), hostWalDirOf(host)].some((path) => `${path}/`.startsWith(`${point}/`)),
     )
-    .find((point) => statIfVisible(point) && !mounted.includes(realpathSync(point)));
+    .find((point) => statIfVisible(point) && !mounted.includes(realPathOf(point)));
 }
 
 export interface DiskSpace {
@@ -322,7 +313,7 @@ export function readDiskSpace(host: Host): DiskSpace[] {
       spareBytes,
       sizeBytes: blocks * bsize,
       isReadOnly,
-      failure: findMountFailure(realpathSync(path), readProcessFile('/proc/self/mountinfo') ?? ''),
+      failure: findMountFailure(realPathOf(path), readProcessFile('/proc/self/mountinfo') ?? ''),
     };
   });
 }

@@ -1,7 +1,6 @@
 /** Adapts a restore to the host on which it runs. */
-import { realpathSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
-import { isDirectory, nearestExisting } from '../../bytes/disk/directory.ts';
+import { dirname, join } from 'node:path';
+import { isDirectory, realPathOf } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
@@ -88,16 +87,6 @@ function servicesIfReadable(root: Root): Host[] {
   } catch (error) {
     if (error instanceof ToolError) return [];
     throw error;
-  }
-}
-
-function realPathOf(path: string): string {
-  try {
-    const existing = nearestExisting(resolve(path));
-    return join(realpathSync(existing), relative(existing, resolve(path)));
-  } catch {
-    // The restore reports an unusable target.
-    return resolve(path);
   }
 }
 
