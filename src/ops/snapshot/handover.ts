@@ -84,7 +84,8 @@ export async function planHandover(
   const { source, flag, steps: tokenSteps } = planToken(path, hashes, options);
   const unit = RANCHER_UNITS[kind];
   const server = rancherServerDirectory(root, kind);
-  const directory = pathArgument(root.resolve(`${server}/db`));
+  const directory = pathArgument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));
+  const place = root.isForeign ? `the server that boots from ${root.path}` : 'this server';
   // The flags of the unit do not apply to a command in a shell.
   const unitFlags = IDENTITY_SETTINGS.map((name) => {
     const setting = readRancherSetting(root, kind, name);
@@ -110,8 +111,8 @@ export async function planHandover(
         ...tokenSteps,
         ...(canUnpack ? [{ text: 'unpack the backup', command: unpack }] : []),
         { text: 'stop every server', command: `systemctl stop ${unit}${stopPods}` },
-        { text: 'restore on this server', command: reset },
-        { text: 'start this server', command: `systemctl start ${unit}` },
+        { text: `restore on ${place}`, command: reset },
+        { text: `start ${place}`, command: `systemctl start ${unit}` },
         {
           text: 'on each other server, which needs the URL of this one in its setting server',
           command: `mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
