@@ -117,6 +117,10 @@ export function hostWalDirOf(host: Host): string {
 /** Returns whether the host's own program manages the membership, the settings and the restore. */
 export const isRancher = ({ kind }: Pick<Host, 'kind'>): boolean => kind === 'k3s' || kind === 'rke2';
 
+/** Returns whether only the data directory is known, until k3s or RKE2 writes the settings again at its next start. */
+export const lacksSettings = (host: Host): boolean =>
+  isRancher(host) && host.settings.fileFault !== undefined;
+
 /** Returns a sentence for each setting whose path lies only in the container of a pod, which is new at each start. */
 export function unmountedPaths({ view, settings }: Host, names: readonly ServeFlag[]): string[] {
   return names.flatMap((name) => {

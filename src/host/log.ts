@@ -36,7 +36,7 @@ const FATAL =
 const FOREIGN_REQUEST = /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster/;
 /** A sound etcd also warns of the mode of its directory, and of its storage version. */
 const ERROR =
-  /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version)).*"error":"|level=error| E \| /;
+  /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version)).*"error":"|db file is flocked|level=error| E \| /;
 
 /** Returns the last runs, oldest first. The list is empty if there is no log. */
 export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun[]> {

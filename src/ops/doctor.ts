@@ -11,11 +11,11 @@ import { verify } from '../check/verify.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { dialUrlOf } from '../host/certificates.ts';
-import { hasAlarm } from '../host/doctor/checks/data.ts';
 import {
   clusterToJoin,
   type ClusterView,
   findNeededStalls,
+  hasAlarm,
   hasPeers,
   isHashUnsafe,
   isJoining,
@@ -38,7 +38,14 @@ import { accessOf, gatherFacts, type GatherOptions, type HostFacts } from '../ho
 import { readMachine } from '../host/doctor/machine.ts';
 import { askHashes, type HashSource } from '../host/doctor/peers.ts';
 import { askCurrentRevision, type HashPoint, type ProbeAccess } from '../host/doctor/probes.ts';
-import { askPeerStep, doctorCommand, type RemedyStep, restartSteps, step } from '../host/doctor/remedies.ts';
+import {
+  askPeerStep,
+  doctorCommand,
+  type RemedyStep,
+  restartSteps,
+  step,
+  stepsFor,
+} from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import {
   type ClientFiles,
@@ -46,6 +53,7 @@ import {
   type Host,
   type HostKind,
   hostWalDirOf,
+  lacksSettings,
   settingPath,
 } from '../host/host.ts';
 import { settingList } from '../host/settings/launch.ts';
@@ -318,6 +326,14 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
       facts: ['it runs in a network namespace of its own'],
       lastError,
       steps: [step('Check again from there', `nsenter -n -t ${machine.pid} ${doctorCommand(facts)}`)],
+    };
+  if (lacksSettings(facts.host))
+    return {
+      facts: [...facts.host.settings.errors, `${facts.host.kind} writes that file again at its next start`],
+      lastError,
+      steps: isRunning
+        ? [step(`Save a backup with --endpoints and the TLS files. Then restart ${facts.host.kind}.`)]
+        : stepsFor(facts.host, restartSteps(facts)),
     };
   if (own.health?.isHealthy) {
     const names = joinWithAnd(findNeededStalls(facts).map(({ member }) => nameOfMember(member!)));

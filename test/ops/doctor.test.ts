@@ -508,3 +508,25 @@ test('the documentation lists every id', () => {
     [],
   );
 });
+
+for (const kind of ['k3s', 'rke2'])
+  for (const [state, name] of [
+    ['empty', 'config'],
+    ['missing', 'member/other'],
+  ])
+    test(`${kind} with a configuration that is ${state} is not judged by the defaults of etcd`, async (t) => {
+      const dataDir = `var/lib/rancher/${kind}/server/db/etcd`;
+      const report = await examine(t, { [`${dataDir}/${name}`]: '', [`${dataDir}/name`]: 'n-1' });
+      assert.deepEqual([report.verdict, report.host.name], ['UNDECIDED', 'n-1']);
+      assert.ok(report.host.dataDir.endsWith(dataDir));
+      assert.ok(report.notChecked.find(({ id }) => id === 'permissions')?.reason.endsWith(`it is ${state}`));
+    });
+
+test('draws no conclusion from the defaults if the configuration file is missing', async (t) => {
+  const { causes, notChecked } = await examine(t, unit('ETCD_CONFIG_FILE=/gone.yaml'));
+  assert.deepEqual(
+    causes.map(({ id }) => id),
+    ['bad-setting'],
+  );
+  assert.ok(notChecked.some(({ id }) => id === 'data-detached'));
+});

@@ -261,3 +261,19 @@ test('keeps the quorum if two running peers have an unnoticed damaged page', { s
   );
   assert.ok(writes.some(({ code }) => code === 0));
 });
+
+for (const isWiped of [false, true])
+  test(`clears the alarm CORRUPT of a ${isWiped ? 'wiped' : 'stopped'} member`, { skip }, async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6', { 'corrupt-check-time': '1s' });
+    const [a, b] = site.nodes;
+    await a.stop('SIGTERM');
+    overwrite(databaseOf(a), 'value-7', 'valuE-7');
+    a.start();
+    await until(async () => (await b.etcdctl('alarm', 'list')).stdout.includes('CORRUPT'));
+    await a.stop();
+    a.configure({ 'initial-cluster': site.initialCluster });
+    if (isWiped) wipe(a);
+    assert.match((await examine(b)).text, /that of the majority.*on the host of a\./);
+    await runAsPrinted(a, await printedOn(a));
+    await site.assertHealthy();
+  });

@@ -2,6 +2,7 @@
 import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { clusterId as clusterIdOf, formatId, memberId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import type { HostFacts } from './facts.ts';
@@ -345,5 +346,13 @@ export function isJoining(facts: HostFacts): boolean {
 export function endpointsOfOthers({ peers }: ClusterView): string[] {
   return peers.flatMap(({ member, metrics }) =>
     metrics?.hasLeader && !member!.isLearner ? metrics.clientUrl : [],
+  );
+}
+
+/** Returns whether an alarm is active. A running member knows better than its file. */
+export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' | 'corrupt'): boolean {
+  if (health?.isHealthy) return false;
+  return (
+    health?.alarm === name || (data.schema?.alarms.some(({ alarm }) => alarm === ALARM_TYPE[name]) ?? false)
   );
 }

@@ -1,4 +1,5 @@
 /** The table of checks, and the verdict that follows from it. docs/doctor.md lists the ids. */
+import { type Host, lacksSettings } from '../host.ts';
 import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
 import * as machine from './checks/machine.ts';
@@ -53,6 +54,17 @@ const JOIN_OBSTACLES: readonly string[] = [
   'address-changed',
   'port-in-use',
   ...TLS_FILES,
+];
+
+/** The checks of the files that define etcd. */
+const OF_SOURCE: readonly string[] = ['manifest-invalid', 'manifest-doubled', 'bad-setting'];
+/** The checks that need no setting but the data directory. */
+const OF_DIRECTORY: readonly string[] = [
+  'data-detached',
+  'disk-unmounted',
+  'disk-read-only',
+  'disk-full',
+  'low-disk',
 ];
 
 /** A row has the id, the effect, the check, and the ids of earlier causes of which it would be a consequence. */
@@ -255,6 +267,13 @@ function postponed(cause: Cause): Cause {
   return hasCommands ? { ...cause, steps } : cause;
 }
 
+/** The defaults of etcd prove nothing about a member whose configuration file is unreadable. */
+function canCheck(host: Host, id: CauseId): boolean {
+  return (
+    host.settings.fileFault === undefined || (lacksSettings(host) ? OF_DIRECTORY : OF_SOURCE).includes(id)
+  );
+}
+
 function runChecks(facts: HostFacts): Diagnosis {
   const found: Omit<Diagnosis, 'verdict'> = { causes: [], warnings: [], notChecked: [] };
   const { causes, warnings } = found;
@@ -266,7 +285,9 @@ function runChecks(facts: HostFacts): Diagnosis {
     if (earlier.some((one) => (explainers as string[]).includes(one.id))) continue;
     // Every other cause makes a probe fail, which then stops etcd.
     if (id === 'killed' && causes.length > 0) continue;
-    const result = check(facts);
+    const result = canCheck(facts.host, id)
+      ? check(facts)
+      : { notChecked: facts.host.settings.errors.join('; ') };
     if (result && 'notChecked' in result) found.notChecked.push({ id, reason: result.notChecked });
     else if (result) {
       const { isWarning, isCurrent, ...fault } = result;
@@ -284,7 +305,7 @@ function runChecks(facts: HostFacts): Diagnosis {
       });
     }
     // Without a manifest, the other checks have no settings.
-    if (id === 'manifest-invalid' && result) break;
+    if (id === 'manifest-invalid' && causes.length > 0) break;
   }
   for (const one of facts.isRunning ? [...causes, ...warnings] : []) {
     const others = hazards

@@ -9,7 +9,15 @@ import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { type MinorVersion, parseVersion } from '../../store/versions.ts';
-import { dataDirOf, etcdDataDirOf, type Host, type HostKind, hostWalDirOf, type Mount } from '../host.ts';
+import {
+  dataDirOf,
+  etcdDataDirOf,
+  type Host,
+  type HostKind,
+  hostWalDirOf,
+  lacksSettings,
+  type Mount,
+} from '../host.ts';
 import {
   describeProcess,
   hasMemberOpen,
@@ -117,7 +125,8 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const listening = urls
     .flatMap((url) => listenersAt(url, sockets))
     .flatMap(({ pids }) => pids)
-    .filter((one) => writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one));
+    .filter((one) => writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one))
+    .filter((one) => !isStartedByHand(one, host));
   const lockers = database ? lockersOf(database) : [];
   // With reuse-port, a second etcd listens while it waits for the lock. One that has failed can keep only the lock.
   const pid =
@@ -283,6 +292,7 @@ export const hasMemberOnPorts = (machine: MachineFacts | undefined): boolean =>
 
 /** Returns whether a process is an etcd with the data directory and the peer port of the host's. */
 function hasSameSettings(pid: number, host: Host): boolean {
+  if (lacksSettings(host)) return hasMemberOpen(pid);
   const running = readRunningHost(pid);
   const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
   if (!running || portsOf(running) !== portsOf(host)) return false;
@@ -293,6 +303,16 @@ function hasSameSettings(pid: number, host: Host): boolean {
   return own && other
     ? own.dev === other.dev && own.ino === other.ino
     : dataDirOf(running) === dataDirOf(host);
+}
+
+/** Returns whether an etcd lacks the peer port of the pod. The kubelet would have ended one with older settings. */
+function isStartedByHand(pid: number, { kind, settings }: Host): boolean {
+  const flag = 'listen-peer-urls';
+  return (
+    kind === 'kubeadm' &&
+    settings.values.has(flag) &&
+    readRunningHost(pid)?.settings.values.has(flag) === false
+  );
 }
 
 function holderOf(pid: number | undefined): Holder {

@@ -12,8 +12,8 @@ import {
   askMetrics,
   askPeer,
   askRemoval,
+  askService,
   type HashPoint,
-  isReadStalled,
   type MemberMetrics,
   type PeerAnswer,
   type ProbeAccess,
@@ -29,6 +29,8 @@ export interface Peer extends PeerAnswer {
   metrics?: (MemberMetrics & { clientUrl: string }) | undefined;
   /** The request at which it has stalled. Its metrics still show a leader if its disk or its database hangs. */
   stall?: 'read' | 'hash' | undefined;
+  /** Its active alarms in lower case, if it has listed them. */
+  alarms?: string[] | undefined;
   /** Whether its client port has rejected the credentials of this process. */
   hasRejectedClient?: boolean;
   /** Set if it has the id of this member's cluster, but does not list this member. False if it has never known it. */
@@ -137,10 +139,19 @@ async function askFurther(
   ]);
   const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
   const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');
+  const service = metrics?.hasLeader ? await askService(metrics.clientUrl, access.client) : undefined;
   const isStalled = metrics
-    ? metrics.hasLeader && (await isReadStalled(metrics.clientUrl, access.client))
+    ? service?.isStalled
     : all.some((one) => 'kind' in one && one.kind === 'silent' && one.sourceAddress);
-  return { ...answer, member, metrics, hasRejectedClient, hasRemoved, stall: isStalled ? 'read' : undefined };
+  return {
+    ...answer,
+    member,
+    metrics,
+    hasRejectedClient,
+    hasRemoved,
+    alarms: service?.alarms,
+    stall: isStalled ? 'read' : undefined,
+  };
 }
 
 /** A member to ask for its hash. */

@@ -371,11 +371,11 @@ export function askHealthByRead(
   access: ProbeAccess,
 ): Promise<MemberHealth | undefined> {
   return withGrpc(url, access, async (channel, timeoutMs) => {
-    const [status, failure] = await Promise.all([
-      callOnce(channel, 'Status', {}, timeoutMs).catch(() => undefined),
+    const [alarms, failure] = await Promise.all([
+      askAlarms(channel, timeoutMs),
       tryQuorumRead(channel, timeoutMs),
     ]);
-    const alarm = status ? /alarm:(\w+)/.exec(status.errors.join())?.[1]?.toLowerCase() : storedAlarm;
+    const alarm = alarms ? alarms[0] : storedAlarm;
     const reason = alarm ? `ALARM ${alarm.toUpperCase()}` : failure ? `a read fails: ${failure.message}` : '';
     return { isHealthy: reason === '', alarm, reason };
   });
@@ -391,10 +391,21 @@ export async function askCurrentRevision(url: string, access: ProbeAccess): Prom
   return metrics && 'revision' in metrics ? metrics.revision || undefined : undefined;
 }
 
-/** Returns whether a member accepts a read through its quorum, and does not end it in time. A rejection is an answer. */
-export async function isReadStalled(url: string, access: ProbeAccess): Promise<boolean> {
-  const failure = await withGrpc(url, access, tryQuorumRead);
-  return failure !== undefined && isExpiry(failure);
+/** Returns the active alarms of a member, and whether it lets a read through its quorum time out. A rejection is an answer. */
+export function askService(
+  url: string,
+  access: ProbeAccess,
+): Promise<{ alarms: string[] | undefined; isStalled: boolean } | undefined> {
+  return withGrpc(url, access, async (...call) => {
+    const [alarms, failure] = await Promise.all([askAlarms(...call), tryQuorumRead(...call)]);
+    return { alarms, isStalled: failure !== undefined && isExpiry(failure) };
+  });
+}
+
+/** Returns the names of the alarms in lower case, or undefined if the member does not list them. */
+async function askAlarms(channel: Channel, timeoutMs: number): Promise<string[] | undefined> {
+  const status = await callOnce(channel, 'Status', {}, timeoutMs).catch(() => undefined);
+  return status?.errors.flatMap((text) => /alarm:(\w+)/.exec(text)?.[1]?.toLowerCase() ?? []);
 }
 
 /** Returns Node's code for the reason why a client with the CAs of `access` rejects the chain of a server, if it does. */

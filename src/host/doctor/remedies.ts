@@ -3,44 +3,24 @@
  * found a new cluster.
  */
 import { dirname, join } from 'node:path';
-import { humanizeBytes, joinWithAnd } from '../../bytes/text/humanize.ts';
+import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
-import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
-import { hostConnectionOf } from '../certificates.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
 import { dataDirOf, type Host, hostWalDirOf, isRancher, settingPath } from '../host.ts';
-import type { ServeFlag } from '../settings/flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 import {
   absenteesOf,
-  type ClusterView,
-  endpointsOfOthers,
-  evidenceOfLaterWrites,
-  hasAnsweringLeader,
   hasBareQuorum,
-  hasStarted,
-  hasWritesOfOtherCluster,
-  isLeaderDisputed,
-  isOfOtherCluster,
-  knownMembersOf,
-  mayBeFoundedEmpty,
   nameOfMember,
-  obstacleToReplacing,
   ownClusterOf,
   ownNameOf,
   ownRevisionOf,
-  quorumOf,
-  urlOfNamesake,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
-import { hasMemberOnPorts } from './machine.ts';
-import type { Peer } from './peers.ts';
-import type { DiskSpace } from './storage.ts';
 
 export interface RemedyStep {
   text: string;
@@ -126,7 +106,7 @@ export function stopSteps({ host, machine, data }: HostFacts): RemedyStep[] {
 
 /** Returns the step that ends the restarts of a failing etcd. There is none if the service may still run a member. */
 export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[] {
-  if (!machine || !host.service || host.manifestFault || isRunning) return [];
+  if (!machine || !host.service || host.manifestFault || host.settings.fileFault || isRunning) return [];
   const mayRun = [...machine.portHolders, ...machine.lockHolders].some(
     ({ isMember, pid }) => isMember || pid === undefined,
   );
@@ -135,7 +115,7 @@ export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[]
   return mayRun ? [] : [step('Stop etcd, so that it does not start by itself meanwhile', ...stop)];
 }
 
-const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
+export const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
 /** Returns the members whose hosts run another cluster, if a start of this member could bring its own back beside that. */
@@ -304,244 +284,6 @@ export const walParentSteps = (facts: HostFacts): RemedyStep[] => [
   remainingStep(facts),
 ];
 
-/** Returns the step that promotes the learner at a URL once it has caught up. A standby is meant to have no vote. */
-export function promoteStep(
-  ctl: string,
-  url: string,
-  { mayBeStandby }: { mayBeStandby: boolean },
-): RemedyStep {
-  const row = `${ctl} member list | grep -F ${argument(url)}`;
-  const command = `until ${row} | grep -q 'false$'; do ${ctl} member promote "$(${row} | cut -d, -f1)" || sleep 2; done`;
-  return mayBeStandby
-    ? conditionalStep('Only if this learner is to vote, promote it', command)
-    : step('Give it a vote once it has caught up. If this does not end, run etcdkit doctor again', command);
-}
-
-/** Returns how to continue with the data of this member instead, and what that loses. */
-function keepText(facts: HostFacts, { peers }: ClusterView): string {
-  const [own, theirs] = [
-    ownRevisionOf(facts),
-    Math.max(0, ...peers.map(({ metrics }) => metrics?.revision ?? 0)),
-  ];
-  const loss =
-    theirs > own && own > 0
-      ? `the later writes of the others, which are at revision ${theirs} against ${own} here`
-      : 'every write that only the others have';
-  return `Keeping its data instead loses ${loss}. For that, save a backup of the others, stop them, and follow docs/recovery/quorum-lost.md here.`;
-}
-
-/** Returns the steps that make this host a new member of the cluster, or that say why it must wait. A `doubt` makes them conditional. */
-export function replaceSteps(
-  facts: HostFacts,
-  cluster: ClusterView | undefined,
-  doubt?: string,
-): RemedyStep[] {
-  if (hasMemberOnPorts(facts.machine))
-    return [
-      step('Keep this member in the cluster: the etcd on its ports may be this member, with other files.'),
-    ];
-  const namesake = cluster && urlOfNamesake(facts, cluster);
-  if (namesake !== undefined) return [step(`Leave that member in the cluster: it runs at ${namesake}.`)];
-  const later = cluster && evidenceOfLaterWrites(facts, cluster);
-  // The revision of a member that was restored without the others can be a mere bump.
-  const mayBeBump =
-    cluster &&
-    isOfOtherCluster(facts, cluster) &&
-    (knownMembersOf(facts).length === 1 || isUnusedRestore(facts));
-  if (later !== undefined && !mayBeBump) {
-    return [
-      step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
-      step(
-        `Decide which data is right. To give up that of this member, follow docs/recovery/corrupt-member.md. ${keepText(facts, cluster!)}`,
-      ),
-    ];
-  }
-  const conflict = cluster && conflictSteps(facts, cluster);
-  if (conflict) return conflict;
-  const obstacle = isAwaited(facts, cluster) ? undefined : obstacleToReplacing(cluster);
-  if (obstacle !== undefined) {
-    return [
-      step(`Keep the files of this member: ${obstacle}. Run etcdkit doctor on the other hosts.`),
-      step('When all others answer with a leader, check again', doctorCommand(facts)),
-      step(
-        cluster && endpointsOfOthers(cluster).length >= quorumOf(cluster.members)
-          ? 'The cluster still has a quorum. If several members are lost for good, remove them all, and add them one at a time, as in docs/recovery/corrupt-member.md.'
-          : 'If most members are damaged or lost for good, follow docs/recovery/quorum-lost.md.',
-      ),
-    ];
-  }
-  if (isLeaderDisputed(facts, cluster!))
-    return [
-      step(
-        'Keep the files of this member. The hashes of the other members differ, and a replacement would copy the data of their leader.',
-      ),
-      step('Find the right data first, as in docs/recovery/corrupt-member.md.'),
-    ];
-  const cramped = roomSteps(facts, cluster!);
-  if (cramped) return cramped;
-  // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
-  const caution = step(
-    'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
-  );
-  const steps = isRancher(facts.host) ? rancherSteps(facts) : joinSteps(facts, cluster!);
-  if ((later ?? doubt) !== undefined || hasWritesOfOtherCluster(facts, cluster!))
-    return underCondition(
-      `This member may have writes that the others lack: ${later ?? doubt ?? 'it has taken writes in another cluster'}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
-      steps,
-    );
-  const [{ member, metrics }] = cluster!.peers as [Peer];
-  if (mayBeFoundedEmpty(facts, cluster!))
-    return underCondition(
-      `${nameOfMember(member!)} is alone in its cluster, at revision ${metrics!.revision}. It may have lost its data and begun anew. Run etcdkit doctor on all other hosts. Go on only if it has the right data.`,
-      steps,
-    );
-  if (cluster!.peers.every(({ metrics }) => metrics?.revision === EMPTY_STORE_REVISION))
-    return [
-      step(
-        'That cluster has no keys. If it should have some, stop here, and look for a member that has them.',
-      ),
-      ...steps,
-    ];
-  return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
-}
-
-/** Returns the steps for a disk that cannot hold a new member beside the old data. */
-function roomSteps(facts: HostFacts, { peers }: ClusterView): RemedyStep[] | undefined {
-  const databaseBytes = Math.max(0, ...peers.map(({ metrics }) => metrics?.sizeBytes ?? 0));
-  const neededBytes = ({ holdsWal }: DiskSpace): number => 2 * SEGMENT_SIZE + (holdsWal ? 0 : databaseBytes);
-  const disk = facts.disks.findLast((one) => one.freeBytes < neededBytes(one));
-  return (
-    disk && [
-      step(
-        `A replacement needs ${humanizeBytes(neededBytes(disk))} in ${disk.path}, which has ${humanizeBytes(disk.freeBytes)} free. Free space outside of member/.`,
-      ),
-      remainingStep(facts),
-    ]
-  );
-}
-
-/** Returns the steps for an entry of the cluster that has another URL, but may be meant for this host. */
-function conflictSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | undefined {
-  const others = cluster.members.filter((one) => one !== cluster.own && one.id !== facts.copiedFrom?.id);
-  const isUnlisted = !cluster.own && facts.data.wal === 'absent';
-  const named = others.find(({ name }) => name === ownNameOf(facts));
-  const entry = named ?? others.find((one) => isUnlisted && !hasStarted(one));
-  if (!entry) return undefined;
-  const [urls, endpoints] = [entry.peerUrls.join(', '), endpointsOfOthers(cluster)];
-  const remove = `${ctlCommand(facts, endpoints)} member remove ${formatId(entry.id)}`;
-  const isRemovable = endpoints.length > 0 && cluster.peers.every(({ member }) => member!.id !== entry.id);
-  return [
-    step(
-      named
-        ? `The cluster has a member named ${named.name} at ${urls}. Give this one its own name in ${settingsPlace(facts.host)}.`
-        : `The cluster waits for the first start of a member at ${urls}. Let that one join first.`,
-    ),
-    isRemovable
-      ? conditionalStep('Only if that is an old or mistyped URL of this host, remove it instead', remove)
-      : step('If that URL is wrong, run etcdkit doctor on the other hosts.'),
-    remainingStep(facts),
-  ];
-}
-
-/** Returns whether all other members wait for the first start of this voter. They may have no leader without it. */
-function isAwaited({ data, ownUrls }: HostFacts, cluster: ClusterView | undefined): boolean {
-  const own = cluster?.own;
-  if (!own || own.isLearner || data.wal !== 'absent') return false;
-  const waiting = cluster.peers.filter(({ members }) =>
-    members!.some((one) => one.id === own.id && !hasStarted(one)),
-  );
-  return (
-    waiting.length === cluster.members.length - 1 &&
-    own.peerUrls.toSorted().join() === ownUrls.toSorted().join()
-  );
-}
-
-function rancherSteps(facts: HostFacts): RemedyStep[] {
-  const directory = dirname(dataDirOf(facts.host));
-  return [
-    ...stopSteps(facts),
-    step(
-      `On another server, remove this one: kubectl delete node ${ownNameOf(facts).replace(/-[\da-f]{8}$/, '')}`,
-    ),
-    step(
-      `In the configuration or the unit of ${facts.host.kind}, set server to the URL of another server, and remove cluster-init.`,
-    ),
-    conditionalStep(
-      'Only after that, move the old data aside and start. Without server, it would begin empty',
-      `mv ${pathArgument(directory)} ${pathArgument(directory + suffixOf(facts))}`,
-      ...facts.host.service!.start,
-    ),
-  ];
-}
-
-/** While this member leads, nothing shows that the others reach each other. Their member list needs a quorum. */
-function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
-  if (!facts.own.metrics?.isLeader || hasAnsweringLeader(cluster)) return [];
-  const others = endpointsOfOthers(cluster);
-  const next = cluster.peers.find(({ member }) => !member!.isLearner)!.member!;
-  const all = ctlCommand(facts, [hostConnectionOf(facts.host).endpoint, ...others]);
-  return [
-    step(
-      'Hand over the leadership, and check that the others follow. Skip this if this member hangs',
-      `${all} move-leader ${formatId(next.id)}`,
-      ...others.map((url) => `${ctlCommand(facts, [url])} member list`),
-    ),
-  ];
-}
-
-/** The settings change before the data moves. The first node of kubeadm would otherwise found a cluster at any start. */
-function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
-  if (!facts.host.service) return [step('Replace this member as in docs/recovery/corrupt-member.md.')];
-  if (facts.isWalParentClosed) return walParentSteps(facts);
-  const { settings } = facts.host;
-  const name = ownNameOf(facts);
-  const isAdvertised = settings.values.has('initial-advertise-peer-urls');
-  const urls = newPeerUrls(facts, cluster.own?.peerUrls ?? facts.ownUrls);
-  const { own } = cluster;
-  const isWaiting =
-    own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
-  const others = cluster.members.filter((one) => one !== own);
-  const listed = [
-    ...others.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`)),
-    ...urls.map((url) => `${name}=${url}`),
-  ];
-  const changes = new Map<ServeFlag, string | undefined>([['initial-cluster-state', 'existing']]);
-  if (!isAdvertised) changes.set('initial-advertise-peer-urls', urls.join(','));
-  const sorted = (items: readonly string[]): string => items.toSorted().join(',');
-  if (sorted(settingList(settings, 'initial-cluster')) !== sorted(listed))
-    changes.set('initial-cluster', sorted(listed));
-  // etcd rejects a discovery together with initial-cluster.
-  for (const flag of ['force-new-cluster', 'discovery', 'discovery-srv', 'discovery-endpoints'] as const)
-    if (settings.values.has(flag)) changes.set(flag, undefined);
-
-  const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
-  // By default, a cluster admits one learner at a time.
-  const isLearner = own?.isLearner || (!isWaiting && others.every((one) => !one.isLearner));
-  const mayBeStandby = own !== undefined && own.isLearner && hasStarted(own);
-  const add = `${ctl} member add ${argument(name)} --peer-urls ${argument(urls.join(','))}${isLearner ? ' --learner' : ''}`;
-  const register = [
-    ...(own && !isWaiting ? [`${ctl} member remove ${formatId(own.id)}`] : []),
-    ...(isWaiting ? [] : [add]),
-  ];
-  return [
-    ...loginSteps(facts),
-    ...handOverSteps(facts, cluster),
-    ...changeSteps(facts, { text: 'Make it join the cluster at its next start', changes }, [
-      ...(register.length > 0
-        ? [
-            step(
-              'Register it as a new member. After "unhealthy cluster", wait 5 s and repeat the command',
-              ...register,
-            ),
-          ]
-        : []),
-      ...moveAsideSteps(facts),
-      plainStartStep(facts),
-      ...(isLearner ? [promoteStep(ctl, urls[0]!, { mayBeStandby })] : []),
-    ]),
-  ];
-}
-
 /** Returns the steps that save what is left of the only copy of the data. */
 export function recoverSteps(facts: HostFacts, { skipsWal = false } = {}): RemedyStep[] {
   const dataDir = dataDirOf(facts.host);
@@ -559,7 +301,7 @@ export function recoverSteps(facts: HostFacts, { skipsWal = false } = {}): Remed
 }
 
 /** Returns the peer URLs that this host has as a new member. */
-function newPeerUrls({ host: { settings } }: HostFacts, formerUrls: string[]): string[] {
+export function newPeerUrls({ host: { settings } }: HostFacts, formerUrls: string[]): string[] {
   const flag = 'initial-advertise-peer-urls';
   return settings.values.has(flag) ? settingList(settings, flag) : formerUrls;
 }

@@ -5,6 +5,7 @@ import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
+import { listOpenFiles, listPids } from '../processes.ts';
 import type { Root } from '../root.ts';
 import { type EtcdSettings, readLaunch, settingList } from '../settings/launch.ts';
 import { readPodProgram } from './static-pod.ts';
@@ -98,8 +99,33 @@ export function rancherServerDirectory(root: Root, kind: RancherKind): string {
 export function readRancherServers(root: Root): Host[] {
   const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
   return kinds
-    .filter((kind) => root.read(`${rancherServerDirectory(root, kind)}/db/etcd/config`) !== undefined)
+    .filter((kind) => hasEtcd(root, rancherServerDirectory(root, kind)))
     .map((kind) => hostOf(root, kind));
+}
+
+/** etcd keeps running after its directory, which holds its configuration too, was deleted or renamed. */
+function hasEtcd(root: Root, server: string): boolean {
+  if (root.list(`${server}/db/etcd`).some((name) => name === 'config' || name === 'member')) return true;
+  if (root.list(server).length === 0) return false;
+  const prefix = root.resolve(`${server}/db`);
+  return listPids()
+    .flatMap(listOpenFiles)
+    .some(({ target }) => target.startsWith(prefix) && target.includes('/member/snap/db'));
+}
+
+/** A start on a full disk leaves the file empty. The data and the name still have their fixed places. */
+function readSettings(root: Root, dataDir: string): EtcdSettings {
+  const config = `${dataDir}/config`;
+  const settings = readLaunch({ args: ['--config-file', config], environment: {} }, (file) =>
+    root.resolve(file),
+  );
+  if (settings.values.size > 0) return withPeerUrl(settings);
+  const fileFault = settings.fileFault ?? 'it is empty';
+  const values: EtcdSettings['values'] = new Map([
+    ['data-dir', { text: dataDir, origin: config }],
+    ['name', { text: root.read(`${dataDir}/name`)?.trim() || 'unknown', origin: config }],
+  ]);
+  return { ...settings, values, fileFault, errors: [`cannot read ${settings.file}: ${fileFault}`] };
 }
 
 /** After their first start, k3s and RKE2 have the peer URL of the host only among the listen URLs. */
@@ -126,9 +152,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     kind,
     root,
     source: root.resolve(config),
-    settings: withPeerUrl(
-      readLaunch({ args: ['--config-file', config], environment: {} }, (file) => root.resolve(file)),
-    ),
+    settings: readSettings(root, `${server}/db/etcd`),
     view: { root, workingDirectory: server, mounts: [] },
     version,
     account,

@@ -5,7 +5,6 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import { affectedBy, type ErrorCode, type Finding } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
-import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { formatMinor } from '../../../store/versions.ts';
@@ -19,6 +18,7 @@ import {
   clusterToJoin,
   endpointsOfOthers,
   evidenceOfLaterWrites,
+  hasAlarm,
   hasAnsweringLeader,
   hasStarted,
   isHashUnsafe,
@@ -33,13 +33,13 @@ import type { HostFacts } from '../facts.ts';
 import type { DetachedFile } from '../machine.ts';
 import {
   askPeerStep,
+  conditionalStep,
   ctlCommand,
   doctorCommand,
   remainingStep,
   loginSteps,
   recoverSteps,
   type RemedyStep,
-  replaceSteps,
   restartSteps,
   settingsPlace,
   startSteps,
@@ -49,6 +49,7 @@ import {
   timestampOf,
   underCondition,
 } from '../remedies.ts';
+import { replaceSteps } from '../replacement.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const FINDINGS_SHOWN = 2;
@@ -190,6 +191,13 @@ export const checkDetached: HostCheck = (facts) => {
           remainingStep(facts),
         ]
       : [
+          ...(knownMembersOf(facts).length === 0
+            ? [
+                step(
+                  'If other members still serve, follow docs/recovery/corrupt-member.md instead of the next step.',
+                ),
+              ]
+            : []),
           step(
             'Restore it with etcdkit restore, unless the files that are now in the data directory are the wanted ones.',
           ),
@@ -255,14 +263,6 @@ export const checkStartObstacle: HostCheck = (facts) => {
     avoid: 'Do not delete the data: the previous version can probably still start from it.',
   };
 };
-
-/** Returns whether an alarm is active. A running member knows better than its file. */
-export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' | 'corrupt'): boolean {
-  if (health?.isHealthy) return false;
-  return (
-    health?.alarm === name || (data.schema?.alarms.some(({ alarm }) => alarm === ALARM_TYPE[name]) ?? false)
-  );
-}
 
 /** Returns the names of the members that have answered only on their peer ports, or an empty text. */
 function namesWithoutClientPort(facts: HostFacts): string {
@@ -339,20 +339,20 @@ export const checkDivergence: HostCheck = (facts) => {
   const minority = hasMajority
     ? hashes.filter(([, { hash }]) => sharers(hash) < quorum).map(([id]) => id)
     : [];
-  const disarm =
-    isAlarmed && obstacleToReplacing(cluster) === undefined
-      ? [step('Clear the alarm', `${ctlCommand(facts, endpointsOfOthers(cluster!))} alarm disarm`)]
-      : [];
   const doubt = 'no damage of its files is proven, so the others may have been wiped or restored';
-  const replace = replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : doubt);
-  const isComplete = replace.some(({ commands }) =>
-    commands.some((one) => one === facts.host.service?.start[0]),
-  );
-  const unresolved = step(
-    differs || hashes.length < members.length
-      ? 'No majority shows the right data. Start any member that is down, and check again. If most exit at their initial hash check, stop the one that runs first. Otherwise follow docs/recovery/corrupt-member.md.'
-      : 'The hashes agree now. If the member that raised the alarm was replaced, clear it with etcdkit ctl --host alarm disarm.',
-  );
+  const unheard = members.filter(({ id }) => hashes.every(([one]) => one !== id)).map(({ id }) => id);
+  const suspects = minority.length > 0 ? minority : unheard;
+  const advice =
+    hasMajority && !suspects.includes(ownId!)
+      ? `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${joinWithAnd(suspects.map(nameOf))}.`
+      : 'No majority shows the right data. Start any member that is down, and check again. If most exit at their initial hash check, stop the one that runs first. Otherwise follow docs/recovery/corrupt-member.md.';
+  const next =
+    differs || unheard.length > 0
+      ? step(advice)
+      : conditionalStep(
+          'The hashes agree now. If the member that raised the alarm was replaced, clear it',
+          `${voterCommand(facts)} alarm disarm`,
+        );
   return {
     summary: differs
       ? 'the members have different data'
@@ -364,14 +364,8 @@ export const checkDivergence: HostCheck = (facts) => {
       ),
     ],
     steps: minority.includes(ownId!)
-      ? [...replace, ...(isComplete ? disarm : [])]
-      : [
-          minority.length > 0
-            ? step(
-                `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${joinWithAnd(minority.map(nameOf))}.`,
-              )
-            : unresolved,
-        ],
+      ? replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : doubt)
+      : [next],
     avoid: 'Do not only clear the alarm or turn the check off: clients would read wrong data.',
   };
 };

@@ -165,12 +165,18 @@ function endSteps(holders: readonly Holder[], facts: HostFacts): RemedyStep[] {
         // A suspended process handles the signal only once it continues.
         `kill -CONT ${pids.join(' ')} 2>/dev/null || true`,
       ),
-      ...(facts.machine?.portHolders.some(({ isShared }) => isShared) ? [] : restartSteps(facts)),
+      ...(facts.machine?.portHolders.some(({ isShared }) => isShared)
+        ? [
+            step(
+              `If it comes back as the etcd of this host, stop process ${facts.machine.pid} instead. That one has the lock on the database.`,
+            ),
+          ]
+        : restartSteps(facts)),
     ];
   return [
     step(
       member
-        ? `${member.description} uses the database of a member. It may be this etcd before a change, or a maintenance tool. Find out what it does before you stop it.`
+        ? `The database of a member is in use by ${member.description}. It may be this etcd before a change, or a maintenance tool. Find out what it does before you stop it.`
         : 'Stop the socket unit that has the port. systemctl list-sockets shows it.',
     ),
     step('Check again', doctorCommand(facts)),
@@ -189,7 +195,7 @@ export const checkLock: HostCheck = (facts) => {
   return {
     summary: 'another process has locked the database',
     proof: [
-      `${holder.description} holds the lock on member/snap/db in ${dataDirOf(facts.host)}, and has none of etcd's ports`,
+      `${holder.description} holds the lock on member/snap/db in ${dataDirOf(facts.host)}, and does not serve as this member`,
     ],
     steps: endSteps(lockHolders, facts),
     avoid: 'Do not delete or copy over the database: the lock ends with its process.',

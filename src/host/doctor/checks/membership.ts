@@ -39,9 +39,7 @@ import {
   isUnusedRestore,
   loginSteps,
   moveAsideSteps,
-  promoteStep,
   type RemedyStep,
-  replaceSteps,
   settingsPlace,
   startSteps,
   step,
@@ -49,6 +47,7 @@ import {
   suffixOf,
   underCondition,
 } from '../remedies.ts';
+import { promoteStep, replaceSteps } from '../replacement.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 import { hasHostName } from './urls.ts';
@@ -153,7 +152,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       avoid,
       isCurrent: true,
     };
-  if (knownMembersOf(facts).length > 1) return undefined;
+  if ((knownMembersOf(facts).length || initialMembersOf(host.settings).size) > 1) return undefined;
   if (facts.nowMs - (facts.runs.at(-1)?.foreignRequestMs ?? Number.NaN) < FOREIGN_REQUEST_AGE_MS_MAX)
     return {
       summary: `this member ${data.isBootstrapped ? 'has founded a cluster of its own' : 'is alone in its cluster'}, but another cluster still calls it`,

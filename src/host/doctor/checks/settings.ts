@@ -300,6 +300,10 @@ export const checkUnloadedSettings: HostCheck = (facts) => {
     summary: `etcd will use ${hasMoved ? 'another data directory' : 'other ports'} after its next start`,
     proof: edits.map(([flag, edited, used]) => `${flag} is now ${edited}, but it runs with ${used}`),
     ...(hasMoved && { avoid: 'Do not start etcd on that directory before its current data is there.' }),
-    steps: [step(`Unless that is intended, undo the edit in ${settingsPlace(host)}.`)],
+    steps: [
+      step(
+        `Unless that is intended, undo the edit in ${settingsPlace(host)}. If there was none, process ${facts.machine?.pid} was started by hand, and blocks the service.`,
+      ),
+    ],
   };
 };
