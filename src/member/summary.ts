@@ -1,6 +1,7 @@
 /** Reads the identity of a member quickly: the small buckets of its database, and the start of its last WAL segment. */
 import { dirname, join } from 'node:path';
 import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
+import { openFile } from '../bytes/disk/source.ts';
 import { ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { decodeMemberChange, type Member } from '../format/proto/member-json.ts';
@@ -35,6 +36,8 @@ export interface MemberSummary {
   revision?: number;
   sizeBytes?: number;
   isDatabaseMissing?: boolean;
+  /** Whether pages that this summary needs are damaged or cut off. An empty file does not count. */
+  isDatabaseUnreadable?: boolean;
   /** Whether a `.snap` file is later than the database. */
   isBehindSnapshot?: boolean;
   /** The reason why this process may not read a file. */
@@ -62,6 +65,11 @@ export function readMemberSummary({
         summary.deviceError = error.message;
     }
   }
+  if (!summary.schema && summary.accessError === undefined)
+    unlessDamaged(() => {
+      using source = openFile(memberDatabaseOf(memberDir));
+      summary.isDatabaseUnreadable = source.size > 0;
+    });
   return summary;
 }
 
@@ -152,13 +160,15 @@ function isKeyWrite({ type, data }: { type: number; data: Uint8Array }): boolean
 
 function readDatabasePart(path: string): Partial<MemberSummary> {
   if (!isThere(path)) return { isDatabaseMissing: true };
-  using database = openDatabase(path, () => {});
+  let isDatabaseUnreadable = false;
+  using database = openDatabase(path, ({ severity }) => void (isDatabaseUnreadable ||= severity !== 'note'));
   const schema = schemaOfBolt(database.bolt, () => {});
   const isBehindSnapshot = listNames(dirname(path)).some(
     (name) => (parseSnapName(name)?.index ?? 0) > (schema.consistentIndex ?? 0),
   );
   return {
     schema,
+    isDatabaseUnreadable,
     isBehindSnapshot,
     sizeBytes: database.source.size,
     revision: newestRevision(database.bolt),

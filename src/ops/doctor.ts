@@ -129,7 +129,8 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
 async function gatherWithFiles(host: Host, options: GatherOptions, context: Context): Promise<HostFacts> {
   const facts = await gatherFacts(host, options);
   const { data, isRunning, machine, peers } = facts;
-  const hasData = data.wal !== 'absent' || (data.schema?.consistentIndex ?? 0) > 0;
+  const hasData =
+    data.wal !== 'absent' || data.isDatabaseUnreadable || (data.schema?.consistentIndex ?? 0) > 0;
   // Without the revision of the database, only the WAL shows how far this member has come.
   const isUnread = data.revision === undefined && data.wal === 'used';
   if (isRunning || !hasData || (!isUnread && explainsExit(diagnose(facts)))) return facts;
@@ -359,7 +360,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
         ...(own.metrics?.hasLeader
           ? [
               step(
-                'It has a leader. Check that no disk hangs, here or on the other hosts, and that the others can connect to its peer port.',
+                'It has a leader. Wait for any defragmentation. Check that no disk hangs, here or on the other hosts, and that the others can connect to its peer port.',
               ),
             ]
           : []),

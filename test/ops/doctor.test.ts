@@ -530,3 +530,14 @@ test('draws no conclusion from the defaults if the configuration file is missing
   );
   assert.ok(notChecked.some(({ id }) => id === 'data-detached'));
 });
+
+test('names an unreadable database although the WAL is missing too', async (t) => {
+  const causeWith = async (database: string | Uint8Array): Promise<string | undefined> =>
+    (await examine(t, { ...pod(), 'var/lib/etcd/member/snap/db': database })).causes[0]?.id;
+  assert.deepEqual(
+    [await causeWith('\0'.repeat(32_768)), await causeWith('')],
+    ['database-damaged', undefined],
+  );
+  const truncated = readFileSync(fixture('snap/snap-3.6.db')).subarray(0, 8192);
+  assert.equal(await causeWith(truncated), 'database-damaged');
+});

@@ -10,7 +10,7 @@ import { hostTree, podManifest, UNIT_TEXT } from './host-trees.ts';
 
 export const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
 
-export const examine = (t: TestContext, files: Record<string, string>): Promise<DoctorReport> =>
+export const examine = (t: TestContext, files: Record<string, string | Uint8Array>): Promise<DoctorReport> =>
   diagnoseHost({ root: hostTree(t, { 'etc/machine-id': 'another', ...files }) }, plainContext());
 export const pod = (...args: string[]): Record<string, string> => ({
   [MANIFEST]: podManifest({ args: ['--data-dir=/var/lib/etcd', ...args] }),
