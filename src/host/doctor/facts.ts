@@ -233,7 +233,10 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
   for (;;) {
     const facts = await gatherOnce(host, options);
     const after = facts.machine && (await readMachine(facts.host));
-    if (!after || haveSameProcesses(facts.machine!, after)) return facts;
+    if (!after) return facts;
+    // The peers need a moment to connect to a member that has just started.
+    if (!after.isPeerPortIdle) facts.machine!.isPeerPortIdle = false;
+    if (haveSameProcesses(facts.machine!, after)) return facts;
     if (Date.now() < endMs && !options.signal?.aborted) continue;
     const machine = {
       ...after,

@@ -134,7 +134,7 @@ export function replaceSteps(
   const steps = isRancher(facts.host) ? rancherSteps(facts, cluster!) : joinSteps(facts, cluster!);
   if ((later ?? doubt) !== undefined || hasWritesOfOtherCluster(facts, cluster!))
     return underCondition(
-      `This member may have writes that the others lack: ${later ?? doubt ?? 'it has taken writes in another cluster'}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
+      `This member may have writes that the others lack: ${later ?? doubt ?? 'it has run with its keys in another cluster'}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
       steps,
     );
   const [{ member, metrics }] = cluster!.peers as [Peer];
@@ -319,6 +319,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
       plainStartStep(facts),
       ...(isLearner ? [promoteStep(ctl, urls[0]!, { mayBeStandby })] : []),
       ...disarmSteps(facts, cluster),
+      step('Run etcdkit doctor again to confirm that the cluster is healthy.'),
     ]),
   ];
 }

@@ -475,14 +475,14 @@ test('offers no restore from a member that has never had keys', async (t) => {
   assert.deepEqual([await restoresAt(1), await restoresAt(9)], [false, true]);
 });
 
-test('warns if the peers answer, and none of them is connected', async (t) => {
-  const warnsWith = async (isPeerPortIdle: boolean): Promise<boolean> => {
+test('is not healthy if the peers answer, and none of them is connected', async (t) => {
+  const failsWith = async (isPeerPortIdle: boolean): Promise<boolean> => {
     const machine = { ...MACHINE, isPeerPortIdle };
     const registered = [{ url: 'http://a:2380', members: MEMBERS }];
-    const { warnings } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, machine, registered });
-    return idsOf(warnings).includes('peer-port-idle');
+    const { causes } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, machine, registered });
+    return idsOf(causes).includes('peer-port-idle');
   };
-  assert.deepEqual([await warnsWith(false), await warnsWith(true)], [false, true]);
+  assert.deepEqual([await failsWith(false), await failsWith(true)], [false, true]);
 });
 
 test('only warns of a disk without inodes while etcd serves', async (t) => {

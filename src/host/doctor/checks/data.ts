@@ -230,7 +230,7 @@ export const checkWalDamage: HostCheck = (facts) => {
   const isFounder = data.isBootstrapped && knownMembersOf(facts).length === 1;
   if (!(isBehind || lacksWrites) || !isFounder) return damageIn(facts, 'WAL');
   return {
-    summary: 'the WAL was lost, and etcd has begun a new one on its old database',
+    summary: 'the WAL was lost or cut short, so it is behind the database',
     proof: [
       isBehind
         ? `the database has applied entry ${applied}, but ${hostWalDirOf(host)} reaches only ${committed}`

@@ -193,7 +193,7 @@ export const checkQuorum: HostCheck = (facts) => {
         ]
       : [
           step(
-            `${askOnHosts(absent)} If etcd has just started there, wait 15 s. If it runs, check the network and the firewall.`,
+            `${askOnHosts(absent)} If etcd has just started there, wait 15 s. If it runs, check the network, the firewall and DNS.`,
           ),
           ...(busy.length > 0 ? [] : rebuildSteps(facts)),
         ],

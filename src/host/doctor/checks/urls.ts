@@ -119,9 +119,12 @@ export const checkPeerCalls: HostCheck = (facts) => {
     proof: callers.map(({ url }) => `${url} answers, but has no connection to that port`),
     steps: [
       step(
-        'Check that the firewall admits calls to the peer port and the client port. Run etcdkit doctor on another host to test both.',
+        'Check that the firewall admits calls to the peer port and the client port. On another host, etcdkit doctor shows why its calls fail.',
       ),
     ],
+    avoid: 'Do not replace this member: the leader could not send it the data.',
+    // A member that does not serve yet may still be starting.
+    isCurrent: facts.own.health?.isHealthy === true,
   };
 };
 
