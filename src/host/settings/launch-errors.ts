@@ -8,7 +8,7 @@ import { UsageError } from '../../errors.ts';
 import { checkCipherSuites, checkHttp2CipherSuites } from '../../format/tls/cipher-suites.ts';
 import { addressOf, parseUrls } from '../../format/urls.ts';
 import { SUPPORTED_VERSIONS, type Version } from '../../store/versions.ts';
-import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
+import { isServeFlag, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 import { FLAG_RULES, isKeyIn, isKnownTo } from './known-flags.ts';
 import { type EtcdSettings, isSwitchedOn, parseGoBoolean, settingList, settingText } from './launch.ts';
 
@@ -39,9 +39,21 @@ function errorsIn(version: Version, given: EtcdSettings): string[] {
         file && text === '' ? undefined : formsOf(name).find(([, isMet]) => !isMet(text, { version, file }));
       return broken ? `${origin} must be ${broken[0]}` : [];
     }),
+    ...errorsInReplaced(given, version),
     ...doubledPorts(settings),
     ...contradictions(settings, version),
   ];
+}
+
+/** etcd parses each flag, and validates only the values that take effect. */
+function errorsInReplaced({ replacedFlags = [] }: EtcdSettings, version: Version): string[] {
+  return replacedFlags.flatMap(([name, text]) => {
+    if (!isServeFlag(name) || !isKnownTo(version, name)) return [];
+    const [form] = name.endsWith('-urls') ? [URLS] : (BY_KIND[SERVE_FLAGS[name].kind] ?? []);
+    return form && !form[1](text, { version, file: undefined })
+      ? `--${name} must be ${form[0]}, even if a later flag or a file replaces it`
+      : [];
+  });
 }
 
 function newNameOf(name: ServeFlag): ServeFlag {

@@ -24,6 +24,8 @@ export interface EtcdSettings {
   values: ReadonlyMap<ServeFlag, Setting>;
   /** All flags of the command line. etcd parses them even if a file replaces them. */
   flags: ReadonlyMap<string, string>;
+  /** The flags that a later one or the file replaces, with their values. */
+  replacedFlags?: ReadonlyArray<readonly [name: string, text: string]>;
   /** Path of the configuration file on this machine, if there is one. */
   file: string | undefined;
   /** Keys of that file which no etcd knows. */
@@ -53,9 +55,10 @@ export const startsMember = (args: readonly string[]): boolean =>
 /** `resolve` maps the path of a configuration file to this machine. Throws `io.` errors if that file is unreadable here. */
 export function readLaunch({ args, environment }: Launch, resolve: (path: string) => string): EtcdSettings {
   const errors: string[] = [];
-  const flags = parseFlags(args, errors);
+  const given = parseFlags(args, errors);
+  const flags = new Map(given);
   const named = flags.get('config-file') || environment[variableOf('config-file')];
-  if (named) return withFile(resolve(named), { flags, errors });
+  if (named) return { ...withFile(resolve(named), { flags, errors }), replacedFlags: given };
 
   const values = new Map<ServeFlag, Setting>();
   for (const name of SERVE_FLAG_NAMES.filter((one) => !OWN_FLAGS.includes(one))) {
@@ -65,7 +68,8 @@ export function readLaunch({ args, environment }: Launch, resolve: (path: string
     if (flag !== undefined) values.set(name, { text: flag, origin: `--${name}` });
     else if (text && name !== 'version') values.set(name, { text, origin: variable });
   }
-  return { values, flags, file: undefined, unknownKeys: [], errors };
+  const replacedFlags = given.filter(([name, text]) => flags.get(name) !== text);
+  return { values, flags, replacedFlags, file: undefined, unknownKeys: [], errors };
 }
 
 function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 'errors'>): EtcdSettings {
@@ -100,8 +104,8 @@ function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 
 }
 
 /** Parses like Go's package flag, but continues after an error. */
-function parseFlags(args: readonly string[], errors: string[]): Map<string, string> {
-  const flags = new Map<string, string>();
+function parseFlags(args: readonly string[], errors: string[]): Array<[name: string, text: string]> {
+  const flags: Array<[string, string]> = [];
   const rest = [...args];
   let previous = 'the name of the program';
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
@@ -126,7 +130,7 @@ function parseFlags(args: readonly string[], errors: string[]): Map<string, stri
     const takesValue = isServeFlag(name) ? SERVE_FLAGS[name].kind !== 'boolean' : !rest[0]?.startsWith('-');
     if (value === undefined && takesValue && rest.length === 0 && isServeFlag(name))
       errors.push(`${previous} has no value`);
-    flags.set(name, value ?? (takesValue ? (rest.shift() ?? '') : 'true'));
+    flags.push([name, value ?? (takesValue ? (rest.shift() ?? '') : 'true')]);
   }
   return flags;
 }
