@@ -56,7 +56,7 @@ import {
   lacksSettings,
   settingPath,
 } from '../host/host.ts';
-import { settingList } from '../host/settings/launch.ts';
+import { settingList, settingText } from '../host/settings/launch.ts';
 import type { Context } from '../input/context.ts';
 import { openInput } from '../input/input.ts';
 import type { RevisionHash } from '../store/mvcc/hash.ts';
@@ -350,9 +350,13 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
       (own.metrics
         ? 'a read through the quorum fails or is slow'
         : `it does not answer: ${own.failure?.reason}`);
+    const allowed = settingText((facts.loaded ?? facts).host.settings, 'client-cert-allowed-hostname');
     return {
       facts: [
         state,
+        ...(allowed && own.failure?.isAboutCertificate
+          ? [`client-cert-allowed-hostname admits only certificates for ${allowed}`]
+          : []),
         ...(isJoining(facts) ? ['it has joined, and probably still receives the data of the leader'] : []),
       ],
       lastError,

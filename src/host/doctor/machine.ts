@@ -121,11 +121,20 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const writers = database ? writersOf(database) : [];
   const hasDeleted = (pid: number): boolean =>
     listOpenFiles(pid).some(({ target }) => target === `${databasePath} (deleted)`);
+  // A defragmentation closes the database for a moment.
+  const hasOnlyWal = (pid: number): boolean =>
+    !hasMemberOpen(pid) &&
+    listOpenFiles(pid).some(
+      ({ link, target }) =>
+        target.endsWith('.wal') && isSameFile(link, join(hostWalDirOf(host), basename(target))),
+    );
   // etcd listens before it opens its database, and keeps running if that is deleted.
   const listening = urls
     .flatMap((url) => listenersAt(url, sockets))
     .flatMap(({ pids }) => pids)
-    .filter((one) => writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one))
+    .filter(
+      (one) => writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one) || hasOnlyWal(one),
+    )
     .filter((one) => !isStartedByHand(one, host));
   const lockers = database ? lockersOf(database) : [];
   // With reuse-port, a second etcd listens while it waits for the lock. One that has failed can keep only the lock.

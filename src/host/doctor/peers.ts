@@ -1,4 +1,5 @@
 /** Finds the other members, and asks them. Only an answer leads to further requests. */
+import { isExpiry } from '../../client/retry.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { MemberSummary } from '../../member/summary.ts';
@@ -141,7 +142,7 @@ async function askFurther(
   const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');
   const service = metrics?.hasLeader ? await askService(metrics.clientUrl, access.client) : undefined;
   const isStalled = metrics
-    ? service?.isStalled
+    ? service?.failure && isExpiry(service.failure)
     : all.some((one) => 'kind' in one && one.kind === 'silent' && one.sourceAddress);
   return {
     ...answer,

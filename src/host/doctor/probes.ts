@@ -11,7 +11,6 @@ import { onDispose } from '../../bytes/closing.ts';
 import { Channel, GO_TRUST } from '../../client/channel.ts';
 import { callOnce } from '../../client/client.ts';
 import { tryQuorumRead } from '../../client/quorum-read.ts';
-import { isExpiry } from '../../client/retry.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { parseJson, stringifyJson } from '../../format/proto/json-ids.ts';
@@ -24,6 +23,8 @@ import type { CertificateFile, PairFile } from '../certificates.ts';
 
 const BODY_BYTES_MAX = 32 << 20;
 const DEADLINE_STRETCH_MAX = 3;
+/** Debian and Ubuntu map the name of the host to this address. */
+const OWN_NAME_ADDRESS = '127.0.1.1';
 /** etcd logs a warning for a sync that takes a second. The next bucket of its histogram ends here. */
 const SLOW_SYNC_BUCKET = '1.024';
 
@@ -65,8 +66,8 @@ const REASONS: Readonly<Record<string, string>> = {
   ENETUNREACH: 'no route to the network',
   EACCES: 'this host forbids the connection',
   EPERM: 'this host forbids the connection',
-  ENOTFOUND: 'unknown host name',
-  EAI_AGAIN: 'the host name cannot be resolved',
+  ENOTFOUND: 'DNS and /etc/hosts of this host lack that name',
+  EAI_AGAIN: 'this host cannot resolve that name, so check its DNS',
   ABORT_ERR: 'no answer in time',
   ETIMEDOUT: 'no answer in time',
   ENOENT: 'no such socket',
@@ -161,10 +162,10 @@ function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServe
   return isTrusted ? undefined : String(socket.authorizationError);
 }
 
-type RequestError = NodeJS.ErrnoException & { reason?: string; sourceAddress?: string };
+type RequestError = NodeJS.ErrnoException & { reason?: string; address?: string; sourceAddress?: string };
 
 function failureOf(
-  { code = '', reason: words = '', sourceAddress }: RequestError,
+  { code = '', reason: words = '', address, sourceAddress }: RequestError,
   pair: PairFile | undefined,
 ): ProbeFailure {
   // OpenSSL has several codes for each alert, but the same words.
@@ -175,9 +176,11 @@ function failureOf(
   }
   const lacksTls = code === 'EPROTO';
   const text = REASONS[code] ?? (lacksTls ? 'the TLS handshake fails' : 'it closes the connection');
+  const place =
+    address === OWN_NAME_ADDRESS ? ` at ${address}, which is valid only on this host; see /etc/hosts` : '';
   return {
     kind: code in REASONS ? 'silent' : 'rejected',
-    reason: sourceAddress ? `${text} after the TLS handshake` : text,
+    reason: sourceAddress ? `${text} after the TLS handshake` : text + place,
     isAboutCertificate: false,
     lacksTls,
     sourceAddress,
@@ -365,20 +368,17 @@ export async function askHealth(url: string, access: ProbeAccess): Promise<Membe
 }
 
 /** Like {@link askHealth}, through the client port. `storedAlarm` counts if the member does not list its alarms. */
-export function askHealthByRead(
+export async function askHealthByRead(
   url: string,
   storedAlarm: string | undefined,
   access: ProbeAccess,
 ): Promise<MemberHealth | undefined> {
-  return withGrpc(url, access, async (channel, timeoutMs) => {
-    const [alarms, failure] = await Promise.all([
-      askAlarms(channel, timeoutMs),
-      tryQuorumRead(channel, timeoutMs),
-    ]);
-    const alarm = alarms ? alarms[0] : storedAlarm;
-    const reason = alarm ? `ALARM ${alarm.toUpperCase()}` : failure ? `a read fails: ${failure.message}` : '';
-    return { isHealthy: reason === '', alarm, reason };
-  });
+  const service = await askService(url, access);
+  if (!service) return undefined;
+  const { alarms, failure } = service;
+  const alarm = alarms ? alarms[0] : storedAlarm;
+  const reason = alarm ? `ALARM ${alarm.toUpperCase()}` : failure ? `a read fails: ${failure.message}` : '';
+  return { isHealthy: reason === '', alarm, reason };
 }
 
 /**
@@ -391,14 +391,14 @@ export async function askCurrentRevision(url: string, access: ProbeAccess): Prom
   return metrics && 'revision' in metrics ? metrics.revision || undefined : undefined;
 }
 
-/** Returns the active alarms of a member, and whether it lets a read through its quorum time out. A rejection is an answer. */
+/** Returns the active alarms of a member, and the failure of a read through its quorum. */
 export function askService(
   url: string,
   access: ProbeAccess,
-): Promise<{ alarms: string[] | undefined; isStalled: boolean } | undefined> {
+): Promise<{ alarms: string[] | undefined; failure: ToolError | undefined } | undefined> {
   return withGrpc(url, access, async (...call) => {
     const [alarms, failure] = await Promise.all([askAlarms(...call), tryQuorumRead(...call)]);
-    return { alarms, isStalled: failure !== undefined && isExpiry(failure) };
+    return { alarms, failure };
   });
 }
 

@@ -250,7 +250,7 @@ function serviceOf(host: Host): Service {
   const stoppedPath = isStopped ? source : freePathFor(root, basename(source));
   // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
   const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
-  const wait = isFile(database) ? [`flock ${pathArgument(database)} true`] : [];
+  const wait = isFile(database) ? [`flock -w 120 ${pathArgument(database)} true`] : [];
   const create = isThere(root.resolve(MANIFESTS))
     ? []
     : [`mkdir -p ${pathArgument(root.resolve(MANIFESTS))}`];

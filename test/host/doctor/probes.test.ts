@@ -21,5 +21,5 @@ test('does not count its own work against the deadline of a member', { skip: ful
 test('blames the name service, not the member, if the lookup does not end', async () => {
   const access = { pairs: [], timeoutMs: 10, signal: undefined, lookup: () => {} };
   const { failure } = await askPeer('https://b.invalid:2380', access);
-  assert.equal(failure!.reason, 'the host name cannot be resolved');
+  assert.equal(failure!.reason, 'this host cannot resolve that name, so check its DNS');
 });
