@@ -30,14 +30,25 @@ export const hasStarted = ({ clientUrls }: Member): boolean => clientUrls.length
 export const nameOfMember = ({ name, id }: Member): string => name || formatId(id);
 
 /**
+ * Returns whether a peer follows a leader that can only be of this member's cluster. A wiped member that has run alone
+ * skips entries when it returns, so its list can lack members.
+ */
+function followsOwnCluster({ member, members, metrics }: Peer, { own, data, peers }: HostFacts): boolean {
+  const isAlly = ({ id }: Member): boolean =>
+    (own.peer?.members ?? data.schema?.members ?? []).some((one) => one.id === id) &&
+    peers.every((one) => one.member?.id !== id || one.hasRemoved !== false);
+  return metrics?.isLeader === false && members!.every((one) => one.id === member!.id || isAlly(one));
+}
+
+/**
  * Returns whether a peer has the id of this member's cluster, although one of the two has never known the other. The same
  * settings give the same id to a cluster that a wiped or restored member founds. A member without a leader may only be behind.
  */
-function hasOtherHistory(
-  { clusterId, hasRemoved, member, members, metrics }: Peer,
-  { data, own, peers, hasMissedJoin }: HostFacts,
-): boolean {
-  if (hasRemoved === false) return metrics?.hasLeader ?? members!.length === 1;
+function hasOtherHistory(peer: Peer, facts: HostFacts): boolean {
+  const { clusterId, hasRemoved, member, members, metrics } = peer;
+  const { data, own, peers, hasMissedJoin } = facts;
+  if (hasRemoved === false)
+    return metrics ? metrics.hasLeader && !followsOwnCluster(peer, facts) : members!.length === 1;
   if (!member || !data.schema || clusterId !== data.clusterId) return false;
   // After --force-new-cluster here, the removed members can elect a leader while this one is down.
   const isForcedOut = data.schema.members.length === 1 && data.schema.removedMembers.includes(member.id);
@@ -50,6 +61,23 @@ function hasOtherHistory(
   return ![...known, ...knownToPeers, ...data.schema.removedMembers].includes(member.id);
 }
 
+/** Returns the answer with the best list of members. That is the leader, or else the follower that most members agree with. */
+function findBestList(answers: readonly Peer[], own: PeerAnswer | undefined): Peer {
+  const textOf = ({ members = [] }: PeerAnswer): string =>
+    members
+      .map(({ id }) => id)
+      .toSorted()
+      .join();
+  const sharerCount = (peer: Peer): number =>
+    [...answers, own].filter((one) => one && textOf(one) === textOf(peer)).length;
+  return answers.toSorted(
+    (a, b) =>
+      Number(!a.metrics?.hasLeader) - Number(!b.metrics?.hasLeader) ||
+      Number(!a.metrics?.isLeader) - Number(!b.metrics?.isLeader) ||
+      sharerCount(b) - sharerCount(a),
+  )[0]!;
+}
+
 /** Returns the clusters that have answered, the one with the most answers first. */
 export function clustersOf(facts: HostFacts): ClusterView[] {
   const { peers, ownUrls, data } = facts;
@@ -59,18 +87,15 @@ export function clustersOf(facts: HostFacts): ClusterView[] {
     const answers = new Map(
       trusted.filter((peer) => keyOf(peer) === key).map((peer) => [peer.member!.id, peer]),
     );
-    // A member without a leader can have an old list.
-    const [first] = [...answers.values()].sort(
-      (a, b) => Number(!a.metrics?.hasLeader) - Number(!b.metrics?.hasLeader),
-    );
-    const [id, members] = [first!.clusterId!, first!.members!];
+    const best = findBestList([...answers.values()], facts.own.peer);
+    const [id, members] = [best.clusterId!, best.members!];
     const own =
       members.find(({ id: one }) => one === data.memberId && id === data.clusterId) ??
       members.find(({ peerUrls }) => peerUrls.some((url) => ownUrls.includes(url)));
     const others = [...answers.values()].filter(
       ({ member }) => member!.id !== own?.id && members.some((one) => one.id === member!.id),
     );
-    return { id, hasOtherHistory: hasOtherHistory(first!, facts), members, own, peers: others };
+    return { id, hasOtherHistory: hasOtherHistory(best, facts), members, own, peers: others };
   });
   return views
     .filter((view) => view.peers.length > 0)

@@ -96,7 +96,10 @@ export function replaceSteps(
     cluster &&
     isOfOtherCluster(facts, cluster) &&
     (knownMembersOf(facts).length === 1 || isUnusedRestore(facts));
-  if (later !== undefined && !mayBeBump) {
+  const revision = ownRevisionOf(facts);
+  const isBehind =
+    revision > 0 && cluster?.peers.every(({ metrics }) => metrics && metrics.revision > revision);
+  if (later !== undefined && !mayBeBump && !isBehind) {
     return [
       step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
       step(

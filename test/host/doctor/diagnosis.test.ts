@@ -3,11 +3,17 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readPairFiles } from '../../../src/host/certificates.ts';
-import { type Cause, diagnose, unexplainedErrorOf } from '../../../src/host/doctor/diagnosis.ts';
+import {
+  type Cause,
+  diagnose,
+  type Diagnosis,
+  unexplainedErrorOf,
+} from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findBrokenLinks, findUnmounted } from '../../../src/host/doctor/storage.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { readRuns } from '../../../src/host/log.ts';
+import type { RevisionHash } from '../../../src/store/mvcc/hash.ts';
 import { Authority } from '../../support/authority.ts';
 import {
   diagnoseCluster,
@@ -491,4 +497,48 @@ test('only warns of a disk without inodes while etcd serves', async (t) => {
     (await diagnoseCluster(t, (peer) => peer, { hasLeader: true, disks: [{ ...disk, lacksInodes }] }))
       .verdict;
   assert.deepEqual([await verdictWith(true), await verdictWith(false)], ['HEALTHY', 'CAUSE FOUND']);
+});
+
+const hashesOf = (...hashes: number[]): Map<bigint, RevisionHash> =>
+  new Map(hashes.map((hash, at) => [BigInt(at + 1), { hash, hashRevision: 5, compactRevision: -1 }]));
+
+test('counts a follower with an incomplete list as a member of its cluster', async (t) => {
+  const diagnoseWith = (names: string, isLeader: boolean): Promise<Diagnosis> => {
+    const members = MEMBERS.filter(({ name }) => names.includes(name));
+    const hasRemoved = names.includes('a') ? undefined : false;
+    const answer = (peer: Peer): Peer =>
+      peer.member!.name === 'b'
+        ? { ...peer, members, hasRemoved, metrics: { ...peer.metrics!, isLeader } }
+        : peer;
+    return diagnoseCluster(t, answer, { hasLeader: true, hashes: hashesOf(1, 1) });
+  };
+  for (const names of ['b', 'bc', 'ab']) {
+    const { warnings, notChecked } = await diagnoseWith(names, false);
+    assert.ok(!idsOf(warnings).includes('peer-down'), names);
+    assert.match(notChecked.find(({ id }) => id === 'diverged')!.reason, /no hash of c/);
+  }
+  assert.ok(idsOf((await diagnoseWith('b', true)).warnings).includes('peer-down'));
+});
+
+test('replaces a member with writes of its own under a condition, and only if it is behind', async (t) => {
+  const offersAt = async (revision: number): Promise<boolean> => {
+    const answer = (peer: Peer): Peer => ({ ...peer, metrics: { ...peer.metrics!, revision } });
+    const { causes } = await diagnoseCluster(t, answer, {
+      hasLeader: true,
+      hashes: hashesOf(1, 2, 2),
+      isConfirmedByWal: true,
+    });
+    assert.deepEqual(
+      causes[0]!.steps.flatMap(({ commands }) => commands),
+      [],
+    );
+    return JSON.stringify(causes).includes('member remove');
+  };
+  assert.deepEqual([await offersAt(4), await offersAt(9)], [false, true]);
+});
+
+test('rejects a flag that does not parse, even if a later one replaces it', async (t) => {
+  const causesWith = async (first: string): Promise<string[]> =>
+    idsOf((await examine(t, pod(`--heartbeat-interval=${first}`, '--heartbeat-interval=100'))).causes);
+  assert.deepEqual([await causesWith('1s'), await causesWith('0')], [['bad-setting'], []]);
 });
