@@ -127,6 +127,28 @@ const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expect
 for (const [title, files, expected] of FOUND)
   test(`finds ${title}`, (t) => assert.deepEqual(summaryOf(hostIn(t, files)), expected));
 
+test('reads an alias and its drop-ins as a part of its unit', (t) => {
+  const root = hostTree(t, {
+    [UNIT]: UNIT_TEXT,
+    'etc/default/etcd': 'ETCD_DATA_DIR=/data',
+    'etc/systemd/system/etcd2.service.d/name.conf': '[Service]\nEnvironment=ETCD_NAME=other',
+  });
+  symlinkSync(`/${UNIT}`, join(root, 'etc/systemd/system/etcd2.service'));
+  const host = findHost({ root });
+  assert.deepEqual([dataDirOf(host), settingText(host.settings, 'name')], [join(root, 'data'), 'other']);
+  symlinkSync('/dev/null', join(root, 'etc/systemd/system/etcd.service'));
+  assert.throws(() => findHost({ root }), /is masked/);
+});
+
+test('rejects a drop-in that adds a second command', (t) => {
+  const errorsWith = (reset: string): number =>
+    hostIn(t, {
+      ...ENABLED,
+      'etc/systemd/system/etcd.service.d/a.conf': `[Service]\n${reset}\nExecStart=/bin/etcd`,
+    }).settings.errors.length;
+  assert.deepEqual([errorsWith(''), errorsWith('ExecStart=')], [1, 0]);
+});
+
 test('names a masked unit', (t) => {
   const root = hostTree(t, { [UNIT]: UNIT_TEXT, 'etc/systemd/system/.keep': '' });
   symlinkSync('/dev/null', join(root, 'etc/systemd/system/etcd.service'));

@@ -4,9 +4,8 @@ import { basename, posix } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
 import { argument } from '../../bytes/text/shell.ts';
 import { dataDirOf, type Host, localPathIn, type Service } from '../host.ts';
-import { readProcessLink } from '../processes.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
-import type { Root } from '../root.ts';
+import { linkAt, type Root } from '../root.ts';
 import { readLaunch, startsMember } from '../settings/launch.ts';
 import { apiServerOf } from './static-pod.ts';
 
@@ -40,15 +39,35 @@ export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
     .filter((name) => name.endsWith('.wants'))
     .flatMap((name) => root.list(`${own}/${name}`));
   const instances = wanted.filter((name) => /^etcd[^@]*@.+\.service$/.test(name));
-  const hosts = [...new Set([...names, ...instances])]
+  const aliases = aliasesOf(root);
+  const unitOf = (name: string): string => aliases.get(name) ?? name;
+  const hosts = [...new Set([...names.map(unitOf), ...instances])]
     .sort((a, b) => a.length - b.length)
     .flatMap((name) => {
       const host = readUnit(root, name);
-      return host ? { ...host, isEnabled: wanted.includes(name) } : [];
+      return host ? { ...host, isEnabled: wanted.map(unitOf).includes(name) } : [];
     });
-  // An alias is a link to its unit.
-  const idOf = (host: Host): string => `${root.read(host.source)} ${dataDirOf(host)}`;
-  return hosts.filter((host, at) => hosts.findIndex((other) => idOf(other) === idOf(host)) === at);
+  // A copy of a unit file is not a second installation.
+  const ranked = hosts.toSorted((a, b) => Number(b.isEnabled) - Number(a.isEnabled));
+  const isCopyOf = (copy: (typeof hosts)[number], unit: typeof copy): boolean =>
+    dataDirOf(copy) === dataDirOf(unit) &&
+    (unit.isEnabled !== copy.isEnabled || root.read(copy.source) === root.read(unit.source));
+  return ranked.filter((host, at) => !ranked.slice(0, at).some((unit) => isCopyOf(host, unit)));
+}
+
+/** Returns the unit for each alias, which is a link to the file of another unit. Debian has `etcd2.service`. */
+function aliasesOf(root: Root): Map<string, string> {
+  const paths = new Map(
+    DIRECTORIES.toReversed()
+      .map((one) => root.resolve(one))
+      .flatMap((directory) => root.list(directory).map((name) => [name, `${directory}/${name}`] as const)),
+  );
+  return new Map(
+    [...paths].flatMap(([name, path]) => {
+      const target = basename(linkAt(path) ?? name);
+      return target !== name && paths.has(target) && !target.includes('@.') ? [[name, target] as const] : [];
+    }),
+  );
 }
 
 interface UnitCommand {
@@ -103,7 +122,7 @@ function variablesOf(root: Root, directives: ReadonlyMap<string, string[]>): Uni
 
 /** Returns whether `etcd.service` is masked, so that systemd refuses to start it. */
 export const isUnitMasked = (root: Root): boolean =>
-  DIRECTORIES.some((directory) => readProcessLink(`${root.resolve(directory)}/${MAIN_UNIT}`) === '/dev/null');
+  DIRECTORIES.some((directory) => linkAt(`${root.resolve(directory)}/${MAIN_UNIT}`) === '/dev/null');
 
 /** Returns the program through which `etcd.service` starts etcd, such as docker, if that unit exists. */
 export function launcherOfUnit(root: Root): { source: string; program: string } | undefined {
@@ -136,6 +155,8 @@ function readUnit(root: Root, name: string): Host | undefined {
   const { command, isPlain } = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
   const [program, ...args] = command;
   if (program === undefined || !startsMember(args)) return undefined;
+  if (directives.get('ExecStart')!.length > 1 && last('Type') !== 'oneshot')
+    errors.push('systemd refuses a second ExecStart, unless an empty ExecStart= comes before it');
 
   const binds = (directives.get('BindPaths') ?? []).flatMap(wordsOf).map((word) => {
     const [outside = '', inside = outside] = word.replace(/^-/, '').split(':');
@@ -222,14 +243,13 @@ function filesOf(root: Root, name: string): string[] {
   const template = name.replace(/@.+\./, '@.');
   const unit = first(name) ?? first(template);
   if (unit === undefined || !isFile(unit)) return [];
+  const aliases = [...aliasesOf(root)].flatMap(([alias, target]) => (target === name ? alias : []));
+  const folders = [name, template, ...aliases, 'service'].map((one) => `${one}.d`);
   const dropIns = new Set(
-    DIRECTORIES.flatMap((directory) => [name, template].flatMap((one) => root.list(`${directory}/${one}.d`))),
+    DIRECTORIES.flatMap((directory) => folders.flatMap((one) => root.list(`${directory}/${one}`))),
   );
   const sorted = [...dropIns].filter((file) => file.endsWith('.conf')).sort();
-  return [
-    unit,
-    ...sorted.map((file) => first(file, `${name}.d`) ?? first(file, `${template}.d`)!).filter(isFile),
-  ];
+  return [unit, ...sorted.map((file) => folders.flatMap((one) => first(file, one) ?? [])[0]!).filter(isFile)];
 }
 
 /** Returns the values of each directive in the section `Service`. An empty value drops the earlier ones. */
