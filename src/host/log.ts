@@ -23,6 +23,8 @@ export interface LoggedRun {
   lastError: string | undefined;
   /** Whether `lastError` has ended the run. */
   isFatal: boolean;
+  /** Whether systemd has ended the run because etcd did not become ready. */
+  hasTimedOut?: boolean;
   /** Time of the last request from a member of another cluster, even one with the same id, or NaN. */
   foreignRequestMs: number;
   /** Number of earlier starts of the pod's container. The kubelet keeps only the last logs. */
@@ -33,6 +35,12 @@ const START = /"msg":"Running: "|etcdmain: etcd Version: /;
 const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
 const FATAL =
   /"level":"(?:fatal|panic)"|level=fatal|failed to verify flags|result 'oom-kill'|code=killed, status=9\/KILL|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
+/** The lines of systemd: a failure before etcd runs, any failed exit, a start that takes too long, and the end of a run. */
+const UNIT_FAILURE =
+  /^\S+\.service: (?:Failed at step|Failed to load|Control process exited|.* Refusing\.$)|^Dependency failed|unmet condition check/;
+const UNIT_EXIT = /^\S+\.service: Main process exited/;
+const UNIT_TIMEOUT = /^\S+\.service: start operation timed out/i;
+const UNIT_END = /^\S+\.service: (?:Failed with result|Deactivated successfully|Succeeded)/;
 const FOREIGN_REQUEST = /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster/;
 /** A sound etcd also warns of the mode of its directory, and of its storage version. */
 const ERROR =
@@ -112,30 +120,40 @@ function tailOf(path: string): string {
   return Buffer.from(readAt(source, source.size - size, size)).toString();
 }
 
+/** A run that fails early has no start line, and the start of a long one has left the end of the log. */
 function splitRuns(lines: readonly string[]): string[][] {
-  const starts = lines.flatMap((line, at) => (START.test(line) ? at : []));
-  // The lines before the first start of a file belong to it, or to a run that has mostly left the log.
-  return lines.length === 0
-    ? []
-    : (starts.length === 0 ? [0] : starts).map((at, i) => lines.slice(at, starts[i + 1]));
+  const starts = lines.flatMap((line, at) =>
+    at === 0 || START.test(line) || UNIT_END.test(lines[at - 1]!) ? at : [],
+  );
+  const parts = starts.map((at, i) => lines.slice(at, starts[i + 1]));
+  const hasStart = lines.some((line) => START.test(line));
+  const signs = [START, FATAL, UNIT_FAILURE, UNIT_EXIT, ...(hasStart ? [] : [ERROR, FOREIGN_REQUEST])];
+  return parts.filter((part, at) =>
+    at === 0 ? !hasStart || START.test(part[0]!) : part.some((line) => signs.some((sign) => sign.test(line))),
+  );
 }
 
 function summaryOf(lines: readonly string[]): LoggedRun {
-  const fatal = lines.findLast((line) => FATAL.test(line));
+  const lastOf = (pattern: RegExp): string | undefined => lines.findLast((line) => pattern.test(line));
+  const fatal = lastOf(FATAL) ?? lastOf(UNIT_FAILURE);
+  const timeout = lastOf(UNIT_TIMEOUT);
   const signalAt = lines.findIndex((line) => SIGNAL.test(line));
   const isStopped = START.test(lines[0]!) && signalAt >= 0 && fatal === undefined;
   // A shutdown logs errors of its own.
   const error =
     fatal ??
+    timeout ??
     lines
       .slice(0, signalAt < 0 ? undefined : signalAt + 1)
-      .findLast((line) => ERROR.test(line) || SIGNAL.test(line));
+      .findLast((line) => ERROR.test(line) || SIGNAL.test(line)) ??
+    lastOf(UNIT_EXIT);
   return {
     startedMs: START.test(lines[0]!) ? timeOfLine(lines[0]!) : Number.NaN,
     stoppedAfterMs: isStopped ? timeOfLine(lines[signalAt]!) - timeOfLine(lines[0]!) : undefined,
     lastError: error && withoutSecrets(messageOf(error)).slice(0, ERROR_LENGTH_MAX),
     isFatal: fatal !== undefined,
-    foreignRequestMs: timeOfLine(lines.findLast((line) => FOREIGN_REQUEST.test(line)) ?? ''),
+    ...(timeout !== undefined && { hasTimedOut: true }),
+    foreignRequestMs: timeOfLine(lastOf(FOREIGN_REQUEST) ?? ''),
   };
 }
 

@@ -393,7 +393,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   // A member that no leader has written to, and that knows no peer, may be a wiped first node.
   const mayBeWiped = data.wal === 'unused' && data.isBootstrapped && facts.peers.length === 0;
   const fix = facts.runs.at(-1)?.isFatal
-    ? [step('etcd last exited with that error. Remove its cause first, unless you already have.')]
+    ? [step('The last start has ended with that error. Remove its cause first, unless you already have.')]
     : [];
   const starter =
     facts.host.kind === 'kubeadm' && fix.length === 0

@@ -17,3 +17,25 @@ for (const [line, shown = line] of FATAL_LINES)
     const [run] = await readRuns(findHost({ root }), 0);
     assert.deepEqual([run?.isFatal, run?.lastError], [true, shown]);
   });
+
+/** The lines are from systemd 252. */
+const UNIT_LINES = [
+  'etcd.service: Failed at step USER spawning /usr/bin/etcd: No such process',
+  'etcd.service: Control process exited, code=exited, status=1/FAILURE',
+  'etcd.service: Main process exited, code=exited, status=127/n/a',
+  '{"msg":"Running: "}\netcd.service: start operation timed out. Terminating.',
+];
+
+for (const text of UNIT_LINES) {
+  const shown = text.split('\n').at(-1);
+  test(`prefers ${shown} to the error of an earlier run`, async (t) => {
+    const end = "etcd.service: Failed with result 'exit-code'.\nFailed to start etcd.service - etcd.";
+    const log = ['{"msg":"Running: "}', 'panic: old', end, text, end].join('\n');
+    const root = hostTree(t, { ...unit('ETCD_LOG_OUTPUTS=/etcd.log'), 'etcd.log': log });
+    const runs = await readRuns(findHost({ root }), 0);
+    assert.deepEqual(
+      runs.map(({ lastError }) => lastError),
+      ['panic: old', shown],
+    );
+  });
+}

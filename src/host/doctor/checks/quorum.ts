@@ -202,6 +202,7 @@ export const checkQuorum: HostCheck = (facts) => {
     isWarning:
       !facts.isRunning &&
       !rival &&
+      !facts.runs.at(-1)?.hasTimedOut &&
       facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length < 2,
   };
 };
