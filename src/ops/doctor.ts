@@ -364,7 +364,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
         ...(own.metrics?.hasLeader
           ? [
               step(
-                'It has a leader. Wait for any defragmentation. Check that no disk hangs, here or on the other hosts, and that the others can connect to its peer port.',
+                'It has a leader. Wait for any defragmentation. Check that no disk hangs, here or on the other hosts, and that no firewall blocks its ports.',
               ),
             ]
           : []),

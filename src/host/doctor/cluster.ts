@@ -4,6 +4,7 @@ import { clusterId as clusterIdOf, formatId, memberId } from '../../format/ids.t
 import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { compareMinor, type MinorVersion, parseVersion } from '../../store/versions.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import type { HostFacts } from './facts.ts';
 import type { Peer } from './peers.ts';
@@ -237,6 +238,11 @@ export const STALLS = {
   read: 'has not served a read in time',
   hash: 'has dropped the request for its hash, so its database may be damaged and it may hang now',
 } as const;
+
+/** Returns the version of the oldest other member that has reported one. The cluster takes it once this member is removed. */
+export function oldestVersionOf({ peers }: ClusterView): MinorVersion | undefined {
+  return peers.flatMap(({ metrics }) => parseVersion(metrics?.release ?? '') ?? []).sort(compareMinor)[0];
+}
 
 export const hasAnsweringLeader = ({ peers }: ClusterView): boolean =>
   peers.some(({ metrics }) => metrics?.isLeader);

@@ -21,6 +21,7 @@ type Effect = 'start' | 'cause' | 'warning';
 
 /** The ids of the faults after which the member must join anew. */
 const IDENTITY = ['copied-data', 'other-cluster', 'member-removed', 'data-wiped', 'bad-join'] as const;
+const VERSION = ['binary-too-old', 'binary-too-new'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const REPLACED = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'] as const;
 const TLS_FILES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
@@ -49,7 +50,7 @@ const RESTART_HAZARDS: readonly string[] = [
 
 /** The obstacles to a start that remain after a replacement. */
 const JOIN_OBSTACLES: readonly string[] = [
-  'binary-too-old',
+  ...VERSION,
   'bad-setting',
   'address-changed',
   'port-in-use',
@@ -72,11 +73,12 @@ const CHECKS = [
   ['manifest-invalid', 'cause', settings.checkManifest],
   ['manifest-doubled', 'cause', settings.checkDoubledManifest],
   ['binary-too-old', 'start', settings.checkVersion],
+  ['binary-too-new', 'start', settings.checkSkippedVersion],
   ['data-off-volume', 'cause', settings.checkDataVolume],
   ['data-detached', 'cause', data.checkDetached, 'data-off-volume'],
   ['disk-unmounted', 'cause', machine.checkMount, 'data-detached'],
   ['wal-misplaced', 'cause', data.checkStrandedWal, 'data-off-volume', 'data-detached', 'disk-unmounted'],
-  ['bad-setting', 'start', settings.checkSettings, 'binary-too-old'],
+  ['bad-setting', 'start', settings.checkSettings, ...VERSION],
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
   ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
   ['permissions', 'start', machine.checkPermissions, 'disk-unmounted', 'bad-setting'],
@@ -122,13 +124,14 @@ const CHECKS = [
     'wal-damaged',
     'cause',
     data.checkWalDamage,
+    'binary-too-old',
     'data-detached',
     'wal-misplaced',
     'database-damaged',
     'other-cluster',
   ],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
-  ['data-incompatible', 'start', data.checkStartObstacle, 'binary-too-old', 'stray-entry', ...DAMAGE],
+  ['data-incompatible', 'start', data.checkStartObstacle, ...VERSION, 'stray-entry', ...DAMAGE],
   ['diverged', 'cause', data.checkDivergence, 'duplicate-member', ...IDENTITY, ...DAMAGE, 'entries-lost'],
   [
     'manifest-moved',

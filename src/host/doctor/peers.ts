@@ -9,6 +9,7 @@ import type { Host } from '../host.ts';
 import { initialMembersOf } from '../settings/launch.ts';
 import {
   askClientPort,
+  askDowngrade,
   askHash,
   askMetrics,
   askPeer,
@@ -32,6 +33,7 @@ export interface Peer extends PeerAnswer {
   stall?: 'read' | 'hash' | undefined;
   /** Its active alarms in lower case, if it has listed them. */
   alarms?: string[] | undefined;
+  isDowngrading?: boolean | undefined;
   /** Whether its client port has rejected the credentials of this process. */
   hasRejectedClient?: boolean;
   /** Set if it has the id of this member's cluster, but does not list this member. False if it has never known it. */
@@ -140,7 +142,9 @@ async function askFurther(
   ]);
   const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
   const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');
-  const service = metrics?.hasLeader ? await askService(metrics.clientUrl, access.client) : undefined;
+  const [service, isDowngrading] = metrics?.hasLeader
+    ? await Promise.all([askService(metrics.clientUrl, access.client), askDowngrade(answer.url, access.peer)])
+    : [];
   const isStalled = metrics
     ? service?.failure && isExpiry(service.failure)
     : all.some((one) => 'kind' in one && one.kind === 'silent' && one.sourceAddress);
@@ -150,6 +154,7 @@ async function askFurther(
     metrics,
     hasRejectedClient,
     hasRemoved,
+    isDowngrading,
     alarms: service?.alarms,
     stall: isStalled ? 'read' : undefined,
   };

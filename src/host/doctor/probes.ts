@@ -267,6 +267,11 @@ export async function askRemoval(
   return answer?.status === 410 ? true : answer?.status === 404 ? false : undefined;
 }
 
+/** Returns whether a peer reports a downgrade in progress. It needs a leader for that. */
+export async function askDowngrade(url: string, access: ProbeAccess): Promise<boolean> {
+  return (await ask(url, { path: '/downgrade/enabled' }, access)).answer?.body === 'true';
+}
+
 function membersIn(body: string): Member[] | undefined {
   try {
     const list = parseJson(body);

@@ -5,6 +5,7 @@ import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { formatId } from '../../format/ids.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { compareMinor, formatMinor } from '../../store/versions.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { dataDirOf, isRancher } from '../host.ts';
 import type { ServeFlag } from '../settings/flags.ts';
@@ -23,6 +24,7 @@ import {
   mayBeFoundedEmpty,
   nameOfMember,
   obstacleToReplacing,
+  oldestVersionOf,
   ownNameOf,
   ownRevisionOf,
   quorumOf,
@@ -128,8 +130,8 @@ export function replaceSteps(
       ),
       step('Find the right data first, as in docs/recovery/corrupt-member.md.'),
     ];
-  const cramped = roomSteps(facts, cluster!);
-  if (cramped) return cramped;
+  const preparation = versionSteps(facts, cluster!) ?? roomSteps(facts, cluster!);
+  if (preparation) return preparation;
   // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
   const caution = step(
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
@@ -154,6 +156,27 @@ export function replaceSteps(
       ...steps,
     ];
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
+}
+
+/** Returns the steps for a cluster that would not admit this version of etcd again. */
+function versionSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | undefined {
+  const oldest = oldestVersionOf(cluster);
+  if (cluster.peers.some(({ isDowngrading }) => isDowngrading))
+    return [
+      step(
+        'No member can join during a downgrade. Run etcdctl downgrade cancel first, and enable it again after the replacement.',
+      ),
+      remainingStep(facts),
+    ];
+  if (!facts.version || !oldest || compareMinor(facts.version, oldest) >= 0) return undefined;
+  if (cluster.own && !hasStarted(cluster.own)) return undefined;
+  const [own, theirs] = [facts.version, oldest].map(formatMinor);
+  return [
+    step(
+      `Only this member still has etcd ${own}. Its removal would upgrade the cluster to ${theirs}, and it could not join again. Install ${theirs} here first. To undo the upgrade instead, go back to ${own} on the other members.`,
+    ),
+    remainingStep(facts),
+  ];
 }
 
 /** Returns the steps for a disk that cannot hold a new member beside the old data. */
@@ -306,7 +329,15 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
     ...(own && !isWaiting ? [`${ctl} member remove ${formatId(own.id)}`] : []),
     ...(isWaiting ? [] : [add]),
   ];
+  const oldest = oldestVersionOf(cluster);
   return [
+    ...(oldest && !facts.version
+      ? [
+          step(
+            `Go on only if this host has etcd ${formatMinor(oldest)}, like the others. Its version is unknown.`,
+          ),
+        ]
+      : []),
     ...loginSteps(facts),
     ...handOverSteps(facts, cluster),
     ...changeSteps(facts, { text: 'Make it join the cluster at its next start', changes }, [

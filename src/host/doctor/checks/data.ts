@@ -89,7 +89,12 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
   const canStart = verify.starts.some(({ obstacle }) => obstacle === undefined);
   const isOfWal = (finding: Finding): boolean =>
     affectedBy(finding) === 'wal' && !(facts.data.isBehindSnapshot && START_CODES.includes(finding.code));
+  // The full check judges the start of the version that has written the data, and the host may have another one.
+  const canHostStart = verify.starts.some(
+    (one) => facts.version && one.version === formatMinor(facts.version) && one.obstacle === undefined,
+  );
   const found = damage
+    .filter(({ code }) => !canHostStart || code !== 'log.start')
     .filter(({ where }) => !canStart || !where.file?.endsWith('.snap'))
     .filter((finding) => isOfWal(finding) === (part === 'WAL'))
     .filter(({ where }) => !facts.strayEntry || where.file !== facts.strayEntry.path);

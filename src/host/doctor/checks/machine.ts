@@ -318,7 +318,7 @@ export const checkFullDisk: HostCheck = (facts) => {
         `du -xh${full.lacksInodes ? ' --inodes' : ''} -d 3 ${mount} | sort -h | tail`,
       ),
       step(
-        `${full.lacksInodes ? 'Remove files' : `Free at least ${humanizeBytes(RESERVE_BYTES + (awaitedBytes || (facts.data.sizeBytes ?? 0)))}`} outside of member/, such as logs or images. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,
+        `${full.lacksInodes ? 'Remove files' : `Free at least ${humanizeBytes(RESERVE_BYTES + (awaitedBytes || (facts.data.sizeBytes ?? 0)))}`} outside of member/, such as logs or images, or enlarge the volume. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,
       ),
       ...(facts.isRunning ? [] : restartSteps(facts)),
     ],

@@ -18,7 +18,7 @@ import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { launchErrorsOf } from '../../settings/launch-errors.ts';
 import { judgeSettings, unknownFlagsOf } from '../../settings/version-check.ts';
-import { clusterToJoin, knownMembersOf, ownClusterOf } from '../cluster.ts';
+import { clusterToJoin, knownMembersOf, oldestVersionOf, ownClusterOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
@@ -33,7 +33,7 @@ import {
   timestampOf,
   wouldFoundCluster,
 } from '../remedies.ts';
-import { type HostCheck, notChecked } from './check.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { startObstacleOf } from './data.ts';
 
 /** The kubelet stops a pod within this time after its manifest has left. */
@@ -133,6 +133,50 @@ export const checkMovedManifest: HostCheck = (facts) => {
   };
 };
 
+/** etcd 3.4 and 3.5 need the same files, so only the content of an entry can stop the older one alone. */
+function laterRequestFault(facts: HostFacts): CheckResult {
+  const [oldest, next] = facts.verify?.starts ?? [];
+  if (
+    oldest?.version !== formatMinor(facts.version!) ||
+    oldest.obstacle === undefined ||
+    next!.obstacle !== undefined
+  )
+    return undefined;
+  return {
+    summary: `etcd ${oldest.version} is too old for its data`,
+    proof: [oldest.obstacle, `etcd ${next!.version} can start from the same files`],
+    steps: [
+      step(
+        `Another member has probably run a newer etcd. Install etcd ${next!.version} here, and on each member that fails like this one.`,
+      ),
+      step('Check again', doctorCommand(facts)),
+    ],
+    avoid: 'Do not delete the WAL or restore a backup: the files are not the cause.',
+  };
+}
+
+/** etcd 3.6 announces itself with a request at which every member with 3.4 panics, also after a restart. */
+export const checkSkippedVersion: HostCheck = (facts) => {
+  const { version, host } = facts;
+  const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
+  const oldest = cluster && oldestVersionOf(cluster);
+  if (!version || !oldest || version.minor <= oldest.minor + 1) return undefined;
+  return {
+    summary: `etcd ${formatMinor(version)} is too new for its cluster`,
+    proof: [
+      `${host.source} starts etcd ${formatMinor(version)}`,
+      `another member runs ${formatMinor(oldest)}, and etcd supports a difference of only one minor version`,
+    ],
+    steps: [
+      step(
+        `Install etcd ${formatMinor(oldest)} here. Upgrade all members one minor version at a time, as in docs/upgrade.md.`,
+      ),
+      step('Check again before you start etcd', doctorCommand(facts)),
+    ],
+    avoid: 'Do not start or add this member with that version: it can make all older members exit.',
+  };
+};
+
 export const checkVersion: HostCheck = (facts) => {
   const { version, data, host } = facts;
   const { storageVersion, clusterVersion, downgrade } = data.schema ?? {};
@@ -150,7 +194,7 @@ export const checkVersion: HostCheck = (facts) => {
       ?.clusterVersion,
   };
   const newer = Object.entries(marks).find(([, mark]) => mark !== undefined && isNewer(mark, version));
-  if (!newer) return undefined;
+  if (!newer) return laterRequestFault(facts);
   const needed = newer[1]!.replace(/\.\d+$/, '');
   return {
     summary: `etcd ${formatMinor(version)} is too old for its ${newer[0] === OF_OTHERS ? 'cluster' : 'data'}`,
