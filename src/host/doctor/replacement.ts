@@ -98,10 +98,7 @@ export function replaceSteps(
     cluster &&
     isOfOtherCluster(facts, cluster) &&
     (knownMembersOf(facts).length === 1 || isUnusedRestore(facts));
-  const revision = ownRevisionOf(facts);
-  const isBehind =
-    revision > 0 && cluster?.peers.every(({ metrics }) => metrics && metrics.revision > revision);
-  if (later !== undefined && !mayBeBump && !isBehind) {
+  if (later !== undefined && !mayBeBump) {
     return [
       step(`Keep the files of this member. It may have writes that the cluster lacks: ${later}.`),
       step(

@@ -520,7 +520,7 @@ test('counts a follower with an incomplete list as a member of its cluster', asy
   assert.ok(idsOf((await diagnoseWith('b', true)).warnings).includes('peer-down'));
 });
 
-test('replaces a member with writes of its own under a condition, and only if it is behind', async (t) => {
+test('keeps a member with writes of its own, even if the others have passed its revision', async (t) => {
   const offersAt = async (revision: number): Promise<boolean> => {
     const answer = (peer: Peer): Peer => ({ ...peer, metrics: { ...peer.metrics!, revision } });
     const { causes } = await diagnoseCluster(t, answer, {
@@ -534,7 +534,7 @@ test('replaces a member with writes of its own under a condition, and only if it
     );
     return JSON.stringify(causes).includes('member remove');
   };
-  assert.deepEqual([await offersAt(4), await offersAt(9)], [false, true]);
+  assert.deepEqual([await offersAt(4), await offersAt(9)], [false, false]);
 });
 
 test('rejects a flag that does not parse, even if a later one replaces it', async (t) => {
