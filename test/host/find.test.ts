@@ -306,3 +306,13 @@ test('takes the peer URL of a restarted k3s from its listen URLs', (t) => {
   });
   assert.equal(settings.values.get('initial-advertise-peer-urls')?.text, 'https://10.0.0.1:2380');
 });
+
+test('rejects a port for metrics with TLS and no certificate', (t) => {
+  const errorsWith = (...args: string[]): number =>
+    launchErrorsOf(
+      hostIn(t, {
+        [MANIFEST]: podManifest({ args: ['--listen-metrics-urls=https://127.0.0.1:2381', ...args] }),
+      }).settings,
+    ).length;
+  assert.deepEqual([errorsWith(), errorsWith('--auto-tls')], [1, 0]);
+});

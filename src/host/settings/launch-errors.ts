@@ -253,6 +253,10 @@ function contradictions(settings: EtcdSettings, version: Version): string[] {
       lacksMode && Boolean(millisecondsIn(textOf('auto-compaction-retention'))),
     'peer-cert-allowed-cn and peer-cert-allowed-hostname exclude each other':
       has('peer-cert-file') && has('peer-cert-allowed-cn') && has('peer-cert-allowed-hostname'),
+    'https in listen-metrics-urls needs cert-file':
+      textOf('listen-metrics-urls').includes('https:') &&
+      !has('cert-file') &&
+      !isSwitchedOn(settings, 'auto-tls'),
     'tls-min-version is above tls-max-version': isTls13Only && textOf('tls-max-version') === 'TLS1.2',
     'cipher-suites cannot be set if tls-min-version is TLS1.3': isTls13Only && has('cipher-suites'),
     'cipher-suites lacks a suite with ECDHE and AES_128_GCM_SHA256, which HTTP/2 requires':

@@ -447,7 +447,7 @@ test('warns of a probe that misses the port of the metrics', async (t) => {
     livenessProbe: { httpGet: { host: 127.0.0.1, port: probe } }
 `;
   const warnsWith = async (origin: string): Promise<boolean> => {
-    const manifest = pod(`--listen-metrics-urls=${origin}:2381`)[MANIFEST]!;
+    const manifest = pod(`--listen-metrics-urls=${origin}:2381`, '--auto-tls')[MANIFEST]!;
     const { warnings } = await examine(t, { [MANIFEST]: manifest.replace('    image', `${probe}$&`) });
     return idsOf(warnings).includes('probe-failing');
   };
