@@ -64,6 +64,8 @@ import { formatMinor } from '../store/versions.ts';
 import { hashOpened } from './inspect/hashkv.ts';
 
 const TIMEOUT_MS = 2000;
+/** Time in which the kubelet starts a changed manifest. Kubelet 1.34 took up to 23 s. */
+const POD_START_MS_MAX = 60_000;
 /** A member reads its whole database for a hash. Without an alarm, only a small one is asked for it. */
 const HASHED_BYTES_MAX = 256 << 20;
 /** Time for the hash of a large database, while the alarm CORRUPT blocks the cluster anyway. */
@@ -395,6 +397,8 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const fix = facts.runs.at(-1)?.isFatal
     ? [step('The last start has ended with that error. Remove its cause first, unless you already have.')]
     : [];
+  const isPending =
+    machine && facts.host.kind === 'kubeadm' && facts.nowMs - facts.times.sourceMovedMs < POD_START_MS_MAX;
   const starter =
     facts.host.kind === 'kubeadm' && fix.length === 0
       ? [
@@ -408,6 +412,13 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
     lastError,
     steps: [
       ...(mayBeWiped ? [askPeerStep(facts)] : []),
+      ...(isPending
+        ? [
+            step(
+              'The manifest has just changed. Give the kubelet a minute, and check again before you go on.',
+            ),
+          ]
+        : []),
       ...fix,
       ...(isKnown ? [...restartSteps(facts), ...starter] : []),
     ],

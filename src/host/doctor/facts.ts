@@ -6,6 +6,7 @@ import { statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { dirname, join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { isSameFile } from '../../bytes/disk/open-file-holders.ts';
@@ -90,6 +91,9 @@ import {
 const OWN_ADDRESSES_MAX = 8;
 /** Time after which a member that keeps starting and ending counts as stopped. */
 const REPEAT_MS_MAX = 3000;
+/** Number of timeouts for which a state that may be transient is watched. */
+const WATCHED_TIMEOUTS = 3;
+const POLL_MS = 250;
 
 /** A restored member that lies one directory too deep or too high in the data directory, and has never run. */
 export interface NestedMember {
@@ -227,17 +231,34 @@ export function accessOf(
   };
 }
 
+/** Returns the first value that is settled, or the last one at the end of the watch. */
+async function pollUntil<T>(
+  read: () => Promise<T>,
+  isSettled: (value: T) => boolean,
+  { startMs, timeoutMs, signal }: GatherOptions & { startMs: number },
+): Promise<T> {
+  for (;;) {
+    const value = await read();
+    if (isSettled(value) || signal?.aborted || Date.now() > startMs + WATCHED_TIMEOUTS * timeoutMs)
+      return value;
+    await sleep(POLL_MS);
+  }
+}
+
 /** Gathers again while etcd starts or ends meanwhile, because the facts would mix two of its runs. */
 export async function gatherFacts(host: Host, options: GatherOptions): Promise<HostFacts> {
-  const endMs = Date.now() + REPEAT_MS_MAX;
+  const startMs = Date.now();
   for (;;) {
     const facts = await gatherOnce(host, options);
-    const after = facts.machine && (await readMachine(facts.host));
+    // The peers need a moment to connect after a start, a partition or a change of the URL.
+    const awaitsPeers = facts.own.health?.isHealthy && facts.peers.some(({ metrics }) => metrics);
+    const isSettled = (now: MachineFacts | undefined): boolean => !awaitsPeers || !now?.isPeerPortIdle;
+    const after =
+      facts.machine && (await pollUntil(() => readMachine(facts.host), isSettled, { ...options, startMs }));
     if (!after) return facts;
-    // The peers need a moment to connect to a member that has just started.
     if (!after.isPeerPortIdle) facts.machine!.isPeerPortIdle = false;
     if (haveSameProcesses(facts.machine!, after)) return facts;
-    if (Date.now() < endMs && !options.signal?.aborted) continue;
+    if (Date.now() < startMs + REPEAT_MS_MAX && !options.signal?.aborted) continue;
     const machine = {
       ...after,
       pid: undefined,
@@ -458,6 +479,7 @@ async function askOwn(
   // The other pairs of the host must not hide that the one client which matters is rejected.
   const ofApiServer = access.pairs.filter(({ role }) => role === 'API server');
   const asClient = ofApiServer.length > 0 ? { ...access, pairs: ofApiServer } : access;
+  const startMs = Date.now();
   const asked = askMetrics(url, access);
   const askSafely = async (): Promise<MemberHealth | undefined> => {
     const answer = await asked;
@@ -485,7 +507,13 @@ async function askOwn(
     : reported;
   const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
   if (!('hasLeader' in metrics)) return { failure: metrics, health };
-  const later = health?.isHealthy || metrics.slowSyncCount === 0 ? metrics : await askMetrics(url, access);
+  // A sync counts only once it has ended.
+  const hasSynced = (now: MemberMetrics | ProbeFailure): boolean =>
+    !('syncCount' in now) || now.syncCount > metrics.syncCount;
+  const later =
+    health?.isHealthy || metrics.slowSyncCount === 0
+      ? metrics
+      : await pollUntil(() => askMetrics(url, access), hasSynced, { ...access, startMs });
   const hasNewSlowSync = 'hasLeader' in later && later.slowSyncCount > metrics.slowSyncCount;
   return { metrics, health, clientFailures, chainFault, hasNewSlowSync };
 }

@@ -304,7 +304,7 @@ export const checkPeers: HostCheck = (facts) => {
     summary: `${certain.length > 1 ? 'members' : 'member'} ${names} cannot ${peers.some(({ metrics, stall }) => metrics?.hasLeader === false || stall) ? 'take part in the cluster' : 'be reached'}`,
     proof: certain.map(({ text }) => text),
     steps: [
-      step(askOnHosts(certain)),
+      step(`${askOnHosts(certain)} If etcd is healthy there, check the network and DNS here.`),
       ...founders.map(({ member }) =>
         step(
           `If ${member.name} has run before, this cluster was founded anew after a wipe. Then stop its clients, and keep the files of ${member.name}.`,
