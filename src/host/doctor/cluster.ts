@@ -66,7 +66,7 @@ function hasOtherHistory(peer: Peer, facts: HostFacts): boolean {
 function findBestList(answers: readonly Peer[], own: PeerAnswer | undefined): Peer {
   const textOf = ({ members = [] }: PeerAnswer): string =>
     members
-      .map(({ id }) => id)
+      .map(({ id }) => formatId(id))
       .toSorted()
       .join();
   const sharerCount = (peer: Peer): number =>
