@@ -316,3 +316,8 @@ test('rejects a port for metrics with TLS and no certificate', (t) => {
     ).length;
   assert.deepEqual([errorsWith(), errorsWith('--auto-tls')], [1, 0]);
 });
+
+test('rejects two names of one address in a list of listeners', (t) => {
+  const args = ['--listen-peer-urls=http://localhost:2380,http://127.0.0.1:2380'];
+  assert.match(launchErrorsOf(hostIn(t, { [MANIFEST]: podManifest({ args }) }).settings).join(), /overlaps/);
+});

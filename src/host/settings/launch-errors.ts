@@ -204,17 +204,19 @@ function doubledPorts(settings: EtcdSettings): string[] {
   const ends = names.flatMap((name) =>
     settingList(settings, name).flatMap((url) => {
       const end = /^https?:\/\/([^/@]+:[1-9]\d*)$/.exec(url)?.[1];
-      return end === undefined ? [] : { name, end: end.replace('localhost', '127.0.0.1') };
+      return end === undefined ? [] : { name, written: end, end: end.replace('localhost', '127.0.0.1') };
     }),
   );
-  return ends.flatMap(({ name, end }, at) => {
+  return ends.flatMap(({ name, written, end }, at) => {
     const other = ends
       .slice(0, at)
-      .find((one) => (one.end === end ? one.name !== name : overlap(one.end, end)));
+      .find((one) =>
+        one.end === end ? one.name !== name || one.written !== written : overlap(one.end, end),
+      );
     if (!other) return [];
-    return other.end === end
+    return other.end === end && other.name !== name
       ? `${other.name} and ${name} both have ${end}`
-      : `${other.end} in ${other.name} overlaps ${end} in ${name}`;
+      : `${other.written} in ${other.name} overlaps ${written} in ${name}`;
   });
 }
 
