@@ -542,3 +542,9 @@ test('rejects a flag that does not parse, even if a later one replaces it', asyn
     idsOf((await examine(t, pod(`--heartbeat-interval=${first}`, '--heartbeat-interval=100'))).causes);
   assert.deepEqual([await causesWith('1s'), await causesWith('0')], [['bad-setting'], []]);
 });
+
+test('takes from the other members whether this one is a learner', async (t) => {
+  const members = MEMBERS.map((one) => ({ ...one, isLearner: one.name === 'a' }));
+  const { warnings } = await diagnoseCluster(t, (peer) => ({ ...peer, members }), { hasLeader: true });
+  assert.ok(idsOf(warnings).includes('learner'));
+});

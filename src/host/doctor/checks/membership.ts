@@ -537,9 +537,10 @@ export const checkNestedRestore: HostCheck = (facts) => {
 /** A learner passes `/health`, but rejects the writes and the default reads of its clients. */
 export const checkLearner: HostCheck = (facts) => {
   const { isRunning, machine, host } = facts;
-  const own = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts));
-  if (!own?.isLearner || !isRunning) return undefined;
   const cluster = ownClusterOf(facts);
+  // A member that is catching up has an old list, which can lack its own entry.
+  const own = [...(cluster?.members ?? []), ...knownMembersOf(facts)].find(({ id }) => id === ownIdOf(facts));
+  if (!own?.isLearner || !isRunning) return undefined;
   const voters = cluster ? endpointsOfOthers(cluster) : [];
   const isNeeded = machine?.isOnlyEndpoint === true || isRancher(host);
   const promote =
