@@ -36,7 +36,7 @@ const failedTo =
   (verb: string) =>
   (error: unknown): never => {
     throw error instanceof RpcError
-      ? new CtlError('failed', `failed to ${verb} lease (${ctlErrorText(error)})`)
+      ? new CtlError('failed', `failed to ${verb} lease (${ctlErrorText(error)})`, { cause: error.cause })
       : error;
   };
 
