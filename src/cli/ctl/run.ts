@@ -160,7 +160,7 @@ function checkSize(size: number, limit: number): void {
 function reworded(error: unknown): unknown {
   if (!(error instanceof ToolError)) return error;
   const { code, cause, upstream } = error;
-  const isLate = error.message === 'context deadline exceeded' && cause instanceof Error;
+  const isLate = error.message.includes('context deadline exceeded') && cause instanceof Error;
   const hint = error.hint ?? (isLate ? `the last attempt failed: ${cause.message}` : undefined);
   return new ToolError(code, upstream ?? ctlErrorText(error), { cause, ...(hint ? { hint } : {}) });
 }
