@@ -548,3 +548,11 @@ test('takes from the other members whether this one is a learner', async (t) => 
   const { warnings } = await diagnoseCluster(t, (peer) => ({ ...peer, members }), { hasLeader: true });
   assert.ok(idsOf(warnings).includes('learner'));
 });
+
+test('does not register the default peer URL of a member that has lost its settings', async (t) => {
+  const failure = { kind: 'silent', reason: 'connection refused', isAboutCertificate: false } as const;
+  const registered = [{ url: 'http://a:2380', failure }];
+  const { causes } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, registered });
+  assert.deepEqual(idsOf(causes), ['peer-url-changed']);
+  assert.doesNotMatch(JSON.stringify(causes), /member update/);
+});

@@ -3,6 +3,7 @@ import { BlockList, isIP } from 'node:net';
 import { argument } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
 import { addressOf, isLoopbackUrl } from '../../../format/urls.ts';
+import { dialUrlOf } from '../../certificates.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
 import type { ServeFlag } from '../../settings/flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
@@ -42,8 +43,14 @@ export const checkPeerUrl: HostCheck = (facts) => {
   const cluster = ownClusterOf(facts);
   const own = (cluster?.members ?? knownMembersOf(facts)).find(({ id }) => id === ownIdOf(facts));
   const listened = settingList(settings, 'listen-peer-urls');
+  const hasRemotePeer = knownMembersOf(facts).some(
+    ({ id, peerUrls }) => id !== own?.id && !peerUrls.some(isLoopbackUrl),
+  );
+  const isOnlyValidHere = (url: string): boolean => hasRemotePeer && isLoopbackUrl(dialUrlOf(url));
   const leadsElsewhere = (url: string): boolean =>
-    (listened.every(isLoopbackUrl) && !isLoopbackUrl(url)) || isOfNeighbour(facts, url);
+    isOnlyValidHere(url) ||
+    (listened.every(isLoopbackUrl) && !isLoopbackUrl(url)) ||
+    isOfNeighbour(facts, url);
   const isListening = facts.own.peer !== undefined && facts.own.peer.failure?.kind !== 'silent';
   const silent = facts.registered.filter(
     ({ failure }) => failure?.kind === 'silent' && isListening && !facts.wasStalled,
@@ -71,7 +78,9 @@ export const checkPeerUrl: HostCheck = (facts) => {
         }
       : undefined;
   // Only a changed advertised URL shows that the change is wanted.
-  const wanted = advertised.find(isServed);
+  const wanted = advertised.find(
+    (url) => settings.values.has('initial-advertise-peer-urls') && isServed(url) && !isOnlyValidHere(url),
+  );
   const endpoints = cluster ? endpointsOfOthers(cluster) : [];
   const update =
     wanted &&
