@@ -83,9 +83,11 @@ export class Attempts {
   /** Waits for a connection, and returns it with the options for one attempt. */
   async next(): Promise<{ channel: Channel; call: CallOptions }> {
     const { signal } = this.#over;
+    const { requiresLeader, seeksLeader = false } = this.#options;
+    const probes = seeksLeader && this.#pool.size > 1;
     while (!this.#link) {
       try {
-        this.#link = await this.#pool.acquire(signal, (error) => this.#note(error));
+        this.#link = await this.#pool.acquire({ signal, probes, onFailure: (error) => this.#note(error) });
       } catch (error) {
         signal.throwIfAborted();
         if (!(error instanceof UnsentError) || this.#options.failsFast) throw error;
@@ -94,7 +96,6 @@ export class Attempts {
       }
     }
     const { channel, metadata } = this.#link;
-    const { requiresLeader, seeksLeader } = this.#options;
     const call = {
       signal,
       timeoutMs: this.#deadlineMs === undefined ? undefined : this.#deadlineMs - performance.now(),

@@ -19,7 +19,7 @@ import { type CallOptions, ClientStream, UnsentError } from './client-stream.ts'
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
 const SESSION_MEMORY_MB = 1024;
-const CONNECT_TIMEOUT_MS = 5000;
+export const CONNECT_TIMEOUT_MS = 5000;
 /** Time for the last frames to leave after the channel is closed. */
 const LINGER_MS = 200;
 const MESSAGE_SIZE_MAX = 2 ** 31 - 1;

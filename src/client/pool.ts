@@ -6,8 +6,9 @@ import { setMaxListeners } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { UsageError } from '../errors.ts';
+import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
-import { Channel, type ChannelOptions, parseEndpoint } from './channel.ts';
+import { Channel, type ChannelOptions, CONNECT_TIMEOUT_MS, parseEndpoint } from './channel.ts';
 import { UnsentError } from './client-stream.ts';
 import { logIn, type UserLogin } from './login.ts';
 import { classify, lacksLeader } from './retry.ts';
@@ -17,6 +18,9 @@ const KEEP_ALIVE = { intervalMs: 10_000, timeoutMs: 10_000 };
 const HEAD_START_MS = 300;
 /** Deadline of a login. Calls share a login, so it cannot use the deadline of one of them. */
 const LOGIN_TIMEOUT_MS = 60_000;
+
+/** A read through the quorum that returns no data. */
+export const PROBE_READ = { key: Uint8Array.of(0), countOnly: true };
 
 /** Connection settings and credentials. */
 export interface ConnectionOptions {
@@ -44,6 +48,8 @@ export interface Link {
   endpoint: Endpoint;
   channel: Channel;
   metadata: Readonly<Record<string, string>>;
+  /** Whether a probe has ended since the last failure. */
+  isProbed?: boolean;
 }
 
 class Endpoint {
@@ -56,6 +62,7 @@ class Endpoint {
   /** The newest channel is last. An older one stays open after a GOAWAY until its calls have ended. */
   #channels: Channel[] = [];
   #opening: Promise<Link> | undefined;
+  #probing: Promise<unknown> | undefined;
 
   constructor(name: string, options: ConnectionOptions, settings: ChannelOptions) {
     this.name = name;
@@ -72,6 +79,23 @@ class Endpoint {
   /** Connects and logs in as far as necessary. Concurrent callers share the work. */
   async open(): Promise<Link> {
     return this.openLink ?? (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
+  }
+
+  /**
+   * Like {@link open}, but also waits for a read through the quorum, at most for the dial timeout. Its result is ignored:
+   * the wait only lets another member win the race against a stalled one, before a write is sent that cannot be repeated.
+   */
+  async probe(): Promise<Link> {
+    const link = await this.open();
+    if (link.isProbed) return link;
+    const { signal, timeoutMs = CONNECT_TIMEOUT_MS } = this.#settings;
+    const call = { signal, timeoutMs, metadata: { ...link.metadata, hasleader: 'true' } };
+    await (this.#probing ??= link.channel
+      .unary(API.Range.path, API.Range.request.encode(PROBE_READ), call)
+      .catch(() => {})
+      .finally(() => (this.#probing = undefined)));
+    link.isProbed = true;
+    return link;
   }
 
   async #open(): Promise<Link> {
@@ -105,6 +129,14 @@ class Endpoint {
 const isTransient = (error: unknown): error is RpcError =>
   error instanceof RpcError &&
   (error.status === STATUS.deadlineExceeded || classify('Authenticate', error) !== 'final');
+
+interface AcquireOptions {
+  signal: AbortSignal;
+  /** Receives the error of each endpoint. */
+  onFailure: (error: UnsentError) => void;
+  /** Whether to prefer a member that answers a read through the quorum. */
+  probes: boolean;
+}
 
 export class Pool {
   readonly hasUser: boolean;
@@ -141,16 +173,17 @@ export class Pool {
 
   /**
    * Returns a link to the first endpoint that is ready, starting with the current one. Throws `UnsentError` if all of
-   * them fail, and the signal's reason if it aborts. `onFailure` receives the error of each endpoint.
+   * them fail, and the signal's reason if it aborts.
    */
-  async acquire(signal: AbortSignal, onFailure: (error: UnsentError) => void): Promise<Link> {
-    signal.throwIfAborted();
-    const link = this.#current.openLink ?? (await this.#race(signal, onFailure));
+  async acquire(options: AcquireOptions): Promise<Link> {
+    options.signal.throwIfAborted();
+    const open = this.#current.openLink;
+    const link = open && (open.isProbed || !options.probes) ? open : await this.#race(options);
     this.#current = link.endpoint;
     return link;
   }
 
-  async #race(signal: AbortSignal, onFailure: (error: UnsentError) => void): Promise<Link> {
+  async #race({ signal, onFailure, probes }: AcquireOptions): Promise<Link> {
     const at = this.#endpoints.indexOf(this.#current);
     const untried = [...this.#endpoints.slice(at), ...this.#endpoints.slice(0, at)];
     const errors: UnsentError[] = [];
@@ -168,7 +201,9 @@ export class Pool {
         };
         const tryNext = (): void => {
           clearTimeout(timer);
-          untried.shift()?.open().then(resolve, fail).catch(reject);
+          const next = untried.shift();
+          const ready = probes ? next?.probe() : next?.open();
+          ready?.then(resolve, fail).catch(reject);
           if (untried.length > 0) timer = setTimeout(tryNext, HEAD_START_MS);
         };
         abort = () => reject(signal.reason as Error);
@@ -183,7 +218,9 @@ export class Pool {
   }
 
   /** Moves later calls away from the link's endpoint. Its open calls continue. */
-  avoid({ endpoint }: Link): void {
+  avoid(link: Link): void {
+    const { endpoint } = link;
+    link.isProbed = false;
     if (endpoint !== this.#current) return;
     this.#current = this.#endpoints[(this.#endpoints.indexOf(endpoint) + 1) % this.size]!;
   }

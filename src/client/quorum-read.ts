@@ -3,6 +3,7 @@ import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
 import { ConnectionError } from './client-stream.ts';
 import { callOnce } from './client.ts';
+import { PROBE_READ } from './pool.ts';
 
 /** The statuses for a missing user or permission. etcd checks those only after the quorum has confirmed the read. */
 const AFTER_READ: readonly number[] = [STATUS.invalidArgument, STATUS.permissionDenied];
@@ -10,7 +11,7 @@ const AFTER_READ: readonly number[] = [STATUS.invalidArgument, STATUS.permission
 /** Returns the error of the read, or undefined. Throws `ConnectionError`. */
 export async function tryQuorumRead(channel: Channel, timeoutMs: number): Promise<RpcError | undefined> {
   try {
-    await callOnce(channel, 'Range', { key: Uint8Array.of(0), countOnly: true }, timeoutMs);
+    await callOnce(channel, 'Range', PROBE_READ, timeoutMs);
     return undefined;
   } catch (error) {
     if (!(error instanceof RpcError) || error instanceof ConnectionError) throw error;

@@ -69,6 +69,17 @@ test('sends a write past endpoints that are down or silent', async (t) => {
   assert.deepEqual(good.calls, ['Put']);
 });
 
+test('sends a write past a member that is connected but stalled', async (t) => {
+  const [stalled, good] = [await fakeMember(t, { Put: ok }), await fakeMember(t, { Put: ok })];
+  const client = clientOf(t, [stalled, good]);
+  const release = good.hold();
+  await client.connect();
+  release();
+  stalled.stall();
+  await client.call('Put', {});
+  assert.deepEqual([stalled.calls, good.calls], [[], ['Put']]);
+});
+
 test('repeats a read at the next member', async (t) => {
   const [bad, good] = [
     await fakeMember(t, { Range: failWith(NO_LEADER) }),

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 import { Client, type ClientOptions } from '../../src/client/client.ts';
+import { PROBE_READ } from '../../src/client/pool.ts';
 import { API, type MethodName } from '../../src/rpc/api.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import type { StreamHandler, UnaryHandler } from '../../src/server/transport/handler-types.ts';
@@ -14,6 +15,7 @@ import { NEVER_MS } from '../support/fake-time.ts';
 export const DOWN = 'http://127.0.0.1:1';
 export const EMPTY = new Uint8Array();
 export const NO_LEADER = new RpcError(STATUS.unavailable, 'etcdserver: no leader');
+const PROBE = Buffer.from(API.Range.request.encode(PROBE_READ));
 
 export const never = (): Promise<never> => new Promise(() => {});
 export const failWith = (error: Error) => (): never => {
@@ -22,12 +24,14 @@ export const failWith = (error: Error) => (): never => {
 
 export interface FakeMember {
   endpoint: string;
-  /** Names of the methods that were called, in order. */
+  /** Names of the methods that were called, in order, without the client's probes. */
   calls: string[];
   /** Drops the open connections. */
   disconnect(): void;
   /** Stops reading and writing on all connections, without closing them. */
   freeze(): void;
+  /** Lets every later `Range` wait forever. */
+  stall(): void;
   /** Delays new connections until the returned function is called. */
   hold(): () => void;
 }
@@ -58,9 +62,16 @@ export async function fakeMember(
         },
       ]),
     );
+  const handlers = byPath(unary);
+  const range = handlers[API.Range.path] ?? failWith(new RpcError(STATUS.unimplemented, 'no Range'));
+  let isStalled = false;
+  handlers[API.Range.path] = (request, call) => {
+    if (isStalled) return never();
+    return PROBE.equals(request) ? EMPTY : range(request, call);
+  };
   const server = await startRpcServer({
     listen: { host: '127.0.0.1', port: 0 },
-    methods: [{ unary: byPath(unary), stream: byPath(stream) }],
+    methods: [{ unary: handlers, stream: byPath(stream) }],
     http1: (_, response) => response.end(),
   });
   const sockets: Socket[] = [];
@@ -91,7 +102,14 @@ export async function fakeMember(
     hold();
     for (const socket of sockets) socket.unpipe().pause();
   };
-  return { endpoint: await listenFor(t, proxy), calls, disconnect, freeze, hold };
+  return {
+    endpoint: await listenFor(t, proxy),
+    calls,
+    disconnect,
+    freeze,
+    hold,
+    stall: () => (isStalled = true),
+  };
 }
 
 export function clientOf(
@@ -117,7 +135,7 @@ export async function clientAtFirst(
   const client = clientOf(t, members, options);
   const releases = members.slice(1).map((member) => member.hold());
   // No fake member has this method.
-  await assert.rejects(client.call('Hash', {}), { status: STATUS.unimplemented });
+  await assert.rejects(client.call('RoleDelete', {}), { status: STATUS.unimplemented });
   for (const release of releases) release();
   return client;
 }
