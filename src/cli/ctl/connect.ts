@@ -29,7 +29,7 @@ export async function openClient(flags: Settings, stdin: CtlInput, defersLogin =
     await client?.close();
     if (!(error instanceof ToolError)) throw error;
     const ending = isInaccessible(error) ? 'badArguments' : 'badConnection';
-    throw new CtlError(ending, ctlErrorText(error), { cause: error.cause });
+    throw new CtlError(ending, ctlErrorText(error), { cause: error });
   }
 }
 

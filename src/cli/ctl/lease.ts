@@ -36,13 +36,13 @@ const failedTo =
   (verb: string) =>
   (error: unknown): never => {
     throw error instanceof RpcError
-      ? new CtlError('failed', `failed to ${verb} lease (${ctlErrorText(error)})`, { cause: error.cause })
+      ? new CtlError('failed', `failed to ${verb} lease (${ctlErrorText(error)})`, { cause: error })
       : error;
   };
 
 function badConnection(error: unknown): never {
   throw error instanceof RpcError
-    ? new CtlError('badConnection', ctlErrorText(error), { cause: error.cause })
+    ? new CtlError('badConnection', ctlErrorText(error), { cause: error })
     : error;
 }
 

@@ -160,8 +160,10 @@ function checkSize(size: number, limit: number): void {
 function reworded(error: unknown): unknown {
   if (!(error instanceof ToolError)) return error;
   const { code, cause, upstream } = error;
-  const isLate = error.message.includes('context deadline exceeded') && cause instanceof Error;
-  const hint = error.hint ?? (isLate ? `the last attempt failed: ${cause.message}` : undefined);
+  const call = error instanceof RpcError ? error : cause;
+  const reason = call instanceof RpcError && call.status === STATUS.deadlineExceeded ? call.cause : undefined;
+  const hint =
+    error.hint ?? (reason instanceof Error ? `the last attempt failed: ${reason.message}` : undefined);
   return new ToolError(code, upstream ?? ctlErrorText(error), { cause, ...(hint ? { hint } : {}) });
 }
 

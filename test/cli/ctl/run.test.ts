@@ -71,20 +71,22 @@ describe('ctl', () => {
     assert.match(stderr, /^Invalid command watch a b \(`range_end`[^\n]*\nError: error reading/);
   });
 
-  test('names the reason for a missed deadline', async () => {
-    const variables = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', ETCDCTL_COMMAND_TIMEOUT: '300ms' };
-    let stderr: string;
-    // On a busy machine, the deadline can pass before the first attempt has failed.
-    do {
-      const ran = await run('ctl get a', { variables });
-      assert.equal(ran.exitCode, 1);
-      ({ stderr } = ran);
-    } while (stderr === 'Error: context deadline exceeded\n');
-    assert.match(
-      stderr,
-      /^Error: context deadline exceeded\n {2}hint: the last attempt failed: .*127\.0\.0\.1:1/,
-    );
-  });
+  for (const [command, message] of [
+    ['get a', 'context deadline exceeded'],
+    ['lease grant 5', 'failed to grant lease (context deadline exceeded)'],
+  ])
+    test(`names the reason for a missed deadline of ${command}`, async () => {
+      let lines: string[] = [];
+      // On a busy machine, the deadline can pass before the first attempt has failed.
+      for (let timeoutMs = 300; !lines[1] && timeoutMs < 60_000; timeoutMs *= 2) {
+        const variables = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', ETCDCTL_COMMAND_TIMEOUT: `${timeoutMs}ms` };
+        const { exitCode, stderr } = await run(`ctl ${command}`, { variables });
+        assert.equal(exitCode, 1);
+        lines = stderr.split('\n');
+      }
+      assert.equal(lines[0], `Error: ${message}`);
+      assert.match(lines[1]!, /^ {2}hint: the last attempt failed: .*127\.0\.0\.1:1/);
+    });
 
   test('rejects invalid variables, unknown commands and malformed comparisons', async () => {
     assert.equal((await run('ctl get a', { variables: { ETCDCTL_DIAL_TIMEOUT: 'soon' } })).exitCode, 1);
