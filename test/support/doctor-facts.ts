@@ -1,6 +1,6 @@
 /** Hosts and facts for the checks of `doctor`, without a running etcd. */
 import type { TestContext } from 'node:test';
-import { diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
+import { type Cause, diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
 import { gatherFacts, type HostFacts } from '../../src/host/doctor/facts.ts';
 import type { Peer } from '../../src/host/doctor/peers.ts';
 import { findHost } from '../../src/host/find.ts';
@@ -87,3 +87,7 @@ export async function diagnoseCluster(
     await factsOf(t, { machine: MACHINE, ownUrls: [port.url], wasStalled: false, data, own, peers, ...over }),
   );
 }
+
+export const commandsOf = (cause: Cause | undefined): string =>
+  cause!.steps.flatMap(({ commands }) => commands).join('\n');
+export const idsOf = (causes: readonly Cause[]): string[] => causes.map(({ id }) => id);

@@ -91,8 +91,8 @@ import {
 const OWN_ADDRESSES_MAX = 8;
 /** Time after which a member that keeps starting and ending counts as stopped. */
 const REPEAT_MS_MAX = 3000;
-/** Number of timeouts for which a state that may be transient is watched. */
-const WATCHED_TIMEOUTS = 3;
+/** Time for which a state that may be transient is watched. */
+const WATCH_MS = 6000;
 const POLL_MS = 250;
 
 /** A restored member that lies one directory too deep or too high in the data directory, and has never run. */
@@ -235,12 +235,11 @@ export function accessOf(
 async function pollUntil<T>(
   read: () => Promise<T>,
   isSettled: (value: T) => boolean,
-  { startMs, timeoutMs, signal }: GatherOptions & { startMs: number },
+  { startMs, signal }: Pick<GatherOptions, 'signal'> & { startMs: number },
 ): Promise<T> {
   for (;;) {
     const value = await read();
-    if (isSettled(value) || signal?.aborted || Date.now() > startMs + WATCHED_TIMEOUTS * timeoutMs)
-      return value;
+    if (isSettled(value) || signal?.aborted || Date.now() > startMs + WATCH_MS) return value;
     await sleep(POLL_MS);
   }
 }

@@ -3,12 +3,7 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readPairFiles } from '../../../src/host/certificates.ts';
-import {
-  type Cause,
-  diagnose,
-  type Diagnosis,
-  unexplainedErrorOf,
-} from '../../../src/host/doctor/diagnosis.ts';
+import { diagnose, type Diagnosis, unexplainedErrorOf } from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findBrokenLinks, findUnmounted } from '../../../src/host/doctor/storage.ts';
 import { findHost } from '../../../src/host/find.ts';
@@ -16,9 +11,11 @@ import { readRuns } from '../../../src/host/log.ts';
 import type { RevisionHash } from '../../../src/store/mvcc/hash.ts';
 import { Authority } from '../../support/authority.ts';
 import {
+  commandsOf,
   diagnoseCluster,
   examine,
   factsOf,
+  idsOf,
   MACHINE,
   MANIFEST,
   MEMBERS,
@@ -37,10 +34,6 @@ const DENIAL = {
   ownerUid: 0,
   isShared: false,
 } as const;
-
-const commandsOf = (cause: Cause | undefined): string =>
-  cause!.steps.flatMap(({ commands }) => commands).join('\n');
-const idsOf = (causes: readonly Cause[]): string[] => causes.map(({ id }) => id);
 
 test('stops a service without data before it removes the obstacle to its start', async (t) => {
   const host = findHost({ root: hostTree(t, pod()) });
@@ -246,24 +239,6 @@ test(
   },
 );
 
-for (const [listened, registered, causeIds] of [
-  ['localhost', '10.0.0.1', ['peer-url-changed']],
-  ['0.0.0.0', '10.0.0.9', ['peer-url-changed']],
-  ['0.0.0.0', '192.0.2.9', []],
-] as const)
-  test(`judges a silent peer URL with ${registered} for a listener on ${listened}`, async (t) => {
-    const url = `http://${registered}:2380`;
-    const members = MEMBERS.with(0, { ...MEMBERS[0]!, peerUrls: [url] });
-    const { causes, warnings } = await diagnoseCluster(t, (peer) => ({ ...peer, members }), {
-      host: findHost({ root: hostTree(t, pod(`--listen-peer-urls=http://${listened}:2380`)) }),
-      hasLeader: true,
-      machine: { ...MACHINE, sharesNetwork: true, addresses: ['10.0.0.1'], subnets: ['10.0.0.1/24'] },
-      registered: [{ url, failure: { kind: 'silent', reason: '', isAboutCertificate: false } }],
-    });
-    assert.deepEqual(idsOf(causes), causeIds);
-    assert.ok(idsOf([...causes, ...warnings]).includes('peer-url-changed'));
-  });
-
 test('removes no member whose user could not create a new WAL', async (t) => {
   const host = findHost({ root: hostTree(t, pod('--wal-dir=/var/lib/etcd/wal')) });
   const wiped = { ...DOWN, host, hasLeader: false, data: { wal: 'unused' } } as const;
@@ -301,21 +276,6 @@ test('warns of a single member that has reached a higher revision in another dir
     return idsOf(diagnose(facts).warnings).includes('old-data');
   };
   assert.deepEqual([await warnsAt(METRICS.revision), await warnsAt(METRICS.revision + 1)], [false, true]);
-});
-
-test('registers the advertised URL of a single member that was restored at localhost', async (t) => {
-  const url = 'http://10.0.0.1:2380';
-  const host = findHost({
-    root: hostTree(t, pod(`--listen-peer-urls=${url}`, `--initial-advertise-peer-urls=${url}`)),
-  });
-  const members = [{ ...MEMBERS[0]!, peerUrls: ['http://localhost:2380'] }];
-  const { warnings } = diagnose(
-    await factsOf(t, { host, own: { metrics: METRICS, peer: { url, members } } }),
-  );
-  assert.match(
-    commandsOf(warnings.find(({ id }) => id === 'peer-url-changed')),
-    /member update 1 --peer-urls http:\/\/10/,
-  );
 });
 
 test('takes peers that complete the handshake for running, and advises no restore beside them', async (t) => {
@@ -549,10 +509,20 @@ test('takes from the other members whether this one is a learner', async (t) => 
   assert.ok(idsOf(warnings).includes('learner'));
 });
 
-test('does not register the default peer URL of a member that has lost its settings', async (t) => {
+test('names a lost address while the member still reports its leader', async (t) => {
+  const machine = { ...MACHINE, unboundUrls: ['http://10.0.0.1:2380'] };
+  const own = { metrics: METRICS };
+  const { causes } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, machine, own });
+  assert.equal(causes[0]?.id, 'address-changed');
+});
+
+test('names the missing quorum of a stopped member only if its start has timed out', async (t) => {
   const failure = { kind: 'silent', reason: 'connection refused', isAboutCertificate: false } as const;
-  const registered = [{ url: 'http://a:2380', failure }];
-  const { causes } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, registered });
-  assert.deepEqual(idsOf(causes), ['peer-url-changed']);
-  assert.doesNotMatch(JSON.stringify(causes), /member update/);
+  const own = { peer: { url: 'http://a:2380', clusterId: 7n, members: MEMBERS } };
+  const run = { startedMs: 0, stoppedAfterMs: undefined, lastError: '', isFatal: false, foreignRequestMs: 0 };
+  for (const hasTimedOut of [false, true]) {
+    const facts = { ...DOWN, own, hasLeader: false, runs: [{ ...run, hasTimedOut }] };
+    const { causes } = await diagnoseCluster(t, ({ url }) => ({ url, failure }), facts);
+    assert.deepEqual(idsOf(causes), hasTimedOut ? ['no-quorum'] : []);
+  }
 });

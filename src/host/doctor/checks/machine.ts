@@ -150,6 +150,8 @@ export const checkAddresses: HostCheck = (facts) => {
       ),
     ],
     avoid: 'Do not delete the data or restore a backup: the data is not the cause.',
+    // A member reports its leader for a moment after it was cut off.
+    isCurrent: !facts.own.health?.isHealthy && facts.own.health?.alarm === undefined,
   };
 };
 

@@ -2,6 +2,7 @@
 import { BlockList, isIP } from 'node:net';
 import { argument } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
+import type { Member } from '../../../format/proto/member-json.ts';
 import { addressOf, isLoopbackUrl } from '../../../format/urls.ts';
 import { dialUrlOf } from '../../certificates.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
@@ -10,7 +11,14 @@ import { settingList, settingText } from '../../settings/launch.ts';
 import { endpointsOfOthers, knownMembersOf, ownClusterOf, ownIdOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { HEALTH_FLAGS, isUnspecified } from '../machine.ts';
-import { conditionalStep, ctlCommand, loginSteps, settingsPlace, step } from '../remedies.ts';
+import {
+  conditionalStep,
+  ctlCommand,
+  loginSteps,
+  type RemedyStep,
+  settingsPlace,
+  step,
+} from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
 
 /** etcd compares such URLs after it has resolved them. */
@@ -38,86 +46,115 @@ function isOfNeighbour({ machine }: HostFacts, url: string): boolean {
   return local.check(address, familyOf(address));
 }
 
+/** Returns whether a URL leads each caller to its own host. */
+const isLocalUrl = (url: string): boolean => isLoopbackUrl(dialUrlOf(url));
+
+/** Returns the advertised peer URLs, without the default. Only a URL in the settings shows what the operator wants. */
+const advertisedUrlsOf = ({ host: { settings } }: HostFacts): string[] =>
+  settings.values.has('initial-advertise-peer-urls')
+    ? settingList(settings, 'initial-advertise-peer-urls')
+    : [];
+
+/** Returns whether the members are on several hosts. For a single member, its advertised URLs show the intention. */
+function spansHosts(facts: HostFacts): boolean {
+  const others = knownMembersOf(facts).filter(({ id }) => id !== ownIdOf(facts));
+  const lists = others.length > 0 ? others.map(({ peerUrls }) => peerUrls) : [advertisedUrlsOf(facts)];
+  const isHere = (url: string): boolean =>
+    isLocalUrl(url) || (others.length > 0 && facts.machine?.addresses.includes(hostOfUrl(url)) === true);
+  return lists.some((urls) => urls.length > 0 && !urls.some(isHere));
+}
+
+/** Returns why a call from this host to a peer URL of this member has failed, although the member listens. */
+function silenceAt({ own, registered, wasStalled }: HostFacts, url: string): string | undefined {
+  const failure = registered.find((one) => one.url === url)?.failure;
+  const isListening = own.peer !== undefined && own.peer.failure?.kind !== 'silent';
+  return failure?.kind === 'silent' && isListening && !wasStalled ? `${url}: ${failure.reason}` : undefined;
+}
+
+/** Returns whether the other members may reach this one at a URL. */
+function mayLeadHere(facts: HostFacts, url: string): boolean {
+  if (isLocalUrl(url) && spansHosts(facts)) return false;
+  // A proxy or NAT can lead from the URL to the listener.
+  if (facts.registered.some((one) => one.url === url && one.members)) return true;
+  const listeners = settingList(facts.host.settings, 'listen-peer-urls').filter((one) =>
+    isServedBy(url, one),
+  );
+  if (silenceAt(facts, url) === undefined || isLocalUrl(url)) return listeners.length > 0;
+  return !listeners.every(isLoopbackUrl) && !isOfNeighbour(facts, url);
+}
+
 export const checkPeerUrl: HostCheck = (facts) => {
-  const { settings } = facts.host;
-  const cluster = ownClusterOf(facts);
-  const own = (cluster?.members ?? knownMembersOf(facts)).find(({ id }) => id === ownIdOf(facts));
-  const listened = settingList(settings, 'listen-peer-urls');
-  const hasRemotePeer = knownMembersOf(facts).some(
-    ({ id, peerUrls }) => id !== own?.id && !peerUrls.some(isLoopbackUrl),
-  );
-  const isOnlyValidHere = (url: string): boolean => hasRemotePeer && isLoopbackUrl(dialUrlOf(url));
-  const leadsElsewhere = (url: string): boolean =>
-    isOnlyValidHere(url) ||
-    (listened.every(isLoopbackUrl) && !isLoopbackUrl(url)) ||
-    isOfNeighbour(facts, url);
-  const isListening = facts.own.peer !== undefined && facts.own.peer.failure?.kind !== 'silent';
-  const silent = facts.registered.filter(
-    ({ failure }) => failure?.kind === 'silent' && isListening && !facts.wasStalled,
-  );
-  const isSilent = (url: string): boolean => silent.some((one) => one.url === url);
-  const isServed = (url: string): boolean =>
-    listened.some((one) => isServedBy(url, one)) && !(isSilent(url) && leadsElsewhere(url));
-  // A proxy or NAT can lead from the registered URL to the listener.
-  const isReached = facts.registered.some(({ url, members }) => members && own?.peerUrls.includes(url));
-  const isAlone = knownMembersOf(facts).length === 1;
-  const advertised = settingList(settings, 'initial-advertise-peer-urls');
+  const own = (ownClusterOf(facts)?.members ?? knownMembersOf(facts)).find(({ id }) => id === ownIdOf(facts));
   if (!own || !facts.isRunning) return undefined;
-  const isOnlyLocal =
-    own.peerUrls.every(isLoopbackUrl) && !advertised.some(isLoopbackUrl) && advertised.length > 0;
-  const hasMoved = !isReached && !own.peerUrls.some(isServed) && advertised.some(isServed);
-  if (isAlone ? !isOnlyLocal && !hasMoved : isReached) return undefined;
-  const failures = silent.map(({ url, failure }) => `${url}: ${failure!.reason}`);
-  if (!isAlone && own.peerUrls.some(isServed))
-    return own.peerUrls.every(isSilent)
-      ? {
-          summary: 'this member does not answer here at its own peer URL',
-          proof: failures,
-          steps: [step('Check on another host that this URL still leads here. Behind NAT, it may.')],
-          isWarning: true,
-        }
-      : undefined;
-  // Only a changed advertised URL shows that the change is wanted.
-  const wanted = advertised.find(
-    (url) => settings.values.has('initial-advertise-peer-urls') && isServed(url) && !isOnlyValidHere(url),
+  const isAlone = knownMembersOf(facts).length === 1;
+  const failures = own.peerUrls.flatMap((url) => silenceAt(facts, url) ?? []);
+  if (own.peerUrls.some((url) => mayLeadHere(facts, url))) {
+    if (isAlone || failures.length < own.peerUrls.length) return undefined;
+    return {
+      summary: 'this member does not answer here at its own peer URL',
+      proof: failures,
+      steps: [step('Check on another host that this URL still leads here. Behind NAT, it may.')],
+      isWarning: true,
+    };
+  }
+  const listened = settingList(facts.host.settings, 'listen-peer-urls');
+  const wanted = advertisedUrlsOf(facts).find(
+    (url) => mayLeadHere(facts, url) && listened.some((one) => isServedBy(url, one)),
   );
-  const endpoints = cluster ? endpointsOfOthers(cluster) : [];
-  const update =
-    wanted &&
-    (endpoints.length > 0 || facts.own.metrics?.hasLeader) &&
-    `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(wanted)}`;
-  const dropsTls = wanted?.startsWith('http:') && own.peerUrls.some((url) => url.startsWith('https:'));
+  const isLocal = own.peerUrls.every(isLocalUrl) && spansHosts(facts);
+  if (isAlone && !isLocal && wanted === undefined) return undefined;
+  const fault = isLocal ? 'the loopback address' : 'a URL on which it does not listen';
+  // The peers may run on this host under other names, or come through a tunnel.
+  const isCalledLocally = isLocal && failures.length === 0 && facts.machine?.isPeerPortIdle === false;
   return {
-    isWarning: isAlone,
+    isWarning: isAlone || isCalledLocally,
     summary: isAlone
-      ? `no member can join, because this one is registered at ${isOnlyLocal ? 'the loopback address' : 'its former URL'}`
-      : 'the other members call this one at a URL on which it does not listen',
+      ? `no member can join, because this one is registered at ${fault}`
+      : `the other members call this one at ${fault}`,
     proof: [
       `the cluster has ${own.peerUrls.join(', ')} for this member`,
       `it listens on ${listened.join(', ')}`,
       ...failures,
     ],
-    steps: update
-      ? [
-          ...loginSteps(facts),
-          dropsTls
-            ? conditionalStep(
-                'Go back to https in the settings. Only to let any host read the data, register the URL without TLS',
-                update,
-              )
-            : step('Register the new URL', update),
-        ]
-      : [
-          step(
-            `If this host still has that address, make listen-peer-urls cover ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
-          ),
-          step(
-            'To register a new URL, set initial-advertise-peer-urls, and check again when the others have a leader. If most members have new addresses, follow docs/recovery/quorum-lost.md with the new URLs.',
-          ),
-        ],
+    steps: updateSteps(facts, own, wanted) ?? [
+      ...(isLocal
+        ? []
+        : [
+            step(
+              `If this host still has that address, make listen-peer-urls cover ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
+            ),
+          ]),
+      step(
+        'To register a new URL, set initial-advertise-peer-urls, and check again when the others have a leader. If most members have new addresses, follow docs/recovery/quorum-lost.md with the new URLs.',
+      ),
+    ],
     avoid: 'Do not remove and add the member: its data is not the cause.',
   };
 };
+
+/** Returns the steps that register a URL, or undefined if there is no URL or no member with a leader. */
+function updateSteps(facts: HostFacts, own: Member, url: string | undefined): RemedyStep[] | undefined {
+  const cluster = ownClusterOf(facts);
+  const endpoints = cluster ? endpointsOfOthers(cluster) : [];
+  if (url === undefined || (endpoints.length === 0 && !facts.own.metrics?.hasLeader)) return undefined;
+  const update = `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(url)}`;
+  const condition = schemeCondition(facts, own, url);
+  return [
+    ...loginSteps(facts),
+    condition ? conditionalStep(condition, update) : step('Register the new URL', update),
+  ];
+}
+
+/** Returns the condition under which a member may turn TLS on or off for its peers. */
+function schemeCondition(facts: HostFacts, own: Member, url: string): string | undefined {
+  const isSecure = (one: string): boolean => one.startsWith('https:');
+  if (isSecure(url) === own.peerUrls.some(isSecure)) return undefined;
+  if (!isSecure(url))
+    return 'Go back to https in the settings. Only to let any host read the data, register the URL without TLS';
+  return knownMembersOf(facts).some(({ id, peerUrls }) => id !== own.id && !peerUrls.some(isSecure))
+    ? 'Register the new URL, but only if every other member already runs with its TLS settings for peers'
+    : undefined;
+}
 
 /** Each member keeps connections open to the peer port of every other one. */
 export const checkPeerCalls: HostCheck = (facts) => {
