@@ -7,7 +7,7 @@ import { readable } from '../../bytes/text/go-text.ts';
 import type { FindingSink } from '../../errors.ts';
 import { type KeyBounds, PageChecker } from './check.ts';
 import type { BoltFile } from './file.ts';
-import { PAGE_BRANCH, PAGE_FREELIST, PAGE_HEADER, PAGE_LEAF, PAGE_META, pageTypeName } from './layout.ts';
+import { PAGE_BRANCH, PAGE_FREELIST, PAGE_LEAF, PAGE_META, pageTypeName } from './layout.ts';
 import type { Page } from './page.ts';
 import { CLAIM, PageSet } from './reachable-pages.ts';
 
@@ -77,8 +77,7 @@ export class BboltChecker extends PageChecker {
   #checkIdentity(page: Page): boolean {
     const { id, flags } = page;
     if (page.selfId !== id) {
-      const { id: selfId } = PAGE_HEADER.decode(page.bytes, page.start);
-      const message = `assertion failed: Page expected to be: ${id}, but self identifies as ${selfId}`;
+      const message = `assertion failed: Page expected to be: ${id}, but self identifies as ${page.exactSelfId}`;
       this.found('bolt.page.id', page, message);
     } else if (!KNOWN_FLAGS.includes(flags)) {
       const message = `assertion failed: page ${id}: has unexpected type/flags: ${flags.toString(16)}`;

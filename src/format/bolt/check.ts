@@ -158,7 +158,7 @@ export class PageChecker {
       this.found(
         'bolt.page.id',
         page,
-        `page ${id} is ${page.selfId === 0 ? 'zeroed or overwritten' : `overwritten: its header has id ${page.selfId}`}`,
+        `page ${id} is ${page.selfId === 0 ? 'zeroed or overwritten' : `overwritten: its header has id ${page.exactSelfId}`}`,
       );
       return false;
     }

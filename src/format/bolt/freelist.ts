@@ -32,7 +32,7 @@ export function* readFreelist(file: BoltFile, id: number): Generator<number> {
   file.pages.load(id, page);
   const where = { file: file.source.name, offset: page.offset, page: id };
   if (page.selfId !== id) {
-    throw new CorruptError('bolt.page.id', `page ${id} has a header with id ${page.selfId}`, { where });
+    throw new CorruptError('bolt.page.id', `page ${id} has a header with id ${page.exactSelfId}`, { where });
   }
   if (page.flags !== PAGE_FREELIST) {
     throw new CorruptError(

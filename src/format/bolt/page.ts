@@ -5,7 +5,7 @@
 import { endianness } from 'node:os';
 import { compareRuns } from '../../bytes/memory/order.ts';
 import { UnsupportedError } from '../../errors.ts';
-import { ELEMENT_SIZE, HEADER_SIZE, PAGE_BRANCH, PAGE_LEAF } from './layout.ts';
+import { ELEMENT_SIZE, HEADER_SIZE, PAGE_BRANCH, PAGE_HEADER, PAGE_LEAF } from './layout.ts';
 
 const TWO_32 = 2 ** 32;
 /** Empty arrays shared by all unloaded pages. Allocating new ones would dominate the cost of creating a `Page`. */
@@ -57,6 +57,11 @@ export class Page {
   get selfId(): number {
     const word = this.start >>> 2;
     return this.words[word]! + this.words[word + 1]! * TWO_32;
+  }
+
+  /** The same without rounding, for messages. */
+  get exactSelfId(): bigint {
+    return PAGE_HEADER.decode(this.bytes, this.start).id;
   }
 
   get flags(): number {
