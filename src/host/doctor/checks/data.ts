@@ -103,8 +103,11 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
     found.length > FINDINGS_SHOWN
       ? [`etcdkit verify ${pathArgument(dataDirOf(host))} shows ${plural(verify.damageCount, 'finding')}`]
       : [];
+  // Once its first segment is purged, a sound WAL needs a raft snapshot to start from.
+  const isOnlyStart =
+    part === 'WAL' && facts.data.wal === 'used' && found.every(({ code }) => code === 'log.start');
   return {
-    summary: `the ${part} is damaged or missing`,
+    summary: `the ${part}${isOnlyStart ? ' or its .snap file' : ''} is damaged or missing`,
     // The files of a running member are checked only after it has failed.
     isCurrent: true,
     proof: [...found.slice(0, FINDINGS_SHOWN).map(({ message }) => message), ...more],
