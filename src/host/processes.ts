@@ -65,6 +65,10 @@ export function startTimeOf(pid: number): number {
   return Date.now() - uptime() * 1000 + Number(fields?.[START_FIELD]) * 10;
 }
 
+/** Returns whether a signal such as SIGSTOP has suspended a process. */
+export const isSuspended = (pid: number): boolean =>
+  /^State:\s+T/m.test(readProcessFile(`/proc/${pid}/status`) ?? '');
+
 /** Returns the sockets of this network namespace, or undefined if the system does not list them. */
 export function listSockets(): TcpSocket[] | undefined {
   const [four, six = ''] = ['tcp', 'tcp6'].map((name) => readProcessFile(`/proc/net/${name}`));

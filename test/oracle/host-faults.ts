@@ -44,6 +44,7 @@ const NOBODY = 65534;
 const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
 const needsRoot = process.getuid?.() !== 0 && 'needs root';
 const canRun = (file: string, ...args: string[]): boolean => spawnSync(file, args).status === 0;
+const needsStrace = !canRun('strace', '-o', '/dev/null', 'true') && 'needs strace';
 
 export const databaseOf = (a: Node): string => join(a.dataDir, 'member/snap/db');
 export const wipe = (a: Node): void => rmSync(join(a.dataDir, 'member'), { recursive: true });
@@ -59,6 +60,17 @@ async function startHolder(site: Site, file: string, args: string[]): Promise<vo
   const child = spawn(file, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   site.cleanups.push(() => child.kill());
   await once(child.stdout, 'data');
+}
+
+/** Restarts a member with slow syncs of the files that strace's `filter` selects, and writes until `isDone`. */
+async function delaySyncs(a: Node, filter: string[], isDone: (writeCount: number) => boolean): Promise<void> {
+  const delay = ['-e', 'trace=fdatasync', '-e', 'inject=fdatasync:delay_enter=1200000'];
+  await a.stop();
+  a.wrapper = ['strace', '-D', '-f', '-o', '/dev/null', '--seccomp-bpf', ...filter, ...delay];
+  a.start();
+  await a.untilServing();
+  let writeCount = 0;
+  await until(async () => (await a.etcdctl('put', 'slow', 'x')) && isDone(++writeCount));
 }
 
 /** Restores a backup of b as the only member of a new cluster. */
@@ -124,29 +136,16 @@ export const HOST_FAULTS: readonly CausedFault[] = [
   {
     id: 'slow-disk',
     title: 'a disk that takes 1.2 s for a sync',
-    async cause(a) {
-      await a.stop();
-      a.wrapper = [
-        'strace',
-        '-D',
-        '-f',
-        '-o',
-        '/dev/null',
-        '--seccomp-bpf',
-        '-e',
-        'trace=fdatasync',
-        '-e',
-        'inject=fdatasync:delay_enter=1200000',
-      ];
-      a.start();
-      await a.untilServing();
-      await until(
-        async () =>
-          (await a.etcdctl('put', 'slow', 'x')) && (a.output.match(/slow fdatasync/g)?.length ?? 0) > 2,
-      );
-    },
+    cause: (a) => delaySyncs(a, [], () => (a.output.match(/slow fdatasync/g)?.length ?? 0) > 2),
     repairs: [],
-    skip: !canRun('strace', '-o', '/dev/null', 'true') && 'needs strace',
+    skip: needsStrace,
+  },
+  {
+    id: 'slow-disk',
+    title: 'a slow database beside a fast WAL',
+    cause: (a) => delaySyncs(a, ['-P', databaseOf(a)], (writeCount) => writeCount > 3),
+    repairs: [],
+    skip: needsStrace,
   },
   {
     id: 'database-damaged',

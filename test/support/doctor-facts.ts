@@ -44,8 +44,7 @@ export const METRICS = {
   compactRevision: 0,
   sizeBytes: 1,
   quotaBytes: 9,
-  syncCount: 0,
-  slowSyncCount: 0,
+  syncs: [],
   hasUsers: false,
 };
 export const MACHINE = {

@@ -85,6 +85,7 @@ const CHECKS = [
   ['address-changed', 'start', machine.checkAddresses, 'bad-setting'],
   ['database-locked', 'start', machine.checkLock],
   ['port-in-use', 'start', machine.checkPorts, 'database-locked'],
+  ['suspended', 'cause', machine.checkSuspension],
   ['disk-read-only', 'start', machine.checkDisk],
   ['disk-full', 'start', machine.checkFullDisk],
   ['file-limit', 'cause', machine.checkOpenFiles],

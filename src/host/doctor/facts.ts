@@ -506,15 +506,21 @@ async function askOwn(
     : reported;
   const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
   if (!('hasLeader' in metrics)) return { failure: metrics, health };
-  // A sync counts only once it has ended.
-  const hasSynced = (now: MemberMetrics | ProbeFailure): boolean =>
-    !('syncCount' in now) || now.syncCount > metrics.syncCount;
-  const later =
-    health?.isHealthy || metrics.slowSyncCount === 0
-      ? metrics
-      : await pollUntil(() => askMetrics(url, access), hasSynced, { ...access, startMs });
-  const hasNewSlowSync = 'hasLeader' in later && later.slowSyncCount > metrics.slowSyncCount;
+  const hasNewSlowSync = !health?.isHealthy && (await awaitSlowSync(url, metrics, { ...access, startMs }));
   return { metrics, health, clientFailures, chainFault, hasNewSlowSync };
+}
+
+/** Returns whether a file that has been slow is slow again. A sync is in the metrics only once it has ended. */
+async function awaitSlowSync(
+  url: string,
+  { syncs }: MemberMetrics,
+  access: ProbeAccess & { startMs: number },
+): Promise<boolean> {
+  if (syncs.every(({ slowCount }) => slowCount === 0)) return false;
+  const hasGrown = (now: MemberMetrics | ProbeFailure, key: 'count' | 'slowCount'): boolean =>
+    'syncs' in now && now.syncs.some((one, at) => one.slowCount > 0 && one[key] > syncs[at]![key]);
+  const isSettled = (now: MemberMetrics | ProbeFailure): boolean => 'kind' in now || hasGrown(now, 'count');
+  return hasGrown(await pollUntil(() => askMetrics(url, access), isSettled, access), 'slowCount');
 }
 
 /** With the v2 API, `/health` sends a request through raft, at which a later etcd can panic. etcd 3.4 always does that. */

@@ -21,6 +21,7 @@ import {
 import {
   describeProcess,
   hasMemberOpen,
+  isSuspended,
   listOpenFiles,
   listSockets,
   readProcessFile,
@@ -63,6 +64,7 @@ export interface DetachedFile {
 export interface MachineFacts {
   /** The process of this etcd, if it is visible. */
   pid: number | undefined;
+  isSuspended?: boolean;
   /** False if that process has a network namespace of its own. */
   sharesNetwork?: boolean;
   /** The number of descriptors that it has open, and its limit. */
@@ -150,6 +152,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const sharesNetwork = pid === undefined || networkOf(pid) === networkOf(process.pid);
   return {
     pid,
+    isSuspended: pid !== undefined && isSuspended(pid),
     sharesNetwork,
     ...(pid !== undefined && { openFiles: { count: listOpenFiles(pid).length, countMax: fileLimitOf(pid) } }),
     portHolders: sharesNetwork ? urls.flatMap((url) => findPortHolders(url, sockets, pid)) : [],

@@ -60,6 +60,15 @@ export interface ProbeFailure {
   sourceAddress?: string | undefined;
 }
 
+/** The syncs of one file since the start of etcd. */
+export interface SyncTimes {
+  part: 'WAL' | 'database';
+  count: number;
+  /** Number of the syncs that took more than a second. */
+  slowCount: number;
+  totalMs: number;
+}
+
 const REASONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'connection refused',
   EHOSTUNREACH: 'no route to the host',
@@ -301,11 +310,8 @@ export interface MemberMetrics {
   compactRevision: number;
   sizeBytes: number;
   quotaBytes: number;
-  /** Number of syncs of the WAL since the start, and of those that took more than a second. */
-  syncCount: number;
-  slowSyncCount: number;
-  /** Time of all syncs together. */
-  syncTotalMs?: number;
+  /** One entry for each file that a write waits for. They can be on different disks. */
+  syncs: SyncTimes[];
   /** Whether users or roles were ever changed, so that authentication may be on. */
   hasUsers: boolean;
 }
@@ -326,7 +332,12 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
       }
     );
   const active = answer.body.matchAll(/^etcd_network_active_peers\{.*Remote="(\w+)"\} [1-9]/gm);
-  const syncCount = valueOf('disk_wal_fsync_duration_seconds_count');
+  const syncsOf = (part: SyncTimes['part'], name: string): SyncTimes => ({
+    part,
+    count: valueOf(`${name}_count`),
+    slowCount: valueOf(`${name}_count`) - valueOf(`${name}_bucket{le="${SLOW_SYNC_BUCKET}"}`),
+    totalMs: 1000 * valueOf(`${name}_sum`),
+  });
   return {
     id: parseId(/^etcd_server_id\{server_id="(\w+)"\}/m.exec(answer.body)?.[1] ?? ''),
     release: /^etcd_server_version\{server_version="([^"]+)"/m.exec(answer.body)?.[1],
@@ -344,9 +355,10 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
     compactRevision: valueOf('debugging_mvcc_compact_revision'),
     sizeBytes: valueOf('mvcc_db_total_size_in_bytes'),
     quotaBytes: valueOf('server_quota_backend_bytes'),
-    syncCount,
-    syncTotalMs: 1000 * valueOf('disk_wal_fsync_duration_seconds_sum'),
-    slowSyncCount: syncCount - valueOf(`disk_wal_fsync_duration_seconds_bucket{le="${SLOW_SYNC_BUCKET}"}`),
+    syncs: [
+      syncsOf('WAL', 'disk_wal_fsync_duration_seconds'),
+      syncsOf('database', 'disk_backend_commit_duration_seconds'),
+    ],
   };
 }
 
@@ -465,8 +477,7 @@ async function askStatus(channel: Channel, timeoutMs: number): Promise<MemberMet
     sizeBytes: status.dbSize,
     quotaBytes: Number(status.dbSizeQuota),
     compactRevision: 0,
-    syncCount: 0,
-    slowSyncCount: 0,
+    syncs: [],
     hasUsers: false,
   };
 }

@@ -80,6 +80,8 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
     ['data', ['w'], [SPARE_SEGMENT, '1.tmp'].map((name) => join(walDir, name))],
     ['file', ['r'], files],
+    // etcd tests a directory by writing this file.
+    ['file', ['w'], [dataDir, join(dataDir, 'member')].map((path) => join(path, '.touch'))],
     ['file', ['w'], logFilesOf(host)],
   ];
   const isHandedOver = (path: string): boolean =>

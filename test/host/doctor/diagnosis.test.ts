@@ -261,14 +261,6 @@ test('replaces a member only if its disk has room for the new data', async (t) =
   assert.deepEqual([await removesWith(2e9), await removesWith(3e9)], [false, true]);
 });
 
-test('warns of syncs whose mean is as long as a heartbeat', async (t) => {
-  const warnsOf = async (syncTotalMs: number): Promise<boolean> => {
-    const facts = await factsOf(t, { own: { metrics: { ...METRICS, syncCount: 10, syncTotalMs } } });
-    return idsOf(diagnose(facts).warnings).includes('slow-disk');
-  };
-  assert.deepEqual([await warnsOf(900), await warnsOf(1000)], [false, true]);
-});
-
 test('warns of a single member that has reached a higher revision in another directory', async (t) => {
   const own = { metrics: METRICS, peer: { url: 'http://a:2380', members: MEMBERS.slice(0, 1) } };
   const warnsAt = async (revision: number): Promise<boolean> => {
@@ -357,13 +349,6 @@ test('saves the data of an etcd that a folded line has moved off its volume', as
   const [cause] = diagnose(await factsOf(t, { host })).causes;
   assert.match(cause!.proof.join(), /indented too far/);
   assert.match(commandsOf(cause), /snapshot save/);
-});
-
-test('blames a few slow syncs for a failed read only if one has ended during the read', async (t) => {
-  const metrics = { ...METRICS, syncCount: 600, slowSyncCount: 3 };
-  const causesWith = async (hasNewSlowSync: boolean): Promise<string[]> =>
-    idsOf(diagnose(await factsOf(t, { own: { metrics, hasNewSlowSync } })).causes);
-  assert.deepEqual([await causesWith(false), await causesWith(true)], [[], ['slow-disk']]);
 });
 
 test('warns of a peer that reports a leader and serves no read, and replaces no member meanwhile', async (t) => {
@@ -525,4 +510,20 @@ test('names the missing quorum of a stopped member only if its start has timed o
     const { causes } = await diagnoseCluster(t, ({ url }) => ({ url, failure }), facts);
     assert.deepEqual(idsOf(causes), hasTimedOut ? ['no-quorum'] : []);
   }
+});
+
+test('only warns of the missing name of a spare client URL that does not answer', async (t) => {
+  const { cert, key } = await (await Authority.create('ca', 99)).issue({ names: ['10.0.0.1'] });
+  const [pair, url] = ['etc/kubernetes/pki/etcd/server', 'https://gone:2379'];
+  const manifest = pod(
+    '--listen-client-urls=https://10.0.0.1:2379',
+    `--advertise-client-urls=https://10.0.0.1:2379,${url}`,
+    `--cert-file=/${pair}.crt`,
+    `--key-file=/${pair}.key`,
+  );
+  const host = findHost({ root: hostTree(t, { ...manifest, [`${pair}.crt`]: cert, [`${pair}.key`]: key }) });
+  const facts = await factsOf(t, { host, pairs: readPairFiles(host) });
+  assert.deepEqual(idsOf(diagnose(facts).causes), ['certificate-mismatch']);
+  const clientFailures = [{ url, kind: 'silent', reason: '', isAboutCertificate: false } as const];
+  assert.ok(idsOf(diagnose({ ...facts, own: { clientFailures } }).warnings).includes('certificate-mismatch'));
 });

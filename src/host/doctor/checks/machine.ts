@@ -1,14 +1,24 @@
 /** Checks of permissions, addresses, ports, locks and disks. */
 import { join } from 'node:path';
-import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
+import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
-import { dataDirOf, hostWalDirOf } from '../../host.ts';
-import { clustersOf, knownMembersOf, misplacedDataDirOf, ownClusterOf } from '../cluster.ts';
+import { dataDirOf, hostWalDirOf, settingPath } from '../../host.ts';
+import {
+  clustersOf,
+  findNeededStalls,
+  knownMembersOf,
+  misplacedDataDirOf,
+  nameOfMember,
+  ownClusterOf,
+  quorumOf,
+} from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { hasMemberOnPorts, type Holder } from '../machine.ts';
+import type { SyncTimes } from '../probes.ts';
 import {
+  conditionalStep,
   createSteps,
   doctorCommand,
   type RemedyStep,
@@ -30,8 +40,8 @@ const GROWTH_BYTES = 1 << 20;
 const KEPT_ENTRY_COUNT = 5000;
 const LINES_MAX = 4;
 const INIT_PID = 1;
-/** The default interval of etcd's heartbeats. */
-const SYNC_MEAN_MS_MAX = 100;
+/** The default interval of etcd's heartbeats. A commit of the database syncs twice. */
+const SYNC_MEAN_MS_MAX = { WAL: 100, database: 200 };
 /** etcd keeps this many descriptors for itself, and accepts no client beyond that (embed/etcd.go). */
 const SPARE_FILES = 150;
 const VERBS = { r: 'read', w: 'write', x: 'enter' };
@@ -184,6 +194,18 @@ function endSteps(holders: readonly Holder[], facts: HostFacts): RemedyStep[] {
     step('Check again', doctorCommand(facts)),
   ];
 }
+
+export const checkSuspension: HostCheck = ({ machine, own }) => {
+  if (!machine?.isSuspended || machine.pid === undefined || own.metrics) return undefined;
+  return {
+    summary: 'the process of etcd is suspended',
+    proof: [`a signal such as SIGSTOP has stopped process ${machine.pid}, and it does not answer`],
+    steps: [
+      conditionalStep('Unless it was suspended on purpose, let it continue', `kill -CONT ${machine.pid}`),
+    ],
+    avoid: 'Do not replace the member: its data is not the cause.',
+  };
+};
 
 export const checkLock: HostCheck = (facts) => {
   if (!facts.machine) return withoutMachine(facts);
@@ -349,21 +371,55 @@ export const checkLowDisk: HostCheck = ({ disks, data }) => {
   );
 };
 
-export const checkSlowDisk: HostCheck = ({ own: { metrics, hasNewSlowSync }, isRunning, host }) => {
+const meanMsOf = ({ totalMs, count }: SyncTimes): number => Math.round(totalMs / (count || 1));
+const isOftenSlow = ({ slowCount, count }: SyncTimes): boolean => slowCount > 1 && slowCount >= count / 10;
+const syncLine = (syncs: SyncTimes): string =>
+  `${syncs.slowCount} of ${plural(syncs.count, 'sync')} of the ${syncs.part} took more than a second, and the mean is ${meanMsOf(syncs)} ms`;
+
+const NO_DISK_LOAD = 'Do not restart or defragment etcd: both add load to the disk.';
+
+export const checkSlowDisk: HostCheck = (facts) => {
+  const { metrics, hasNewSlowSync } = facts.own;
   if (!metrics || metrics.isFromStatus)
-    return isRunning ? notChecked('etcd has not sent its metrics') : undefined;
-  const { syncCount, slowSyncCount, syncTotalMs = 0 } = metrics;
-  const meanMs = Math.round(syncTotalMs / (syncCount || 1));
-  if (slowSyncCount === 0 && meanMs < SYNC_MEAN_MS_MAX) return undefined;
-  const isFrequent = slowSyncCount > 1 && slowSyncCount >= syncCount / 10;
+    return facts.isRunning ? notChecked('etcd has not sent its metrics') : undefined;
+  const slow = metrics.syncs.filter(
+    (one) => one.slowCount > 0 || meanMsOf(one) >= SYNC_MEAN_MS_MAX[one.part],
+  );
+  const isWarning = !slow.some(isOftenSlow) && !hasNewSlowSync;
+  const ofPeers = isWarning ? slowPeersFault(facts) : undefined;
+  if (ofPeers || slow.length === 0) return ofPeers;
+  const paths = slow.map(
+    ({ part }) => (part === 'WAL' && settingPath(facts.host, 'wal-dir')) || dataDirOf(facts.host),
+  );
   return {
     summary: 'the disk of etcd is slow, or has been since etcd started',
-    proof: [
-      `${slowSyncCount} of ${plural(syncCount, 'sync')} of the WAL since the start took more than a second`,
-      `the mean is ${meanMs} ms; etcd needs about 10 ms`,
+    proof: [...slow.map(syncLine), 'etcd needs about 10 ms'],
+    steps: [
+      step(
+        `Find what else uses the disk of ${joinWithAnd([...new Set(paths)])}, or give etcd an SSD of its own.`,
+      ),
     ],
-    steps: [step(`Find what else uses the disk of ${dataDirOf(host)}, or give etcd an SSD of its own.`)],
-    avoid: 'Do not restart or defragment etcd: both add load to the disk.',
-    isWarning: !isFrequent && !hasNewSlowSync,
+    avoid: NO_DISK_LOAD,
+    isWarning,
   };
 };
+
+/** A write also waits for the disks of the leader and of a quorum. */
+function slowPeersFault(facts: HostFacts): CheckResult {
+  const { members = [], peers = [] } = ownClusterOf(facts) ?? {};
+  const voters = peers.filter(({ member }) => !member!.isLearner);
+  const slow = voters.filter(({ metrics }) => metrics?.syncs.some(isOftenSlow));
+  if (slow.length === 0) return undefined;
+  const fastCount = 1 + voters.length - slow.length;
+  const isNeeded = fastCount < quorumOf(members) || slow.some(({ metrics }) => metrics!.isLeader);
+  const names = slow.map(({ member }) => nameOfMember(member!));
+  return {
+    summary: `the disk of ${joinWithAnd(names)} is slow, or has been since etcd started there`,
+    proof: slow.flatMap(({ metrics }, at) =>
+      metrics!.syncs.filter(isOftenSlow).map((one) => `${names[at]}: ${syncLine(one)}`),
+    ),
+    steps: [step('Run etcdkit doctor there.')],
+    avoid: NO_DISK_LOAD,
+    isWarning: !isNeeded || (facts.own.health?.isHealthy === true && findNeededStalls(facts).length === 0),
+  };
+}

@@ -10,6 +10,7 @@ import {
 import { isForHost } from '../../../format/tls/names.ts';
 import { formatMinor, knownVersion } from '../../../store/versions.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
+import { hostOfUrl } from '../../readers/static-pod.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
 import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { clustersOf, hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
@@ -216,8 +217,27 @@ export const checkComingExpiry: HostCheck = (facts) => {
   };
 };
 
-/** `isRejection` is set if only a peer objects, and the files of this host show no fault. `isUnsigned` is set if a CA file does not fit. */
-type Mismatch = { pair: PairFile; text: string; isRejection?: boolean; isUnsigned?: boolean };
+interface Mismatch {
+  pair: PairFile;
+  text: string;
+  /** Whether only a peer objects, and the files of this host show no fault. */
+  isRejection?: boolean;
+  /** Whether a CA file does not fit. */
+  isUnsigned?: boolean;
+  /** Whether the fault concerns only a URL that does not answer. */
+  isUnreached?: boolean;
+}
+
+/** Returns whether only advertised URLs that do not answer have this host, while another one answers. */
+function isSpareHost({ own, host, machine }: HostFacts, name: string): boolean {
+  const silent = own.clientFailures?.filter(({ kind }) => kind === 'silent').map(({ url }) => url) ?? [];
+  const answering = settingList(host.settings, 'advertise-client-urls').filter(
+    (url) => !silent.includes(url),
+  );
+  return (
+    answering.length > 0 && ![...answering, ...(machine?.clientUrls ?? [])].map(hostOfUrl).includes(name)
+  );
+}
 
 function wrongNames(facts: HostFacts): Mismatch[] {
   return facts.pairs.flatMap((pair) => {
@@ -225,6 +245,7 @@ function wrongNames(facts: HostFacts): Mismatch[] {
     const lacking = calledHostsOf(facts, pair).filter((host) => leaf && !isForHost(leaf, host));
     return lacking.map((host) => ({
       pair,
+      isUnreached: pair.role === 'server' && isSpareHost(facts, host),
       text: `${pair.path} is for ${leaf!.subjectAltName ?? 'no name'}, but ${pair.role === 'peer' ? 'its peers' : 'its clients'} call ${host}`,
     }));
   });
@@ -512,8 +533,11 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.length > 0 &&
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
-  if (found.length === 0 && !hasWrongCa)
-    return unsetCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
+  const isWarning = !hasWrongCa && found.every(({ isUnreached }) => isUnreached);
+  if (isWarning) {
+    const other = unsetCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
+    if (other || found.length === 0) return other;
+  }
 
   // One answer does not show which of two members has changed.
   const isTie = answers.length === 1 && found.every(({ isRejection }) => isRejection);
@@ -539,6 +563,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
         : []),
     ],
     steps: hasWrongCa ? replaceCa(authorities.path) : mismatchSteps(facts, found),
+    isWarning,
     avoid: NO_INSECURE,
   };
 };
