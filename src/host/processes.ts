@@ -69,6 +69,12 @@ export function startTimeOf(pid: number): number {
 export const isSuspended = (pid: number): boolean =>
   /^State:\s+T/m.test(readProcessFile(`/proc/${pid}/status`) ?? '');
 
+/** Returns the other end of a connection within this host. Connections to different servers can share a local port. */
+export function findFarSocket(near: TcpSocket, sockets: readonly TcpSocket[]): TcpSocket | undefined {
+  const isSame = (a: SocketEnd, b: SocketEnd): boolean => a.host === b.host && a.port === b.port;
+  return sockets.find(({ local, remote }) => isSame(local, near.remote) && isSame(remote, near.local));
+}
+
 /** Returns the sockets of this network namespace, or undefined if the system does not list them. */
 export function listSockets(): TcpSocket[] | undefined {
   const [four, six = ''] = ['tcp', 'tcp6'].map((name) => readProcessFile(`/proc/net/${name}`));

@@ -20,6 +20,7 @@ import {
 } from '../host.ts';
 import {
   describeProcess,
+  findFarSocket,
   hasMemberOpen,
   isSuspended,
   listOpenFiles,
@@ -353,9 +354,9 @@ function callersOf(host: Host, sockets: readonly TcpSocket[]): string[] {
   const urls = settingList(host.settings, 'listen-peer-urls').flatMap((url) => {
     const own = tcpEndOf(url);
     const inbound = sockets.filter(({ isListening, local }) => !isListening && overlaps(local, own));
-    const ends = inbound.flatMap(({ remote }) => {
-      const far = sockets.find(({ local }) => local.host === remote.host && local.port === remote.port);
-      if (!far) return { host: remote.host, port: own!.port };
+    const ends = inbound.flatMap((near) => {
+      const far = findFarSocket(near, sockets);
+      if (!far) return { host: near.remote.host, port: own!.port };
       return sockets
         .filter(
           (one) => one.isListening && far.pids.some((pid) => one.pids.includes(pid) && hasMemberOpen(pid)),
