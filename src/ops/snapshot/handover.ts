@@ -114,7 +114,7 @@ export async function planHandover(
         { text: `restore on ${place}`, command: reset },
         { text: `start ${place}`, command: `systemctl start ${unit}` },
         {
-          text: 'on each other server, which needs the URL of this one in its setting server',
+          text: 'on each other server, which needs the token in its settings, and the URL of this one as server',
           command: `mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
         },
       ],

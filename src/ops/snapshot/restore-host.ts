@@ -63,6 +63,8 @@ export async function prepareHost(
       context.notice?.(`--bump-revision has no effect, because ${kind} restores the backup itself`);
     throw await planHandover(path, { kind, root, environment, isRewritten }, context);
   }
+  // The steps of a service would control this machine, and copy to the mount point on the other hosts.
+  if (root.isForeign) return undefined;
   const [host] = hosts;
   const isUsable =
     hosts.length === 1 && !isRancher(host!) && !host!.unresolved && host!.settings.values.size > 0;

@@ -114,10 +114,16 @@ function remoteCopyOf(member: RestoredMember, dataDir: string): string {
   return `${sshTo(member)} mkdir ${dataDir}/member && scp -rp ${source} ${hostOf(member.peerUrls[0]!)}:${dataDir}/`;
 }
 
+/** Names the hosts of the new cluster. Any other old host would go on with the old cluster, or found an empty one. */
+function placeOf(members: readonly RestoredMember[]): string {
+  const names = members.map(({ name }) => name).sort();
+  return names.length > 1 ? `only on the hosts of ${names.join(', ')}` : 'only on the host of this member';
+}
+
 export function nextStepsOf(restored: Restored): NextStep[] {
   const { members } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
-  const everywhere = members.length > 1 ? ' on every host' : '';
+  const place = placeOf(members);
   const own = locals.find((member) => isOfThisHost(member, restored));
   if (restored.service && own) return serviceSteps(restored, restored.service, own);
   const steps: NextStep[] = [{ text: STOP_TEXT, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
@@ -129,7 +135,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
     const copies = locals.map((member) => remoteCopyOf(member, USUAL_DATA_DIR));
     steps.push(
       {
-        text: `move the old data away${everywhere}; these commands assume --data-dir ${USUAL_DATA_DIR}`,
+        text: `move the old data away ${place}; these commands assume --data-dir ${USUAL_DATA_DIR}`,
         commands: [
           `mv ${USUAL_DATA_DIR}/member ${USUAL_DATA_DIR}.old-$(date +%s)`,
           `mkdir -p -m 700 ${USUAL_DATA_DIR}`,
@@ -150,10 +156,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   steps.push({ text: walText, commands: [] });
   const commands = locals.map((member) => startCommand(member, restored));
   const tls = commands.some((command) => command.includes('https://')) ? ' with its TLS flags' : '';
-  return [
-    ...steps,
-    { text: `start the service${everywhere}; without a service, start etcd${tls}`, commands },
-  ];
+  return [...steps, { text: `start the service ${place}; without a service, start etcd${tls}`, commands }];
 }
 
 function serviceSteps(
@@ -162,7 +165,7 @@ function serviceSteps(
   own: RestoredMember,
 ): NextStep[] {
   const { version = targetVersion } = service;
-  const everywhere = members.length > 1 ? ' on every host' : '';
+  const place = placeOf(members);
   if (TRAITS[version].hasStorageVersion && compareVersions(version, targetVersion) < 0) {
     const text = `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`;
     return [{ text, commands: [] }];
@@ -204,7 +207,7 @@ function serviceSteps(
       ? []
       : [
           {
-            text: `move the old data aside${everywhere}`,
+            text: `move the old data aside ${place}`,
             commands: [aside(`${dataDir}/member`), `mkdir -p -m 700 ${dataDir}`],
           },
           {
@@ -216,7 +219,7 @@ function serviceSteps(
       ? [{ text: `restore the same input on the hosts of ${remote.join(', ')}`, commands: [] }]
       : []),
   ];
-  return [...steps, { text: `start etcd${everywhere}`, commands: [...moveWal, ...chown, ...service.start] }];
+  return [...steps, { text: `start etcd ${place}`, commands: [...moveWal, ...chown, ...service.start] }];
 }
 
 /** Returns the change of the settings that must precede a start from the restored data. */
