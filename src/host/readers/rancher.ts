@@ -141,7 +141,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
   const server = rancherServerDirectory(root, kind);
   const config = `${server}/db/etcd/config`;
   const pod = readPodProgram(root.read(`${server}/../agent/pod-manifests/etcd.yaml`) ?? '', 'etcd', root);
-  const { version, account } = typeof pod === 'string' ? {} : pod;
+  const { version, release, account } = typeof pod === 'string' ? {} : pod;
   const [caFile, certFile, keyFile] = ['server-ca.crt', 'client.crt', 'client.key'].map((name) =>
     root.resolve(`${server}/tls/etcd/${name}`),
   ) as [string, string, string];
@@ -155,6 +155,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     settings: readSettings(root, `${server}/db/etcd`),
     view: { root, workingDirectory: server, mounts: [] },
     version,
+    release,
     account,
     clients: isThere(certFile) ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
     service: { stop, start: [`systemctl start ${unit}`], files: [] },
