@@ -105,6 +105,9 @@ function countedStore({ store, confState: { voters, learners } }: Snap): V2Store
 export function isOwnerRemoved(wal: EffectiveWal, schema: SchemaState): boolean {
   const { members, removedMembers, consistentIndex = 0 } = schema;
   const nodeId = wal.reader.metadata?.nodeId ?? 0n;
+  // A restore by etcd 3.4 keeps the rows of the old cluster, and can give the member an id that was removed there.
+  if (wal.isRestored && !wal.hasNormalEntry && consistentIndex <= wal.lastIndex && !wal.isEndDamaged)
+    return false;
   if (removedMembers.includes(nodeId)) return members.every(({ id }) => id !== nodeId);
   return wal.cluster.events.some((event) => {
     if (event.kind !== 'change' || event.index <= consistentIndex || event.index > wal.commit) return false;

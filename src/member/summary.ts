@@ -2,6 +2,7 @@
 import { dirname, join } from 'node:path';
 import { isDirectory, isThere, listNames } from '../bytes/disk/directory.ts';
 import { openFile } from '../bytes/disk/source.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { decodeMemberChange, type Member } from '../format/proto/member-json.ts';
@@ -13,6 +14,7 @@ import { openDatabase } from '../store/database.ts';
 import { newestRevision } from '../store/mvcc/newest-revision.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { memberDatabaseOf } from './paths.ts';
+import { readFinalCluster } from './reader.ts';
 import { schemaOfBolt } from './schema-reader.ts';
 import { readUsableSnaps } from './snap-reader.ts';
 import { RESTORE_TERM } from './start.ts';
@@ -71,6 +73,30 @@ export function readMemberSummary({
       summary.isDatabaseUnreadable = source.size > 0;
     });
   return summary;
+}
+
+/**
+ * Returns the summary with raft's members in place of the rows of the database, which can be those from before a restore.
+ * It reads the whole WAL only if the rows differ from the newest raft snapshot.
+ */
+export async function withRaftMembers(
+  summary: MemberSummary,
+  paths: { memberDir: string; walDir: string },
+  signal: AbortSignal | undefined,
+): Promise<MemberSummary> {
+  const { schema, isBootstrapped } = summary;
+  // etcd bootstraps a new WAL beside an old database, whose rows are then the only sign of its peers.
+  if (!schema?.members.length || isBootstrapped !== false) return summary;
+  const ids: bigint[] = [];
+  unlessDamaged(() => {
+    const [newest] = readUsableSnaps(join(paths.memberDir, SNAP_DIRECTORY), { warn() {} }).snaps;
+    if (newest) ids.push(...newest.confState.voters, ...newest.confState.learners);
+  });
+  const isSame = ids.length === schema.members.length && schema.members.every(({ id }) => ids.includes(id));
+  if (ids.length === 0 || isSame) return summary;
+  const cluster = await readFinalCluster(schema, paths, new Pacer({ signal }), schema.consistentIndex ?? 0);
+  const { members, removedMembers } = cluster ?? schema;
+  return { ...summary, schema: { ...schema, members: [...members], removedMembers: [...removedMembers] } };
 }
 
 /**

@@ -91,3 +91,18 @@ test('offers to recover a single member whose settings still name its former pee
   overwrite(databaseOf(a), 'value-7', 'valuE-7');
   assert.match(await printedOn(a), /only if it was the only\s+member[^]*# etcdkit recover/);
 });
+
+test(
+  'ignores the former members in a database that etcdctl 3.4 has restored',
+  { skip: skip || skipReason('3.4') },
+  async (t) => {
+    const [a] = (await Site.start(t, 'systemd', '3.5')).nodes;
+    await succeeded(a.etcdctl('snapshot', 'save', a.path('/b.db')));
+    await a.stop();
+    rmSync(a.dataDir, { recursive: true });
+    await succeeded(
+      runTool('3.4', 'etcdctl', ['snapshot', 'restore', a.path('/b.db'), `--data-dir=${a.dataDir}`]),
+    );
+    assert.match(await printedOn(a), /member +\S+ of 1,/);
+  },
+);

@@ -21,6 +21,7 @@ import {
   listPastMembers,
   type MemberSummary,
   readMemberSummary,
+  withRaftMembers,
 } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { EMPTY_STORE_REVISION, hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
@@ -283,7 +284,8 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     return { ...(await gatherOnce({ ...running, clients: host.clients }, options)), editedHost: host };
   const pairs = readPairFiles(host);
   const paths = { memberDir: join(dataDirOf(host), MEMBER_DIRECTORY), walDir: hostWalDirOf(host) };
-  const summary = readMemberSummary(paths);
+  const asStored = readMemberSummary(paths);
+  const summary = await withRaftMembers(asStored, paths, options.signal);
   const copiedFrom = findOtherOwner(host, summary);
   const { memberId: _, ...anonymous } = summary;
   const data: MemberSummary = copiedFrom ? anonymous : summary;
@@ -316,7 +318,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     isWalParentClosed: isWalParentClosed(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),
-    strandedWalDir: findStrandedWal(paths, summary),
+    strandedWalDir: findStrandedWal(paths, asStored),
     strayEntry:
       data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
     times,

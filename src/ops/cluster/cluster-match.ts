@@ -16,7 +16,12 @@ import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
 import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { hasMissedJoin, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
+import {
+  hasMissedJoin,
+  type MemberSummary,
+  readMemberSummary,
+  withRaftMembers,
+} from '../../member/summary.ts';
 import { readOpenedState, type State } from '../../state/state.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -84,7 +89,7 @@ async function findMemberMismatch(
   const { memberDir, walDir } = input.isDirectory ? input.walFiles : {};
   if (memberDir === undefined || walDir === undefined) return undefined;
   const paths = { memberDir, walDir };
-  const data = readMemberSummary(paths);
+  const data = await withRaftMembers(readMemberSummary(paths), paths, input.context.signal);
   return await withClient(server, input.context.signal, async (client) => {
     const { header, members } = await client.call('MemberList', { linearizable: true });
     const reason =
