@@ -373,9 +373,14 @@ export function isJoining(facts: HostFacts): boolean {
   return isRunning && isEmpty && cluster !== undefined && endpointsOfOthers(cluster).length > 0;
 }
 
-/** Returns the client URLs at which the other voters have answered with a leader. */
+/**
+ * Returns the client URLs at which the other voters have answered with a leader. That of the leader is first, because
+ * etcd 3.4 forwards a promotion without its user.
+ */
 export function endpointsOfOthers({ peers }: ClusterView): string[] {
-  return peers.flatMap(({ member, metrics }) =>
+  const rankOf = ({ metrics }: Peer): number => (metrics?.isLeader ? 0 : 1);
+  const sorted = peers.toSorted((a, b) => rankOf(a) - rankOf(b));
+  return sorted.flatMap(({ member, metrics }) =>
     metrics?.hasLeader && !member!.isLearner ? metrics.clientUrl : [],
   );
 }

@@ -267,7 +267,7 @@ function rancherSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
       `On another server, remove this one: kubectl delete node ${ownNameOf(facts).replace(/-[\da-f]{8}$/, '')}`,
     ),
     step(
-      `In the configuration or the unit of ${facts.host.kind}, set server to the URL of another server, and remove cluster-init.`,
+      `In the configuration or the unit of ${facts.host.kind}, set server to the URL of another server, set token to that of the cluster, and remove cluster-init.`,
     ),
     conditionalStep(
       'Only after that, move the old data aside and start. Without server, it would begin empty',
