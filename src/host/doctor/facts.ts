@@ -478,7 +478,7 @@ async function askOwn(
   const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
   const [listened = ''] = settingList(settings, 'listen-client-urls').map(dialUrlOf);
   // The other pairs of the host must not hide that the one client which matters is rejected.
-  const ofApiServer = access.pairs.filter(({ role }) => role === 'API server');
+  const ofApiServer = pairs.filter(({ role, pem }) => role === 'API server' && pem);
   const asClient = ofApiServer.length > 0 ? { ...access, pairs: ofApiServer } : access;
   const startMs = Date.now();
   const asked = askMetrics(url, access);
