@@ -1,6 +1,7 @@
 /** Checks whether each etcd version could start from a directory. */
 import { basename } from 'node:path';
 import { type ErrorCode, ignoreDamage, type Severity } from '../errors.ts';
+import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
 import { hasPlaceholderMember, isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, snapAt, startIndex } from '../member/member-state.ts';
@@ -40,6 +41,15 @@ export async function judgeStart(
     return noStart(obstacle);
   }
   const member = memberStateOf(state, scan.wal, scan);
+  const isRemoved = isOwnerRemoved(scan.wal, member);
+  if (isRemoved) {
+    const owner = formatId(scan.wal.reader.metadata!.nodeId);
+    found(
+      'schema.membership',
+      'note',
+      `the WAL belongs to member ${owner}, which was removed from the cluster`,
+    );
+  }
   const received = new Map<number, SchemaState | string>();
   for (const start of new Set(VERSIONS.map((version) => startIndex(version, member)))) {
     const isReceived = typeof start === 'number' && start > (state.consistentIndex ?? 0);
@@ -71,7 +81,7 @@ export async function judgeStart(
   if (own.obstacle === undefined && (hasPlaceholderMember(state) || isUnlisted(member, scan)))
     return noStart('etcdutl backup has removed the members, so it needs --force-new-cluster');
   if (own.obstacle === undefined)
-    return isOwnerRemoved(scan.wal, state) ? noStart('the member was removed from the cluster') : outcome;
+    return isRemoved ? noStart('the member was removed from the cluster') : outcome;
   const able = starts.filter(({ obstacle }) => obstacle === undefined).map(({ version }) => version);
   if (able.length === 0) found('log.start', 'fatal', `no server can start: ${own.obstacle}`);
   else

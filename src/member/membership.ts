@@ -102,12 +102,11 @@ function countedStore({ store, confState: { voters, learners } }: Snap): V2Store
 }
 
 /** Returns whether the owner of the WAL was removed. A member can stop before its database records the removal. */
-export function isOwnerRemoved(wal: EffectiveWal, schema: SchemaState): boolean {
-  const { members, removedMembers, consistentIndex = 0 } = schema;
-  const nodeId = wal.reader.metadata?.nodeId ?? 0n;
-  // A restore by etcd 3.4 keeps the rows of the old cluster, and can give the member an id that was removed there.
-  if (wal.isRestored && !wal.hasNormalEntry && consistentIndex <= wal.lastIndex && !wal.isEndDamaged)
-    return false;
+export function isOwnerRemoved(wal: EffectiveWal, member: MemberState): boolean {
+  const { members, removedMembers } = clusterOf(member);
+  const { consistentIndex = 0 } = member.schema;
+  const nodeId = wal.reader.metadata?.nodeId;
+  if (nodeId === undefined) return false;
   if (removedMembers.includes(nodeId)) return members.every(({ id }) => id !== nodeId);
   return wal.cluster.events.some((event) => {
     if (event.kind !== 'change' || event.index <= consistentIndex || event.index > wal.commit) return false;

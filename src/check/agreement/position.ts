@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { ErrorCode, Severity } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { hasPlaceholderMember, isOwnerRemoved } from '../../member/membership.ts';
+import { hasPlaceholderMember } from '../../member/membership.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion } from '../../store/versions.ts';
 import type { Subject } from './subject.ts';
@@ -48,13 +48,14 @@ export function checkPosition({ schema, wal, sink }: Pick<Subject, 'schema' | 'w
     report('agreement.state', 'lossy', `no entry of the WAL has set the cluster version ${unset}`);
 
   const nodeId = wal.reader.metadata?.nodeId ?? 0n;
-  const owner = `the WAL belongs to member ${formatId(nodeId)}`;
   // etcd 3.4 does not keep bucket `members` up to date.
   const severity = schemaTraitsOf(schema).keepsBucketsCurrent ? 'lossy' : 'note';
   if (isForeignWal({ schema, wal }))
-    report('schema.membership', severity, `${owner}, which the database does not list`);
-  else if (isOwnerRemoved(wal, schema))
-    report('schema.membership', 'note', `${owner}, which was removed from the cluster`);
+    report(
+      'schema.membership',
+      severity,
+      `the WAL belongs to member ${formatId(nodeId)}, which the database does not list`,
+    );
   return isComparable;
 }
 
