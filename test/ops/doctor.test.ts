@@ -316,7 +316,7 @@ test('recovers a lost quorum only together with the data of the other survivor',
 });
 
 test('names a revocation list in PEM only for a version that needs DER', async (t) => {
-  const revocationLists = [{ path: '/a.crl', format: 'PEM' } as const];
+  const revocationLists = [{ path: '/a.crl', format: 'PEM', serials: new Set<string>() } as const];
   const causesOf = async (release: string): Promise<string[]> =>
     diagnose(await factsOf(t, { revocationLists, own: { metrics: { ...METRICS, release } } })).causes.map(
       ({ id }) => id,

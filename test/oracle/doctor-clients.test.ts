@@ -1,12 +1,14 @@
 /** Faults with which a member passes `/health`, and still fails its clients. */
 import assert from 'node:assert/strict';
+import { chmodSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
+import { Authority } from '../support/authority.ts';
 import { podManifest } from '../support/host-trees.ts';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
 import { assertNoAlarm, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
 import { wipe } from './host-faults.ts';
-import { Node, Site } from './host-site.ts';
+import { Node, PKI, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
 
 const skip = fullOnly || skipReason('3.6');
@@ -71,3 +73,35 @@ test('compares no backup with the endpoints of two clusters', { skip }, async (t
     assert.match(output, /several\s+clusters/);
   }
 });
+
+test(
+  'names the TLS files with which the API server cannot reach a member that serves',
+  { skip },
+  async (t) => {
+    const site = await Site.start(t, 'kubeadm', '3.6');
+    const [a] = site.nodes;
+    const args = [
+      `--etcd-servers=${a.clientUrl}`,
+      `--etcd-cafile=${PKI}/ca.crt`,
+      `--etcd-certfile=${PKI}/api.crt`,
+      `--etcd-keyfile=${PKI}/api.key`,
+    ];
+    a.write(
+      '/etc/kubernetes/manifests/kube-apiserver.yaml',
+      podManifest({ args }).replace('- etcd\n', '- kube-apiserver\n'),
+    );
+    await a.issue('api');
+    await assertNoAlarm(a);
+    for (const spoil of [() => a.write(`${PKI}/ca.crt`, ''), () => rmSync(a.path(`${PKI}/ca.crt`))]) {
+      spoil();
+      assert.deepEqual((await examine(a)).causes, ['tls-file']);
+      assert.doesNotMatch(await printedOn(a), /Start etcd/);
+    }
+    a.write(`${PKI}/ca.crt`, site.authority.cert);
+    await assertNoAlarm(a);
+    // The CA with which etcd has started is unknown once the file has changed.
+    chmodSync(a.path(`${PKI}/ca.crt`), 0o600);
+    await a.issue('api', {}, await Authority.create('other', 999));
+    assert.deepEqual((await examine(a)).causes, ['certificate-mismatch']);
+  },
+);

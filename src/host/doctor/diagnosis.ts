@@ -6,6 +6,7 @@ import * as machine from './checks/machine.ts';
 import * as membership from './checks/membership.ts';
 import * as quorum from './checks/quorum.ts';
 import * as settings from './checks/settings.ts';
+import * as tlsFiles from './checks/tls-files.ts';
 import * as tls from './checks/tls.ts';
 import * as urls from './checks/urls.ts';
 import { findNeededStalls } from './cluster.ts';
@@ -80,7 +81,7 @@ const CHECKS = [
   ['wal-misplaced', 'cause', data.checkStrandedWal, 'data-off-volume', 'data-detached', 'disk-unmounted'],
   ['bad-setting', 'start', settings.checkSettings, ...VERSION],
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
-  ['tls-file', 'cause', tls.checkTlsFiles, 'bad-setting'],
+  ['tls-file', 'cause', tlsFiles.checkTlsFiles, 'bad-setting'],
   ['permissions', 'start', machine.checkPermissions, 'disk-unmounted', 'bad-setting'],
   ['address-changed', 'start', machine.checkAddresses, 'bad-setting'],
   ['database-locked', 'start', machine.checkLock],
@@ -89,7 +90,7 @@ const CHECKS = [
   ['disk-read-only', 'start', machine.checkDisk],
   ['disk-full', 'start', machine.checkFullDisk],
   ['file-limit', 'cause', machine.checkOpenFiles],
-  ['certificate-expired', 'cause', tls.checkExpiry],
+  ['certificate-expired', 'cause', tlsFiles.checkExpiry],
   ['volume-replaced', 'cause', machine.checkVolumes, ...SETUP, 'tls-file', 'certificate-expired'],
   ['certificate-not-loaded', 'cause', tls.checkLoadedPairs, 'volume-replaced'],
   [
@@ -215,7 +216,7 @@ const CHECKS = [
     'ca-not-loaded',
   ],
   ['clock-skew', 'warning', membership.checkClocks],
-  ['certificate-expiring', 'warning', tls.checkComingExpiry, 'certificate-expired'],
+  ['certificate-expiring', 'warning', tlsFiles.checkComingExpiry, 'certificate-expired'],
   ['near-quota', 'warning', data.checkQuota, 'nospace'],
   ['low-disk', 'warning', machine.checkLowDisk, 'disk-full'],
   ['learner', 'warning', membership.checkLearner, ...REPLACED],

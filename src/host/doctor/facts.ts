@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
@@ -36,7 +36,7 @@ import {
   readPairFiles,
   withListenHost,
 } from '../certificates.ts';
-import { dataDirOf, type Host, hostWalDirOf } from '../host.ts';
+import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
 import { isKnownTo } from '../settings/known-flags.ts';
@@ -311,7 +311,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
     revocationLists: readRevocationLists(host),
-    loaded: machine?.pid === undefined ? undefined : readLoaded(machine.pid, pairs),
+    loaded: machine?.pid === undefined ? undefined : readLoaded(host, machine.pid, pairs),
     uncreatable: findUncreatable(host),
     uncreatableLogs: findUncreatableLogs(host),
     unmounted: findUnmounted(host),
@@ -415,15 +415,17 @@ function readNearby(
 }
 
 /** A CA file that has changed since the start of the process is left out, because its earlier content is unknown. */
-function readLoaded(pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
+function readLoaded({ view }: Host, pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
   const [host, startedMs] = [readRunningHost(pid), startTimeOf(pid)];
   if (!host) return undefined;
   // A copy can keep the modification time of its source.
   const isChanged = (path: string): boolean => !isFile(path) || statSync(path).ctimeMs > startedMs;
   const read = readPairFiles(host);
-  const changedCaFiles = [...new Set(read.flatMap(({ authorities }) => authorities?.path ?? []))].filter(
-    isChanged,
-  );
+  const { root } = host.view;
+  const asOnHost = (path: string): string =>
+    root === host.root ? path : localPathIn(view, join('/', relative(root.path, path)));
+  const caFiles = new Set(read.flatMap(({ authorities }) => authorities?.path ?? []));
+  const changedCaFiles = [...caFiles].filter(isChanged).map(asOnHost);
   const own = read.map((pair) =>
     pair.authorities && isChanged(pair.authorities.path) ? { ...pair, authorities: undefined } : pair,
   );

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import { basename, dirname, join, relative } from 'node:path';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { addressesOf, dnsNamesOf, isForHost } from '../../format/tls/names.ts';
-import type { PairFile } from '../certificates.ts';
+import type { CertificateFile, PairFile } from '../certificates.ts';
 import { isRancher } from '../host.ts';
 import { hostOfUrl, PKI } from '../readers/static-pod.ts';
 import { isSwitchedOn, settingList } from '../settings/launch.ts';
@@ -124,6 +124,26 @@ function kubeadmConfigOf(facts: HostFacts, pair: PairFile): string {
   return ` --config <(printf '%s\\n' ${documents.join(' --- ')})`;
 }
 
+/** Returns the place that has a copy of a lost file of the CA. */
+export const copySourceOf = (facts: HostFacts): string =>
+  hasPeers(facts) ? 'another member' : 'a backup of this host, or from a client';
+
+/**
+ * Returns the step for a CA file that has signed no known certificate, and that has no key on this host. That file has
+ * then changed, and not the certificates.
+ */
+export function putBackCaStep(facts: HostFacts, file: CertificateFile | undefined): RemedyStep | undefined {
+  const own = facts.pairs.flatMap(({ certificates }) => certificates);
+  const ofPeers = facts.peers.flatMap(({ certificate, metrics }) => [certificate, metrics?.certificate]);
+  const hasSigned = file?.certificates.some(({ publicKey }) =>
+    [...own, ...ofPeers].some((one) => one?.verify(publicKey)),
+  );
+  if (!file || file.isHidden || hasSigned || facts.hasCaKey || own.length === 0) return undefined;
+  return step(
+    `${file.path} has signed no certificate of this host, so it is probably the wrong file. Copy the right one from ${copySourceOf(facts)}, and keep every key. Only if the CA has changed on purpose, issue all certificates from the new one.`,
+  );
+}
+
 /** Returns the steps that issue the pairs again. `renew` keeps the names of a certificate, and `create` takes them from the host. */
 export function issueSteps(
   facts: HostFacts,
@@ -162,6 +182,8 @@ export function issueSteps(
       ...restart,
     ];
   }
+  const correction = putBackCaStep(facts, pairs[0]?.authorities);
+  if (correction) return [correction];
   // kubeadm would use the CA and the files of this machine.
   if (facts.host.root.isForeign && how === 'create')
     return [
@@ -183,7 +205,7 @@ export function issueSteps(
     ? []
     : [
         step(
-          'This host lacks a ca.key that fits the ca.crt of etcd, which kubeadm needs. Copy it from another member. If the CA is external, issue the files there instead.',
+          `This host lacks a ca.key that fits the ca.crt of etcd, which kubeadm needs. Copy it from ${hasPeers(facts) ? 'another member' : 'a backup of this host'}, and keep any present ca.key under another name. If the CA is external, issue the files there instead.`,
         ),
       ];
   return [

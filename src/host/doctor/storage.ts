@@ -3,6 +3,8 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants, readFileSync, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
+import { ToolError } from '../../errors.ts';
+import { readRevokedSerials } from '../../format/tls/revocation.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { listensWithTls, type PairFile } from '../certificates.ts';
 import {
@@ -169,6 +171,17 @@ function revocationListsOf(host: Host): string[] {
 export interface RevocationList {
   path: string;
   format: 'DER' | 'PEM' | undefined;
+  /** Serial numbers, as `serialOf` writes them. Empty if the list does not parse. */
+  serials: ReadonlySet<string>;
+}
+
+function serialsIn(der: Uint8Array): Set<string> {
+  try {
+    return readRevokedSerials(der);
+  } catch (error) {
+    if (error instanceof ToolError) return new Set();
+    throw error;
+  }
 }
 
 /** Returns the readable revocation lists. etcd reads them at each connection. */
@@ -178,8 +191,10 @@ export function readRevocationLists(host: Host): RevocationList[] {
     .filter((path) => isFile(path) && accessError(path, constants.R_OK) === undefined)
     .map((path) => {
       const bytes = readFileSync(path);
-      const isPem = bytes.includes('-----BEGIN X509 CRL');
-      return { path, format: bytes[0] === DER_SEQUENCE ? 'DER' : isPem ? 'PEM' : undefined };
+      if (bytes[0] === DER_SEQUENCE) return { path, format: 'DER', serials: serialsIn(bytes) };
+      const body = /-----BEGIN X509 CRL-*([^-]*)/.exec(bytes.toString('latin1'))?.[1];
+      const format = body === undefined ? undefined : 'PEM';
+      return { path, format, serials: serialsIn(Buffer.from(body ?? '', 'base64')) };
     });
 }
 

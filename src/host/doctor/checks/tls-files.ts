@@ -1,0 +1,217 @@
+/** Checks that the certificates and keys load, and that their dates are valid. */
+import type { X509Certificate } from 'node:crypto';
+import { plural } from '../../../bytes/text/humanize.ts';
+import { pathArgument } from '../../../bytes/text/shell.ts';
+import { formatMinor, knownVersion } from '../../../store/versions.ts';
+import { chainTo, isValidAt, type PairFile } from '../../certificates.ts';
+import { FLAG_RULES } from '../../settings/known-flags.ts';
+import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
+import { hasPeers } from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
+import { copySourceOf, issueSteps } from '../reissue.ts';
+import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
+
+const DAY_MS = 24 * 3_600_000;
+const WARNING_DAYS = 30;
+
+export const isOfPeers = ({ role }: PairFile): boolean => role === 'peer' || role === 'peer client';
+
+/** Returns whether no running program depends on the pair. */
+const isIdle = (pair: PairFile, facts: HostFacts): boolean =>
+  pair.role === 'operator' || (isOfPeers(pair) && !hasPeers(facts));
+
+const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
+  step(
+    `Copy ${files} from ${copySourceOf(facts)}. If the path is wrong, correct it in ${settingsPlace(facts.host)} instead.`,
+  );
+
+const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
+
+/** Returns a sentence for each side that listens with TLS, and has neither a key pair nor `auto-tls`. */
+function unsetPairs({ host: { settings } }: HostFacts): string[] {
+  const sides = [
+    ['listen-client-urls', 'cert-file', 'auto-tls'],
+    ['listen-client-urls', 'key-file', 'auto-tls'],
+    ['listen-peer-urls', 'peer-cert-file', 'peer-auto-tls'],
+    ['listen-peer-urls', 'peer-key-file', 'peer-auto-tls'],
+  ] as const;
+  return sides.flatMap(([urls, file, automatic]) => {
+    const url = settingList(settings, urls).find((one) => one.startsWith('https:'));
+    const isSet = settingText(settings, file) !== '' || isSwitchedOn(settings, automatic);
+    return url === undefined || isSet ? [] : `it listens on ${url}, but ${file} is not set`;
+  });
+}
+
+function unusableList({ revocationLists, own, version, isRunning }: HostFacts): CheckResult {
+  const known = knownVersion(own.metrics?.release ?? (version ? formatMinor(version) : ''));
+  const readsPem = known === undefined || FLAG_RULES[known].readsPemCrl;
+  const list = revocationLists.find(({ format }) => format === undefined || (format === 'PEM' && !readsPem));
+  if (!list) return undefined;
+  const [path, converted] = [list.path, `${list.path}.der`].map(pathArgument);
+  return {
+    summary: 'etcd cannot read a revocation list, so it rejects every certificate',
+    proof: [
+      list.format
+        ? `${list.path} is PEM, and etcd ${known} reads only DER`
+        : `${list.path} is neither DER nor PEM`,
+    ],
+    steps: [
+      list.format
+        ? step(
+            'Convert it. A running etcd loads it by itself',
+            `openssl crl -in ${path} -outform DER -out ${converted}`,
+            `cp -b ${converted} ${path}`,
+          )
+        : step('Write it again from the CA, in the format DER.'),
+    ],
+    avoid: 'Do not remove the setting: it protects the cluster.',
+    // The list does not prevent a start.
+    isWarning: !isRunning || (own.health?.isHealthy === true && own.clientFailures?.length === 0),
+  };
+}
+
+const withPaths = (problem: string, paths: readonly string[]): string =>
+  paths.some((path) => problem.includes(path)) ? problem : `${paths.join(' with ')}: ${problem}`;
+
+export const checkTlsFiles: HostCheck = (facts) => {
+  if (facts.missingFiles.length > 0) {
+    return {
+      summary: 'a revocation list or a key for tokens is missing',
+      proof: facts.missingFiles.map((path) => `${path} does not exist`),
+      steps: [putBackStep(facts, 'it'), ...(facts.isRunning ? [] : restartSteps(facts))],
+      avoid: 'Do not remove the setting: it protects the cluster.',
+    };
+  }
+  const unset = unsetPairs(facts);
+  if (unset.length > 0) {
+    return {
+      summary: 'etcd listens with TLS, but has no key pair',
+      proof: unset,
+      steps: [
+        step(`Set the certificate and the key in ${settingsPlace(facts.host)}.`),
+        ...restartSteps(facts),
+      ],
+      avoid: 'Do not change the URLs to http: the traffic holds all secrets of the cluster.',
+      isWarning: facts.isRunning,
+    };
+  }
+  const broken = facts.pairs.filter(({ problem }) => problem !== undefined);
+  const authorities = facts.pairs.flatMap((pair) => {
+    const file = pair.authorities;
+    if (!file || file.isHidden || pair.role === 'operator') return [];
+    const isEmpty = file.certificates.length === 0 && !isIdle(pair, facts);
+    return file.problem !== undefined
+      ? file
+      : isEmpty
+        ? { ...file, problem: 'it has no certificate in PEM format' }
+        : [];
+  });
+  const hidden = facts.pairs.find(({ isHidden }) => isHidden);
+  if (broken.length + authorities.length === 0)
+    return (
+      unusableList(facts) ??
+      (hidden && notChecked(`${hidden.path} or its key is not readable; run this as root`))
+    );
+  const paths = [...new Set(authorities.map(({ path }) => path))];
+  // etcd reads a CA file only at its start, and a key pair at each connection.
+  const isUnloaded = paths.every((path) => facts.loaded?.changedCaFiles.includes(path) ?? true);
+  const servesAll = facts.own.health?.isHealthy === true && facts.own.clientFailures?.length === 0;
+  const isUnaffected = facts.isRunning && (isUnloaded || servesAll);
+  // Nothing here shows whether the API server has loaded its file in time.
+  const isOfApiServer = facts.pairs.some(
+    (pair) => pair.role === 'API server' && paths.includes(pair.authorities?.path ?? ''),
+  );
+  return {
+    summary: 'a certificate or a key is missing or unusable',
+    proof: [
+      ...broken.map(({ problem, path, keyPath }) => withPaths(problem!, [path, keyPath].filter(Boolean))),
+      ...authorities.map(({ problem, path }) => withPaths(problem!, [path])),
+      ...(isOfApiServer ? ['the API server needs its CA file to reach etcd'] : []),
+    ],
+    steps:
+      paths.length > 0
+        ? [putBackStep(facts, paths.join(' and ')), ...(isUnaffected ? [] : restartSteps(facts))]
+        : issueSteps(facts, broken, 'create'),
+    avoid: NO_NEW_CA,
+    isWarning:
+      broken.every(({ role }) => role === 'operator') &&
+      (paths.length === 0 || isUnaffected) &&
+      !isOfApiServer,
+  };
+};
+
+interface Dated {
+  pair: PairFile;
+  /** The file that holds the certificate. */
+  path: string;
+  certificate: X509Certificate;
+  isAuthority: boolean;
+}
+
+/** Returns each certificate on which a pair depends. An unused one in a CA file does not count. */
+function datedCertificates({ pairs, nowMs }: HostFacts): Dated[] {
+  return pairs.flatMap((pair) => {
+    const { certificates, authorities } = pair;
+    const chain = chainTo(certificates, authorities?.certificates ?? [], nowMs) ?? certificates.slice(0, 1);
+    return chain.map((certificate, at) => {
+      const path = certificates.includes(certificate) ? pair.path : authorities!.path;
+      return { pair, path, certificate, isAuthority: at > 0 };
+    });
+  });
+}
+
+const dateText = (date: string): string => `${new Date(date).toISOString().slice(0, 16)}Z`;
+
+const nameOf = ({ path, pair, isAuthority, certificate }: Dated): string =>
+  isAuthority && path === pair.path
+    ? `the CA ${certificate.subject.replaceAll('\n', ', ')} in ${path}`
+    : path;
+
+function renewSteps(facts: HostFacts, found: readonly Dated[]): RemedyStep[] {
+  const authority = found.find(({ isAuthority }) => isAuthority);
+  if (!authority)
+    return issueSteps(
+      facts,
+      found.map(({ pair }) => pair),
+      'renew',
+    );
+  return [
+    step(
+      authority.path === authority.pair.path
+        ? `Replace ${nameOf(authority)} with a renewed one that has the same key and name. Check the other members too.`
+        : `Extend the CA in ${authority.path} with its old key and name, copy it to all members, and restart them one at a time.`,
+    ),
+  ];
+}
+
+export const checkExpiry: HostCheck = (facts) => {
+  const { nowMs } = facts;
+  const invalid = datedCertificates(facts).filter(({ certificate }) => !isValidAt(certificate, nowMs));
+  if (invalid.length === 0) return undefined;
+  const isEarly = ({ certificate }: Dated): boolean => Date.parse(certificate.validFrom) > nowMs;
+  const lineOf = (one: Dated): string =>
+    isEarly(one)
+      ? `${nameOf(one)} is valid only from ${dateText(one.certificate.validFrom)}`
+      : `${nameOf(one)} expired at ${dateText(one.certificate.validTo)}`;
+  const clock = step(`Check the clock first: it shows ${dateText(new Date(nowMs).toISOString())}.`);
+  return {
+    summary: invalid.every(isEarly) ? 'a certificate is not yet valid' : 'a certificate has expired',
+    proof: [...new Set(invalid.map(lineOf))],
+    steps: [...(invalid.some(isEarly) ? [clock] : []), ...renewSteps(facts, invalid)],
+    avoid: NO_NEW_CA,
+    isWarning: invalid.every(({ pair }) => isIdle(pair, facts)),
+  };
+};
+
+export const checkComingExpiry: HostCheck = (facts) => {
+  const daysLeft = ({ certificate }: Dated): number =>
+    (Date.parse(certificate.validTo) - facts.nowMs) / DAY_MS;
+  const found = datedCertificates(facts).filter((one) => daysLeft(one) >= 0 && daysLeft(one) < WARNING_DAYS);
+  if (found.length === 0) return undefined;
+  return {
+    summary: `a certificate expires within ${plural(Math.ceil(Math.min(...found.map(daysLeft))), 'day')}`,
+    proof: [...new Set(found.map((one) => `${nameOf(one)} expires at ${dateText(one.certificate.validTo)}`))],
+    steps: renewSteps({ ...facts, isRunning: true }, found),
+  };
+};
