@@ -38,6 +38,7 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod('--listen-peer-urls=https://db1:2380'), /not host names/],
   [pod('--feature-gates=Nope=true'), /Nope/],
   [pod('--cipher-suites=ECDHE-RSA-AES128-GCM-SHA256'), /Go's names/],
+  [pod('--max-request-bytes=10'), /size in bytes/],
   [pod('--compact-hash-check-time=0s'), /above 0/],
   [unit('ETCD_LOG_OUTPUTS=/var/log/etcd/etcd.log'), /directory is missing/],
   [pod(`--initial-cluster-token ${SECRET}`), /--initial-cluster-token needs =/],

@@ -40,6 +40,7 @@ export const SPECIAL: readonly Values[] = [
   ...['not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'].map((one) => ({
     'v2-deprecation': one,
   })),
+  ...['39', '200'].map((one) => ({ 'max-request-bytes': one })),
   ...['exit', 'proxy'].map((one) => ({ 'discovery-fallback': one })),
   ...['array', 'map'].map((one) => ({ 'backend-bbolt-freelist-type': one })),
   ...['INFO', 'Info', 'warning'].map((one) => ({ 'log-level': one })),

@@ -72,7 +72,7 @@ interface FlagRules {
   readsPemCrl: boolean;
   /** Whether `log-level` may be `warning` as well as `warn`. */
   hasWarningLevel: boolean;
-  /** Whether it fails with a `max-request-bytes` of 0, or a negative `corrupt-check-time`. */
+  /** Whether it fails with a tiny `max-request-bytes`, or a negative `corrupt-check-time`. */
   hasLowerBounds: boolean;
   /** Whether an advertised URL may be the path of a socket. */
   advertisesSocketPaths: boolean;

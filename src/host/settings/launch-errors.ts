@@ -116,6 +116,8 @@ const CALLABLE: Form = [
         /\/\/[^:/].*:/.test(url) || (url.startsWith('unix') && FLAG_RULES[version].advertisesSocketPaths),
     ),
 ];
+/** The ids and the shortest URL in the request that a member sends before it serves. */
+const PUBLISH_BYTES_MIN = 40;
 const UNSIGNED: Form = ['0 or more', (text) => parseGoInteger(text) >= 0];
 const POSITIVE: Form = ['above 0', (text) => parseGoInteger(text) > 0];
 const V2_STAGES = oneOf('not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone');
@@ -138,7 +140,10 @@ const BY_NAME: ReadonlyArray<readonly [pattern: string, ...Form[]]> = [
   ['heartbeat-interval', POSITIVE],
   [
     'max-request-bytes',
-    ['above 0', (text, launch) => !FLAG_RULES[launch.version].hasLowerBounds || POSITIVE[1](text, launch)],
+    [
+      'a size in bytes in which etcd can publish its own URLs',
+      (text, { version }) => !FLAG_RULES[version].hasLowerBounds || parseGoInteger(text) >= PUBLISH_BYTES_MIN,
+    ],
   ],
   ['max-concurrent-streams', ['below 4294967296', (text) => parseGoInteger(text) < 2 ** 32]],
   ['compact-hash-check-time', ['above 0', (text) => millisecondsIn(text) > 0]],
