@@ -6,7 +6,7 @@ import { Authority } from '../support/authority.ts';
 import { podManifest } from '../support/host-trees.ts';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
-import { assertNoAlarm, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
+import { assertNoAlarm, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
 import { wipe } from './host-faults.ts';
 import { Node, PKI, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
@@ -105,3 +105,12 @@ test(
     assert.deepEqual((await examine(a)).causes, ['certificate-mismatch']);
   },
 );
+
+test('lets a suspended member continue', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  a.signal('SIGSTOP');
+  assert.deepEqual((await examine(a)).causes, ['suspended']);
+  await runAsPrinted(a, withConditionsMet(await printedOn(a)));
+  await site.assertHealthy();
+});

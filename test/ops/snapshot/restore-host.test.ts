@@ -177,3 +177,12 @@ test('does not doubt a stopped manifest whose data directory was renamed', async
   const options = { root, target: { allMembers: 'out' }, environment: {} };
   assert.equal((await prepareHost('b.db', options, plainContext()))!.doubt, undefined);
 });
+
+test("takes no steps from the service on another machine's disk", async (t) => {
+  const root = hostTree(t, {
+    'etc/kubernetes/manifests/etcd.yaml': podManifest({ args: ['--data-dir=/var/lib/etcd'] }),
+    'etc/machine-id': 'another',
+  });
+  const options = { root, target: { allMembers: 'out' }, environment: {} };
+  assert.equal(await prepareHost('b.db', options, plainContext()), undefined);
+});
