@@ -1,11 +1,14 @@
 /** Reads the certificates of a host, and chooses the files with which a client reaches its etcd. */
 import { X509Certificate } from 'node:crypto';
-import { accessSync, constants } from 'node:fs';
+import { accessSync, constants, readFileSync } from 'node:fs';
+import { isFile } from '../bytes/disk/directory.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { ToolError } from '../errors.ts';
+import { DER_TAG } from '../format/tls/der.ts';
 import { type KeyPair, readAuthorities, readKeyPair } from '../format/tls/files.ts';
 import { isForHost } from '../format/tls/names.ts';
 import { pemBlocks } from '../format/tls/pem.ts';
+import { readRevokedSerials, serialOf } from '../format/tls/revocation.ts';
 import { addressOf } from '../format/urls.ts';
 import { type Host, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
@@ -37,6 +40,15 @@ export interface PairFile extends CertificateFile {
   leaf: X509Certificate | undefined;
   /** The CAs with which the user of the pair checks the other side. */
   authorities: CertificateFile | undefined;
+  /** The list with which etcd checks the other side. */
+  revocations?: RevocationList | undefined;
+}
+
+export interface RevocationList {
+  path: string;
+  format: 'DER' | 'PEM' | undefined;
+  /** Serial numbers, as `serialOf` writes them. Empty if the list does not parse. */
+  serials: ReadonlySet<string>;
 }
 
 function isHidden(path: string): boolean {
@@ -76,9 +88,31 @@ function readPairFile(
   return { role, path, keyPath, leaf, authorities, ...pair };
 }
 
-/** Returns whether a directory has a `ca.crt` and its `ca.key`. */
-export const hasCaPair = (directory: string): boolean =>
-  readPairFile('operator', [`${directory}/ca.crt`, `${directory}/ca.key`]).pem !== undefined;
+/** Returns the first certificate in the `ca.crt` of a directory, if `ca.key` there is its key. */
+export const readSigningCa = (directory: string): X509Certificate | undefined =>
+  readPairFile('operator', [`${directory}/ca.crt`, `${directory}/ca.key`]).certificates[0];
+
+function serialsIn(der: Uint8Array): Set<string> {
+  try {
+    return readRevokedSerials(der);
+  } catch (error) {
+    if (error instanceof ToolError) return new Set();
+    throw error;
+  }
+}
+
+/** Returns undefined if there is no such file, or this process may not read it. */
+export function readRevocationList(path: string | undefined): RevocationList | undefined {
+  if (path === undefined || isHidden(path) || !isFile(path)) return undefined;
+  const bytes = readFileSync(path);
+  if (bytes[0] === DER_TAG.sequence) return { path, format: 'DER', serials: serialsIn(bytes) };
+  const body = /-----BEGIN X509 CRL-*([^-]*)/.exec(bytes.toString('latin1'))?.[1];
+  const format = body === undefined ? undefined : 'PEM';
+  return { path, format, serials: serialsIn(Buffer.from(body ?? '', 'base64')) };
+}
+
+export const isRevokedIn = (list: RevocationList | undefined, { certificates }: PairFile): boolean =>
+  certificates.some(({ serialNumber }) => list?.serials.has(serialOf(serialNumber)));
 
 /** Go parses only the leaf of a key pair. */
 function parseOrSkip(pem: string): X509Certificate[] {
@@ -98,7 +132,9 @@ export const listensWithTls = ({ settings }: Host, side: 'peer' | 'client'): boo
 export function readPairFiles(host: Host): PairFile[] {
   const pairOf = (role: PairFile['role'], ...flags: [ServeFlag, ServeFlag, ServeFlag]): PairFile[] => {
     const [cert, ...others] = flags.map((flag) => settingPath(host, flag));
-    return cert === undefined ? [] : [readPairFile(role, [cert, ...others])];
+    if (cert === undefined) return [];
+    const list = settingPath(host, role === 'server' ? 'client-crl-file' : 'peer-crl-file');
+    return [{ ...readPairFile(role, [cert, ...others]), revocations: readRevocationList(list) }];
   };
   const clients = host.clients.map(({ isApiServer, certFile, keyFile, caFile }) =>
     readPairFile(isApiServer ? 'API server' : 'operator', [certFile, keyFile, caFile]),
@@ -155,10 +191,12 @@ export function chainTo(
 
 /** Returns the pairs for a request to a client port, best first. etcd's own pairs often work there too. */
 export function clientPairsOf(pairs: readonly PairFile[], nowMs: number): PairFile[] {
-  const trusted = pairs.find(({ role }) => role === 'server')?.authorities?.certificates;
-  const isAccepted = ({ certificates }: PairFile): boolean =>
-    (trusted ? chainTo(certificates, trusted, nowMs) : certificates)?.every((one) => isValidAt(one, nowMs)) ??
-    false;
+  const { authorities, revocations } = pairs.find(({ role }) => role === 'server') ?? {};
+  const isAccepted = (pair: PairFile): boolean => {
+    const { certificates } = pair;
+    const chain = authorities ? chainTo(certificates, authorities.certificates, nowMs) : certificates;
+    return chain?.every((one) => isValidAt(one, nowMs)) === true && !isRevokedIn(revocations, pair);
+  };
   const rankOf = (pair: PairFile): number =>
     2 * Number(!isAccepted(pair)) + Number(!['operator', 'API server'].includes(pair.role));
   return pairs

@@ -114,3 +114,16 @@ test('lets a suspended member continue', { skip }, async (t) => {
   await runAsPrinted(a, withConditionsMet(await printedOn(a)));
   await site.assertHealthy();
 });
+
+test('advises a restart if all hosts have a new CA that no member has loaded', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const authority = await Authority.create('etcd-ca', 999);
+  for (const node of site.nodes) {
+    node.write(`${PKI}/ca.crt`, authority.cert);
+    for (const name of ['server', 'peer', 'healthcheck-client']) await node.issue(name, {}, authority);
+  }
+  for (const node of site.nodes) assert.deepEqual((await examine(node)).causes, ['ca-not-loaded']);
+  for (const node of site.nodes) await runAsPrinted(node, withConditionsMet(await printedOn(node)));
+  await Promise.all(site.nodes.map((node) => node.untilLogged(/ready to serve client requests/)));
+  assert.equal((await examine(site.nodes[0])).verdict, 'HEALTHY');
+});

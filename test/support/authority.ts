@@ -121,6 +121,11 @@ export class Authority {
     return { cert, key: await pemOf(keys.privateKey), serialNumber };
   }
 
+  /** Returns the key of this CA in PEM format. */
+  exportKey(): Promise<string> {
+    return pemOf(this.#keys.privateKey);
+  }
+
   /** Creates an intermediate CA signed by this one. */
   async intermediate(commonName: string, options: IssueOptions = {}): Promise<Authority> {
     const keys = await makeKeys();

@@ -205,17 +205,15 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
   });
 }
 
-/** Returns whether this member has a leader, and its cluster would lose the quorum without it or any other voter. */
+/** Returns whether this member has a leader, and the other voters that have answered are not a quorum without it. */
 export function hasBareQuorum(facts: HostFacts): boolean {
-  const cluster = ownClusterOf(facts);
-  if (!cluster || cluster.own?.isLearner || !facts.own.metrics?.hasLeader) return false;
-  const voters = cluster.peers.filter(
+  const { members = knownMembersOf(facts), peers = [] } = ownClusterOf(facts) ?? {};
+  const isLearner = members.some((one) => one.id === ownIdOf(facts) && one.isLearner);
+  if (isLearner || !facts.own.metrics?.hasLeader) return false;
+  const voters = peers.filter(
     ({ member, metrics, stall }) => !member!.isLearner && metrics?.hasLeader !== false && !stall,
   );
-  return (
-    cluster.members.filter(({ isLearner }) => !isLearner).length > 1 &&
-    voters.length < quorumOf(cluster.members)
-  );
+  return members.filter((one) => !one.isLearner).length > 1 && voters.length < quorumOf(members);
 }
 
 /** Returns the stalled voters that the quorum needs. They can confirm a read, and still store no write. */

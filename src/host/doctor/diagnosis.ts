@@ -285,8 +285,9 @@ function runChecks(facts: HostFacts): Diagnosis {
   const hazards: Array<Pick<Cause, 'id' | 'summary'>> = [];
   const serves = facts.own.health?.isHealthy === true || facts.own.metrics?.hasLeader === true;
   for (const [id, effect, check, ...explainers] of CHECKS) {
-    // A warning hides only other warnings.
-    const earlier = effect === 'warning' ? [...causes, ...warnings] : causes;
+    // A warning hides only other warnings. One about a certificate has no consequence yet.
+    const hiding = warnings.filter((one) => !(CERTIFICATES as readonly string[]).includes(one.id));
+    const earlier = effect === 'warning' ? [...causes, ...hiding] : causes;
     if (earlier.some((one) => (explainers as string[]).includes(one.id))) continue;
     // Every other cause makes a probe fail, which then stops etcd.
     if (id === 'killed' && causes.length > 0) continue;

@@ -2,6 +2,7 @@
  * Gathers the facts about a host once. Requests run in parallel, and only an answer leads to further requests, so
  * silent peers cost one timeout. Nothing is written or locked.
  */
+import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { dirname, join, relative } from 'node:path';
@@ -31,9 +32,10 @@ import {
   chainTo,
   clientPairsOf,
   dialUrlOf,
-  hasCaPair,
   type PairFile,
   readPairFiles,
+  readSigningCa,
+  type RevocationList,
   withListenHost,
 } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
@@ -85,7 +87,6 @@ import {
   readDiskSpace,
   readFileTimes,
   readRevocationLists,
-  type RevocationList,
 } from './storage.ts';
 
 /** A node of Kubernetes can have an address for each service. The addresses of its own interfaces come first. */
@@ -118,8 +119,8 @@ export interface HostFacts {
   nowMs: number;
   version: MinorVersion | undefined;
   pairs: PairFile[];
-  /** Whether kubeadm can issue certificates here. */
-  hasCaKey: boolean;
+  /** The CA from which kubeadm can issue certificates here. */
+  signingCa: X509Certificate | undefined;
   denials: Denial[];
   missingFiles: string[];
   brokenLinks: ReturnType<typeof findBrokenLinks>;
@@ -306,7 +307,9 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   });
   const { formerUrls, ...nearby } = readNearby(times, data);
   const local = {
-    hasCaKey: pairs.some(({ role, path }) => role !== 'API server' && hasCaPair(dirname(path))),
+    signingCa: pairs.flatMap(
+      ({ role, path }) => (role !== 'API server' && readSigningCa(dirname(path))) || [],
+    )[0],
     brokenLinks: findBrokenLinks(host),
     denials: findDenials(host, pairs),
     missingFiles: findMissingFiles(host),
@@ -415,7 +418,7 @@ function readNearby(
 }
 
 /** A CA file that has changed since the start of the process is left out, because its earlier content is unknown. */
-function readLoaded({ view }: Host, pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
+function readLoaded({ view, clients }: Host, pid: number, pairs: readonly PairFile[]): HostFacts['loaded'] {
   const [host, startedMs] = [readRunningHost(pid), startTimeOf(pid)];
   if (!host) return undefined;
   // A copy can keep the modification time of its source.
@@ -429,10 +432,10 @@ function readLoaded({ view }: Host, pid: number, pairs: readonly PairFile[]): Ho
   const own = read.map((pair) =>
     pair.authorities && isChanged(pair.authorities.path) ? { ...pair, authorities: undefined } : pair,
   );
-  const clients = pairs.filter(({ role }) => role === 'API server' || role === 'operator');
+  const ofClients = pairs.filter(({ role }) => role === 'API server' || role === 'operator');
   return {
-    host,
-    pairs: [...own, ...clients],
+    host: { ...host, clients },
+    pairs: [...own, ...ofClients],
     missingFiles: findMissingFiles(host),
     revocationLists: readRevocationLists(host),
     changedCaFiles,

@@ -58,6 +58,8 @@ export interface ProbeFailure {
   lacksTls?: boolean;
   /** The address from which this host has called. Set only if the server has completed the handshake, and sent no alert. */
   sourceAddress?: string | undefined;
+  /** The certificate of a server that has rejected ours. */
+  certificate?: X509Certificate | undefined;
 }
 
 /** The syncs of one file since the start of etcd. */
@@ -132,6 +134,7 @@ async function askOnce(
     ca: authorities?.certificates.map(String),
     rejectUnauthorized: false,
   };
+  let certificate: X509Certificate | undefined;
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const sent = address.isSecure
       ? requestHttps({ ...options, ...tls }, resolve)
@@ -140,21 +143,23 @@ async function askOnce(
     let isResolving = host !== '' && isIP(host) === 0;
     sent.on('socket', (socket) => {
       socket.once('lookup', () => (isResolving = false));
-      socket.once('secureConnect', () => (sourceAddress = socket.localAddress));
+      socket.once('secureConnect', () => {
+        const raw = (socket as TLSSocket).getPeerCertificate()?.raw;
+        certificate = raw && new X509Certificate(raw);
+        sourceAddress = socket.localAddress;
+      });
     });
     sent.on('error', (error) =>
       reject(
         Object.assign(
           error,
-          { sourceAddress },
+          { sourceAddress, certificate },
           isResolving && deadline.signal.aborted && { code: 'EAI_AGAIN' },
         ),
       ),
     );
     sent.end(question.body);
   });
-  const raw = response.socket instanceof TLSSocket ? response.socket.getPeerCertificate().raw : undefined;
-  const certificate = raw && new X509Certificate(raw);
   const distrust =
     authorities && response.socket instanceof TLSSocket
       ? distrustOf(response.socket, { host, authorities: authorities.certificates })
@@ -171,17 +176,18 @@ function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServe
   return isTrusted ? undefined : String(socket.authorizationError);
 }
 
-type RequestError = NodeJS.ErrnoException & { reason?: string; address?: string; sourceAddress?: string };
+type RequestError = NodeJS.ErrnoException &
+  Pick<ProbeFailure, 'sourceAddress' | 'certificate'> & { reason?: string; address?: string };
 
 function failureOf(
-  { code = '', reason: words = '', address, sourceAddress }: RequestError,
+  { code = '', reason: words = '', address, sourceAddress, certificate }: RequestError,
   pair: PairFile | undefined,
 ): ProbeFailure {
   // OpenSSL has several codes for each alert, but the same words.
   const alert = /alert (.+)/.exec(words)?.[1];
   if (alert) {
     const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert);
-    return { kind: 'rejected', reason: `TLS alert ${alert}`, isAboutCertificate };
+    return { kind: 'rejected', reason: `TLS alert ${alert}`, isAboutCertificate, certificate };
   }
   const lacksTls = code === 'EPROTO';
   const text = REASONS[code] ?? (lacksTls ? 'the TLS handshake fails' : 'it closes the connection');

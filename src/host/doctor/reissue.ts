@@ -1,4 +1,5 @@
 /** Determines the names that the certificates of a host need, and builds the steps that issue them again. */
+import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { basename, dirname, join, relative } from 'node:path';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
@@ -11,7 +12,15 @@ import { hasPeers, knownMembersOf, ownIdOf, ownNameOf } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { isUnspecified } from './machine.ts';
 import { urlsOf } from './peers.ts';
-import { type RemedyStep, restartSteps, settingsPlace, startSteps, step } from './remedies.ts';
+import type { PeerAnswer } from './probes.ts';
+import {
+  type RemedyStep,
+  restartSteps,
+  settingsPlace,
+  startSteps,
+  step,
+  underCondition,
+} from './remedies.ts';
 
 const LOOPBACK_NAMES = ['localhost', '127.0.0.1', '0:0:0:0:0:0:0:1'];
 const SKIP_FLAGS = [
@@ -128,20 +137,37 @@ function kubeadmConfigOf(facts: HostFacts, pair: PairFile): string {
 export const copySourceOf = (facts: HostFacts): string =>
   hasPeers(facts) ? 'another member' : 'a backup of this host, or from a client';
 
-/**
- * Returns the step for a CA file that has signed no known certificate, and that has no key on this host. That file has
- * then changed, and not the certificates.
- */
+export const hasSigned = (
+  { publicKey }: X509Certificate,
+  certificates: readonly X509Certificate[],
+): boolean => certificates.some((one) => one.verify(publicKey));
+
+const ownCertificatesOf = ({ pairs }: HostFacts): X509Certificate[] =>
+  pairs.flatMap(({ certificates }) => certificates);
+
+const certificatesIn = (answers: readonly PeerAnswer[]): X509Certificate[] =>
+  answers.flatMap(({ certificate, failure }) => certificate ?? failure?.certificate ?? []);
+
+/** Returns whether a CA file has signed no certificate of this host or its peers. That file has then changed, and not they. */
+export function isUnusedCaFile(facts: HostFacts, { certificates, isHidden }: CertificateFile): boolean {
+  const known = [...ownCertificatesOf(facts), ...certificatesIn([...facts.peers, ...facts.guessed])];
+  return !isHidden && known.length > 0 && !certificates.some((one) => hasSigned(one, known));
+}
+
+/** Returns the step for an unused CA file, unless kubeadm has a key for it. */
 export function putBackCaStep(facts: HostFacts, file: CertificateFile | undefined): RemedyStep | undefined {
-  const own = facts.pairs.flatMap(({ certificates }) => certificates);
-  const ofPeers = facts.peers.flatMap(({ certificate, metrics }) => [certificate, metrics?.certificate]);
-  const hasSigned = file?.certificates.some(({ publicKey }) =>
-    [...own, ...ofPeers].some((one) => one?.verify(publicKey)),
-  );
-  if (!file || file.isHidden || hasSigned || facts.hasCaKey || own.length === 0) return undefined;
+  if (!file || facts.signingCa || !isUnusedCaFile(facts, file)) return undefined;
   return step(
     `${file.path} has signed no certificate of this host, so it is probably the wrong file. Copy the right one from ${copySourceOf(facts)}, and keep every key. Only if the CA has changed on purpose, issue all certificates from the new one.`,
   );
+}
+
+/** Returns whether the pairs would move to a CA that their peers or clients may not trust, as during a rotation. */
+function changesCa(facts: HostFacts, pairs: readonly PairFile[]): boolean {
+  const { signingCa } = facts;
+  if (!signingCa || pairs.every(({ certificates }) => hasSigned(signingCa, certificates))) return false;
+  const inUse = [certificatesIn(facts.peers), ownCertificatesOf(facts)].find(({ length }) => length > 0);
+  return inUse !== undefined && !hasSigned(signingCa, [...inUse, ...certificatesIn(facts.guessed)]);
 }
 
 /** Returns the steps that issue the pairs again. `renew` keeps the names of a certificate, and `create` takes them from the host. */
@@ -201,17 +227,22 @@ export function issueSteps(
   const api = unique.some(({ role }) => role === 'API server')
     ? [step('If the API server still fails, restart it.')]
     : [];
-  const external = facts.hasCaKey
+  const external = facts.signingCa
     ? []
     : [
         step(
           `This host lacks a ca.key that fits the ca.crt of etcd, which kubeadm needs. Copy it from ${hasPeers(facts) ? 'another member' : 'a backup of this host'}, and keep any present ca.key under another name. If the CA is external, issue the files there instead.`,
         ),
       ];
-  return [
+  const steps = [
     ...external,
     step('Issue the certificates again. A running etcd loads them by itself', ...commands),
     ...restart,
     ...api,
   ];
+  if (!changesCa(facts, unique)) return steps;
+  return underCondition(
+    `kubeadm would sign with ca.key, which has not signed the certificates in use. If that CA is wrong, copy ca.crt and ca.key from ${hasPeers(facts) ? 'another member' : 'a backup of this host'} instead. Go on only if every member and API server has it, and has restarted since.`,
+    steps,
+  );
 }

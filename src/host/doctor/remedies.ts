@@ -185,7 +185,7 @@ export function guardStop({ host }: HostFacts, steps: RemedyStep[], condition: s
 export function guardQuorum(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
   if (!hasBareQuorum(facts) || ownRevisionOf(facts) <= EMPTY_STORE_REVISION) return steps;
   const condition =
-    'The cluster has no quorum without this member. First repair or add another member, and check again. Go on only to accept an outage.';
+    'The other members that answer here are not a quorum without this one. If one is down, repair it first, and check again. Go on only to accept an outage.';
   return guardStop(facts, steps, condition);
 }
 
@@ -206,11 +206,11 @@ export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
 /** Returns the steps that make etcd try again. A service that has failed too often, and the kubelet, wait otherwise. */
 export function restartSteps(facts: HostFacts): RemedyStep[] {
   const { service, kind } = facts.host;
+  if (service && !facts.isStartDeferred && !wouldFoundCluster(facts))
+    return [step('Start etcd again', ...service.stop, ...service.start)];
   // The kubelet would start it by itself.
-  if (kind === 'kubeadm' && !facts.isStartDeferred && wouldFoundCluster(facts))
-    return [...stopSteps(facts), ...startSteps(facts)];
-  if (!service || facts.isStartDeferred || wouldFoundCluster(facts)) return startSteps(facts);
-  return [step('Start etcd again', ...service.stop, ...service.start)];
+  const needsStop = facts.isRunning || (kind === 'kubeadm' && !facts.isStartDeferred);
+  return [...(needsStop ? stopSteps(facts) : []), ...startSteps(facts)];
 }
 
 /** Returns the place where the operator changes a setting. */

@@ -1,12 +1,10 @@
 /** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, readFileSync, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
+import { accessSync, constants, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { isDirectory, isFile, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
-import { ToolError } from '../../errors.ts';
-import { readRevokedSerials } from '../../format/tls/revocation.ts';
+import { isDirectory, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
-import { listensWithTls, type PairFile } from '../certificates.ts';
+import { listensWithTls, type PairFile, readRevocationList, type RevocationList } from '../certificates.ts';
 import {
   dataDirOf,
   etcdDataDirOf,
@@ -30,7 +28,6 @@ const EXT4_MAGIC = 0xef53;
 const EXT4_KEPT = { share: 0.025, blocksMax: 4096 };
 /** Newer kernels leave a failed ext4 at `rw`, and add one of the last two. */
 const FAILURE_OPTIONS = ['ro', 'emergency_ro', 'shutdown'];
-const DER_SEQUENCE = 0x30;
 const STAT_BLOCK_BYTES = 512;
 const BITS = { r: 4, w: 2, x: 1 } as const;
 type Permission = keyof typeof BITS;
@@ -168,34 +165,9 @@ function revocationListsOf(host: Host): string[] {
     .flatMap((side) => settingPath(host, `${side}-crl-file`) ?? []);
 }
 
-export interface RevocationList {
-  path: string;
-  format: 'DER' | 'PEM' | undefined;
-  /** Serial numbers, as `serialOf` writes them. Empty if the list does not parse. */
-  serials: ReadonlySet<string>;
-}
-
-function serialsIn(der: Uint8Array): Set<string> {
-  try {
-    return readRevokedSerials(der);
-  } catch (error) {
-    if (error instanceof ToolError) return new Set();
-    throw error;
-  }
-}
-
 /** Returns the readable revocation lists. etcd reads them at each connection. */
 export function readRevocationLists(host: Host): RevocationList[] {
-  const paths = [...new Set(revocationListsOf(host))];
-  return paths
-    .filter((path) => isFile(path) && accessError(path, constants.R_OK) === undefined)
-    .map((path) => {
-      const bytes = readFileSync(path);
-      if (bytes[0] === DER_SEQUENCE) return { path, format: 'DER', serials: serialsIn(bytes) };
-      const body = /-----BEGIN X509 CRL-*([^-]*)/.exec(bytes.toString('latin1'))?.[1];
-      const format = body === undefined ? undefined : 'PEM';
-      return { path, format, serials: serialsIn(Buffer.from(body ?? '', 'base64')) };
-    });
+  return [...new Set(revocationListsOf(host))].flatMap((path) => readRevocationList(path) ?? []);
 }
 
 /** Returns the revocation lists and the keys for tokens that the settings name, and that do not exist. */

@@ -26,7 +26,7 @@ const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
     `Copy ${files} from ${copySourceOf(facts)}. If the path is wrong, correct it in ${settingsPlace(facts.host)} instead.`,
   );
 
-const NO_NEW_CA = 'Do not create a new CA: the other members would reject this one.';
+const NO_NEW_CA = 'Do not create a new CA: the peers and the clients trust only the old one.';
 
 /** Returns a sentence for each side that listens with TLS, and has neither a key pair nor `auto-tls`. */
 function unsetPairs({ host: { settings } }: HostFacts): string[] {

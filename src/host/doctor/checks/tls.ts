@@ -6,23 +6,36 @@ import {
   hasWeakSignature,
 } from '../../../format/tls/extensions.ts';
 import { isForHost } from '../../../format/tls/names.ts';
-import { serialOf } from '../../../format/tls/revocation.ts';
 import {
   type CertificateFile,
   chainTo,
   isForClients,
   isForServers,
+  isRevokedIn,
   isValidAt,
   type PairFile,
 } from '../../certificates.ts';
-import { settingPath } from '../../host.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { clustersOf, hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Peer } from '../peers.ts';
-import { calledHostsOf, findUnlistedSources, isOfKubeadm, issueSteps, putBackCaStep } from '../reissue.ts';
-import { type RemedyStep, restartSteps, settingsPlace, step, underCondition } from '../remedies.ts';
+import {
+  calledHostsOf,
+  findUnlistedSources,
+  hasSigned,
+  issueSteps,
+  isUnusedCaFile,
+  putBackCaStep,
+} from '../reissue.ts';
+import {
+  remainingStep,
+  type RemedyStep,
+  restartSteps,
+  settingsPlace,
+  step,
+  underCondition,
+} from '../remedies.ts';
 import { type CheckResult, type HostCheck, type HostFault, notChecked } from './check.ts';
 import { checkExpiry, checkTlsFiles, isOfPeers } from './tls-files.ts';
 
@@ -35,8 +48,8 @@ interface Mismatch {
   isRejection?: boolean;
   /** A CA file that does not fit. */
   caFile?: CertificateFile | undefined;
-  /** Whether the fault concerns only a URL that does not answer. */
-  isUnreached?: boolean;
+  /** Whether the fault concerns only a URL that does not answer, or the pair of the operator. */
+  isHarmless?: boolean;
   isRevoked?: boolean;
 }
 
@@ -57,7 +70,7 @@ function wrongNames(facts: HostFacts): Mismatch[] {
     const lacking = calledHostsOf(facts, pair).filter((host) => leaf && !isForHost(leaf, host));
     return lacking.map((host) => ({
       pair,
-      isUnreached: pair.role === 'server' && isSpareHost(facts, host),
+      isHarmless: pair.role === 'server' && isSpareHost(facts, host),
       text: `${pair.path} is for ${leaf!.subjectAltName ?? 'no name'}, but ${pair.role === 'peer' ? 'its peers' : 'its clients'} call ${host}`,
     }));
   });
@@ -75,19 +88,26 @@ function wrongUsages(facts: HostFacts): Mismatch[] {
   });
 }
 
+/** Returns the pair for operators in the files of the host. One from the caller may be meant for another cluster. */
+function operatorPairOf({ host, pairs }: HostFacts): PairFile | undefined {
+  const files = host.clients.find(({ isApiServer, isGiven }) => !isApiServer && !isGiven);
+  return pairs.find(({ role, path }) => role === 'operator' && path === files?.certFile);
+}
+
 /** Only the lists of this host are known. The peers probably have the same one if they drop its calls. */
-function revokedPairs({ host, pairs, peers, revocationLists }: HostFacts): Mismatch[] {
+function revokedPairs(facts: HostFacts): Mismatch[] {
+  const { pairs, peers } = facts;
+  const [server, outgoing] = [pairs.find(({ role }) => role === 'server'), pairs.findLast(isOfPeers)];
   const isDropped = peers.some(({ failure }) => failure?.sourceAddress !== undefined);
   const callers = [
-    [pairs.find(({ role }) => role === 'API server'), 'client-crl-file'],
-    [isDropped ? pairs.findLast(isOfPeers) : undefined, 'peer-crl-file'],
+    [pairs.find(({ role }) => role === 'API server'), server?.revocations],
+    [operatorPairOf(facts), server?.revocations],
+    [isDropped ? outgoing : undefined, outgoing?.revocations],
   ] as const;
-  return callers.flatMap(([pair, flag]) => {
-    const list = revocationLists.find(({ path }) => path === settingPath(host, flag));
-    const isRevoked = pair?.certificates.some(({ serialNumber }) =>
-      list?.serials.has(serialOf(serialNumber)),
-    );
-    return isRevoked ? { pair: pair!, isRevoked, text: `${pair!.path} is revoked in ${list!.path}` } : [];
+  return callers.flatMap(([pair, list]) => {
+    if (!pair || !isRevokedIn(list, pair)) return [];
+    const text = `${pair.path} is revoked in ${list!.path}`;
+    return { pair, text, isRevoked: true, isHarmless: pair.role === 'operator' };
   });
 }
 
@@ -137,6 +157,10 @@ function wrongIssuers(facts: HostFacts): Mismatch[] {
   const ofClients = [
     ...unsigned(server, api ?? pairs.find(({ role }) => role === 'operator')),
     ...unsigned(api, server),
+    ...unsigned(operatorPairOf(facts), server).map((one) => ({
+      ...one,
+      isHarmless: !isUnusedCaFile(facts, one.caFile!),
+    })),
   ];
   if (!outgoing?.pem || !hasPeers(facts)) return ofClients;
   // During a rotation of the CA, only the peers know which certificates count.
@@ -193,22 +217,18 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
       step(
         lacksIssuer
           ? `Append the intermediate CA ${commonNameOf(top)} from ${authorities!.path} to ${path}. etcd sends only that file to its peers.`
-          : 'The peer certificate fits the CA of this host. If another member has a different CA, copy that one here, and check again. Otherwise check peer-cert-allowed-cn there.',
+          : 'The peer certificate fits the CA of this host. If another member has a different CA, copy that one here, and check again. Otherwise run etcdkit doctor there: it may still use an old CA, or have peer-cert-allowed-cn.',
       ),
     ];
   }
-  // No program uses the pair of the operator, but the runbooks do.
-  const stale = facts.pairs.filter(
-    (pair) =>
-      pair.role === 'operator' &&
-      isOfKubeadm(pair) &&
-      pair.pem &&
-      pair.authorities &&
-      !chainTo(pair.certificates, pair.authorities.certificates, facts.nowMs),
+  const steps = issueSteps(
+    facts,
+    found.map(({ pair }) => pair),
+    'create',
   );
-  const steps = issueSteps(facts, [...found.map(({ pair }) => pair), ...stale], 'create');
   const isCaConfirmed = !hasPeers(facts) || clustersOf(facts).length > 0;
-  if (isCaConfirmed || !caFile) return steps;
+  const isConditional = steps.some(({ conditionalCommands }) => conditionalCommands);
+  if (isCaConfirmed || !caFile || isConditional) return steps;
   return underCondition(
     'The CA file may be the wrong one: no other member has confirmed it. Compare it with that of another member, and go on only if they are equal.',
     steps,
@@ -335,22 +355,41 @@ export const checkLoadedPairs: HostCheck = (facts) => {
   };
 };
 
+/** Returns whether the peers that reject this host have certificates from the CA of its own peer certificate. */
+function sharesCaWithObjectors({ pairs, peers, nowMs }: HostFacts): boolean {
+  const { certificates = [], authorities } = pairs.findLast(isOfPeers) ?? {};
+  const issuer = chainTo(certificates, authorities?.certificates ?? [], nowMs)?.[1];
+  const theirs = peers.flatMap(({ failure }) => failure?.certificate ?? []);
+  return issuer !== undefined && theirs.length > 0 && theirs.every((one) => hasSigned(issuer, [one]));
+}
+
 export const checkLoadedAuthorities: HostCheck = (facts) => {
-  const changed = facts.loaded?.changedCaFiles ?? [];
+  const { own, pairs, loaded } = facts;
+  const changed = loaded?.changedCaFiles ?? [];
+  const hasClientPair = pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
   const rejectsClients =
-    facts.own.clientFailures?.some(({ isAboutCertificate }) => isAboutCertificate) &&
-    facts.pairs.some(({ role, pem }) => pem && (role === 'API server' || role === 'operator'));
-  if (changed.length === 0 || !(isShutOut(facts) || rejectsClients)) return undefined;
+    hasClientPair && [own.failure, ...(own.clientFailures ?? [])].some((one) => one?.isAboutCertificate);
+  const isEverywhere = own.peer?.failure?.isAboutCertificate === true && sharesCaWithObjectors(facts);
+  if (changed.length === 0 || !(isShutOut(facts) || rejectsClients || isEverywhere)) return undefined;
   return {
     summary: 'etcd probably still uses its old CA',
     proof: [
       ...changed.map((path) => `${path} has changed since etcd started, and etcd reads it only then`),
-      rejectsClients
-        ? 'it rejects the certificate of a client'
-        : 'it has no leader, although the others have one',
+      ...(rejectsClients ? ['it rejects the certificate of a client'] : []),
+      ...(isShutOut(facts) ? ['it has no leader, although the others have one'] : []),
+      ...(isEverywhere
+        ? ['the members have certificates from that CA, and reject the one of this host']
+        : []),
     ],
-    steps: restartSteps(facts),
-    avoid: 'Do not restart several members at once, or this one while another is down.',
+    steps: [
+      ...restartSteps(facts),
+      ...(isEverywhere
+        ? [step('Restart the other members too. The cluster pauses until most of them have the new CA.')]
+        : []),
+    ],
+    avoid: isEverywhere
+      ? 'Do not restore a backup or replace a member: the data is not the cause.'
+      : 'Do not restart several members at once, or this one while another is down.',
   };
 };
 
@@ -358,6 +397,8 @@ export const checkCertificateMatch: HostCheck = (facts) => {
   const found = [wrongNames, wrongUsages, wrongForGo, wrongIssuers, revokedPairs].flatMap((find) =>
     find(facts),
   );
+  const areFilesSound = found.every(({ isRejection }) => isRejection) && sharesCaWithObjectors(facts);
+  if (areFilesSound && checkLoadedAuthorities(facts)) return undefined;
   const answers = facts.peers.filter(({ members }) => members);
   const isUnknownIssuer = ({ distrust = '' }): boolean => /UNABLE_TO|SELF_SIGNED|SIGNATURE/.test(distrust);
   const authorities = facts.pairs.find(isOfPeers)?.authorities;
@@ -366,7 +407,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     answers.length > 0 &&
     answers.every(isUnknownIssuer) &&
     (answers.length > 1 || found.length > 0);
-  const isWarning = !hasWrongCa && found.every(({ isUnreached }) => isUnreached);
+  const isWarning = !hasWrongCa && found.every(({ isHarmless }) => isHarmless);
   if (isWarning) {
     const other = unsetCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
     if (other || found.length === 0) return other;
@@ -382,8 +423,10 @@ export const checkCertificateMatch: HostCheck = (facts) => {
           ),
         ]
       : [
-          step(`Copy ${path} from another member, and issue this member's certificates from that CA.`),
-          ...restartSteps(facts),
+          step(
+            `Copy ${path} from another member. If the certificates of this host do not fit it, the next check names them.`,
+          ),
+          remainingStep(facts),
         ];
   return {
     summary: hasWrongCa

@@ -201,9 +201,9 @@ export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
       isWarning: true,
     };
   // Without a client's pair, a rejection says nothing about the real clients.
-  const admitsOperators = settingText(host.settings, 'client-cert-allowed-hostname') === '';
+  const allowed = settingText(host.settings, 'client-cert-allowed-hostname');
   const hasClientPair = pairs.some(
-    ({ role, pem }) => pem && (role === 'API server' || (role === 'operator' && admitsOperators)),
+    ({ role, pem }) => pem && (role === 'API server' || (role === 'operator' && allowed === '')),
   );
   const failures = (own.clientFailures ?? []).filter(
     ({ kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls,
@@ -219,7 +219,12 @@ export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
     );
   return {
     summary: 'clients cannot use an advertised URL of this member',
-    proof: failures.map(({ url, reason }) => `${url}: ${reason}`),
+    proof: [
+      ...failures.map(({ url, reason }) => `${url}: ${reason}`),
+      ...(allowed && failures.some(({ isAboutCertificate }) => isAboutCertificate)
+        ? [`client-cert-allowed-hostname admits only certificates for ${allowed}`]
+        : []),
+    ],
     steps: [
       step(
         `Compare advertise-client-urls with listen-client-urls and the rules for client certificates, in ${settingsPlace(host)}.`,

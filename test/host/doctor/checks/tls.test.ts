@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { doctorText } from '../../../../src/cli/commands/doctor-printer.ts';
+import { hostConnectionOf } from '../../../../src/host/certificates.ts';
+import { findHost } from '../../../../src/host/find.ts';
 import { Authority, type Issued } from '../../../support/authority.ts';
-import { examine, idsOf, pod } from '../../../support/doctor-facts.ts';
-import { podManifest } from '../../../support/host-trees.ts';
+import { commandsOf, examine, idsOf, pod } from '../../../support/doctor-facts.ts';
+import { hostTree, podManifest } from '../../../support/host-trees.ts';
 
 const PKI = '/etc/kubernetes/pki/etcd';
 const CA_FILE = `${PKI}/ca.crt`;
@@ -73,4 +75,51 @@ test('names a revoked certificate of the API server', async (t) => {
   };
   assert.match(await proofsWith(api.serialNumber), /apiserver-etcd-client\.crt is revoked in \S+crl\.der/);
   assert.equal(await proofsWith('1234'), '');
+});
+
+test('moves certificates to a new CA only under a condition', async (t) => {
+  const [old, next] = [await Authority.create('etcd-ca', 999), await Authority.create('etcd-ca', 999)];
+  const [files] = await hostOf(old, { until: 10 });
+  const stepsWith = async (signer: Authority): Promise<string> => {
+    const authority = { [CA_FILE]: signer.cert + old.cert, [`${PKI}/ca.key`]: await signer.exportKey() };
+    return doctorText(await examine(t, { ...files, ...authority }));
+  };
+  assert.match(await stepsWith(next), /has\s+restarted\s+since/);
+  assert.doesNotMatch(await stepsWith(old), /has\s+restarted\s+since/);
+});
+
+test('warns of a revoked pair of the operator, and connects with another one', async (t) => {
+  const authority = await Authority.create('etcd-ca', 999);
+  const [host] = await hostOf(authority, { flags: [`--client-crl-file=${PKI}/crl.der`] });
+  const operator = await authority.issue({ until: 365 });
+  const list = await authority.revoke([operator.serialNumber]);
+  const files = { ...host, ...filesOf('healthcheck-client', operator), [`${PKI}/crl.der`]: list };
+  const { causes, warnings } = await examine(t, files);
+  assert.deepEqual(causes, []);
+  assert.ok(idsOf(warnings).includes('certificate-mismatch'));
+  const { certFile } = hostConnectionOf(findHost({ root: hostTree(t, files) }));
+  assert.match(certFile!, /apiserver-etcd-client/);
+});
+
+test('names a CA file for clients that fits no certificate of a host without an API server', async (t) => {
+  const authority = await Authority.create('etcd-ca', 999);
+  const [host] = await hostOf(authority, { flags: [`--trusted-ca-file=${PKI}/clients.crt`] });
+  const { causes } = await examine(t, {
+    ...host,
+    '/etc/kubernetes/manifests/kube-apiserver.yaml': '',
+    ...filesOf('healthcheck-client', await authority.issue({ until: 365 })),
+    [`${PKI}/clients.crt`]: (await Authority.create('other', 999)).cert,
+  });
+  assert.deepEqual(idsOf(causes), ['certificate-mismatch']);
+  assert.match(causes[0]!.steps[0]!.text, /clients\.crt has signed no certificate/);
+  assert.equal(commandsOf(causes[0]), '');
+});
+
+test('warns of a coming expiry beside an expired pair of the operator', async (t) => {
+  const authority = await Authority.create('etcd-ca', 999);
+  const [host] = await hostOf(authority, { until: 10 });
+  const operator = await authority.issue({ from: -2, until: -1 });
+  const { warnings } = await examine(t, { ...host, ...filesOf('healthcheck-client', operator) });
+  const ids = idsOf(warnings).filter((id) => id.startsWith('certificate'));
+  assert.deepEqual(ids, ['certificate-expired', 'certificate-expiring']);
 });

@@ -1,0 +1,21 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { guardQuorum, restartSteps } from '../../../src/host/doctor/remedies.ts';
+import { factsOf, MEMBERS, METRICS } from '../../support/doctor-facts.ts';
+
+test('restarts a member only under a condition if no peer has answered', async (t) => {
+  const isConditionalWith = async (members: typeof MEMBERS): Promise<boolean> => {
+    const own = { peer: { url: 'http://a:2380', clusterId: 7n, members }, metrics: METRICS };
+    const facts = await factsOf(t, { own, data: { wal: 'used', memberId: 1n, clusterId: 7n } });
+    return guardQuorum(facts, restartSteps(facts)).every(({ commands }) => commands.length === 0);
+  };
+  assert.equal(await isConditionalWith(MEMBERS), true);
+  assert.equal(await isConditionalWith(MEMBERS.slice(0, 1)), false);
+});
+
+test('stops a running etcd although a later remedy starts it', async (t) => {
+  const facts = await factsOf(t, { isStartDeferred: true });
+  const [stop, check] = restartSteps(facts);
+  assert.deepEqual(stop!.commands, facts.host.service!.stop);
+  assert.match(check!.commands[0]!, /^etcdkit doctor/);
+});
