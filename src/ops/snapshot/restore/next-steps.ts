@@ -190,8 +190,10 @@ function serviceSteps(
   const wantedWal = walDir ?? `${dataDir}/member/wal`;
   const isWalInPlace = restoredWal === wantedWal || isSameFile(own.walDir!, service.walDir ?? '');
   const moveWal = isWalInPlace ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
-  const chown =
-    service.owner === undefined ? [] : [`chown -RH ${service.owner} ${dataDir}${walDir ? ` ${walDir}` : ''}`];
+  // The data directory can also hold the files of other programs.
+  const trees = `${dataDir}/member${walDir ? ` ${walDir}` : ''}`;
+  const { owner } = service;
+  const chown = owner === undefined ? [] : [`chown ${owner} ${dataDir}`, `chown -RH ${owner} ${trees}`];
   // A host that keeps its old data would go on with the old cluster.
   const probes = members
     .filter((one) => one !== own && one.dataDir !== undefined && !isInPlace)

@@ -28,6 +28,10 @@ test('checks the directory of each other host first, and overwrites no member th
   assert.match(commandsFor({}), /^ssh b mkdir \/data\/member && scp /m);
 });
 
+test('gives the user of etcd no other files in its data directory', () => {
+  assert.deepEqual(commandsFor({ owner: 'etcd:' }).match(/^chown -R.*/gm), ['chown -RH etcd: /data/member']);
+});
+
 const OBSTACLES: Record<string, Partial<HostService>> = {
   'would force a new cluster': { forcedBy: '--force-new-cluster' },
   'has too small a quota': { quotaBytes: 99 },
