@@ -167,7 +167,10 @@ test('verifies the data directory together with the wal-dir of its host', { skip
 test('issues nothing from a CA that no peer has confirmed, except under a condition', { skip }, async (t) => {
   const { nodes } = await Site.start(t, 'kubeadm', '3.6');
   await Promise.all(nodes.map((node) => node.stop()));
-  nodes[0].write(`${PKI}/ca.crt`, (await Authority.create('etcd-ca', 99)).cert);
+  const authority = await Authority.create('etcd-ca', 99);
+  nodes[0].write(`${PKI}/ca.crt`, authority.cert);
+  assert.doesNotMatch(await printedOn(nodes[0]), /kubeadm init/);
+  nodes[0].write(`${PKI}/ca.key`, await authority.exportKey());
   const printed = await printedOn(nodes[0]);
   assert.match(printed, /# kubeadm init phase certs/);
   assert.doesNotMatch(printed, /^ +kubeadm/m);

@@ -137,8 +137,10 @@ export const hasNeverHadKeys = ({ data }: HostFacts): boolean =>
 /** Returns the name of this member in its settings. */
 export const ownNameOf = ({ host }: HostFacts): string => settingText(host.settings, 'name');
 
-/** Returns the only directory nearby with the data of this single member, if its own directory has none. */
+/** Returns the directory nearby with the data of this member, if its own directory has none. */
 export function misplacedDataDirOf(facts: HostFacts): string | undefined {
+  const own = clustersOf(facts).find((one) => one.own && hasStarted(one.own))?.own;
+  if (own && facts.data.wal !== 'used') return facts.siblingMembers.find(({ id }) => id === own.id)?.dataDir;
   const {
     data,
     peers,

@@ -84,6 +84,7 @@ import {
   findUncreatableLogs,
   findUnmounted,
   isWalParentClosed,
+  type PlannedMount,
   readDiskSpace,
   readFileTimes,
   readRevocationLists,
@@ -135,8 +136,8 @@ export interface HostFacts {
   /** Whether that user may not create a WAL at `wal-dir`. */
   isWalParentClosed: boolean;
   disks: DiskSpace[];
-  /** A mount point of the data that `/etc/fstab` lists, and on which nothing is mounted. */
-  unmounted: string | undefined;
+  /** A mount of the data that is missing. */
+  unmounted: PlannedMount | undefined;
   data: MemberSummary;
   /** Set if the data is that of another member. `data` then has no member id. */
   copiedFrom: Member | undefined;

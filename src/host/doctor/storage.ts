@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { isDirectory, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
+import { isDirectory, isFile, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import { listensWithTls, type PairFile, readRevocationList, type RevocationList } from '../certificates.ts';
 import {
@@ -16,13 +16,14 @@ import {
 } from '../host.ts';
 import { logFilesOf, logPathsOf } from '../log.ts';
 import { readProcessFile } from '../processes.ts';
-import { type Account, linkAt } from '../root.ts';
+import { type Account, linkAt, type Root } from '../root.ts';
 import { isSwitchedOn, settingList } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
 const SPARE_SEGMENT = '0.tmp';
 /** The directories in which kubeadm and the packages of etcd put the data directory. */
 const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
+const UNIT_DIRECTORY = '/etc/systemd/system';
 const EXT4_MAGIC = 0xef53;
 /** ext4 keeps 2 % of the device (fs/ext4/super.c). That is a larger share of the blocks that statfs reports. */
 const EXT4_KEPT = { share: 0.025, blocksMax: 4096 };
@@ -216,20 +217,49 @@ function accessError(path: string, mode: number): string | undefined {
   }
 }
 
-/** Returns the mount point in `/etc/fstab` that holds the data or the WAL, and is not mounted. */
-export function findUnmounted(host: Host): string | undefined {
+/** A mount that the host is set up to have. */
+export interface PlannedMount {
+  point: string;
+  /** The unit that mounts it. Undefined for a line of `/etc/fstab`. */
+  unit?: string;
+}
+
+const pointsIn = (table = ''): string[] =>
+  Array.from(table.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm), ([, point]) => point!);
+
+/** systemd names a mount unit after its point, with `-` for a slash (systemd.mount(5)). */
+function listPlannedMounts(root: Root): PlannedMount[] {
+  const enabled = root
+    .list(UNIT_DIRECTORY)
+    .filter((name) => /\.(?:wants|requires)$/.test(name))
+    .map((name) => join(UNIT_DIRECTORY, name))
+    .flatMap((folder) =>
+      root
+        .list(folder)
+        .filter((name) => /^\w.*\.mount$/.test(name) && isFile(root.resolve(join(folder, name)))),
+    );
+  const pointOf = (unit: string): string =>
+    `/${basename(unit, '.mount')}`
+      .replaceAll('-', '/')
+      .replaceAll(/\\x([\da-f]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
+  return [
+    ...pointsIn(readProcessFile(root.resolve('/etc/fstab'))).map((point) => ({ point })),
+    ...enabled.map((unit) => ({ point: pointOf(unit), unit })),
+  ];
+}
+
+/** Returns the planned mount that holds the data or the WAL, and is not mounted. */
+export function findUnmounted(host: Host): PlannedMount | undefined {
   const { root } = host;
   const table = readProcessFile('/proc/self/mounts');
   if (root.isForeign || table === undefined) return undefined;
-  const pointsIn = (text = ''): string[] =>
-    Array.from(text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm), ([, point]) => point!);
   const mounted = pointsIn(table);
-  return pointsIn(readProcessFile(root.resolve('/etc/fstab')))
-    .map((point) => root.resolve(point))
-    .filter((point) =>
+  return listPlannedMounts(root)
+    .map((one) => ({ ...one, point: root.resolve(one.point) }))
+    .filter(({ point }) =>
       [dataDirOf(host), hostWalDirOf(host)].some((path) => `${path}/`.startsWith(`${point}/`)),
     )
-    .find((point) => statIfVisible(point) && !mounted.includes(realPathOf(point)));
+    .find(({ point, unit }) => (unit ?? statIfVisible(point)) && !mounted.includes(realPathOf(point)));
 }
 
 export interface DiskSpace {

@@ -146,7 +146,7 @@ function stopCommandsOf(host: Host): string[] {
 /** Returns why the next start would not use what the steps put into the data directory. */
 function faultOf(host: Host): string | undefined {
   if (host.manifestFault?.kind === 'doubled') return 'the kubelet has several manifests of etcd';
-  const point = findUnmounted(host);
+  const point = findUnmounted(host)?.point;
   return point === undefined ? unmountedPaths(host, ['data-dir', 'wal-dir'])[0] : `${point} is not mounted`;
 }
 

@@ -7,6 +7,7 @@ import { diagnose, type Diagnosis, unexplainedErrorOf } from '../../../src/host/
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findBrokenLinks, findUnmounted } from '../../../src/host/doctor/storage.ts';
 import { findHost } from '../../../src/host/find.ts';
+import { dataDirOf } from '../../../src/host/host.ts';
 import { readRuns } from '../../../src/host/log.ts';
 import type { RevisionHash } from '../../../src/store/mvcc/hash.ts';
 import { Authority } from '../../support/authority.ts';
@@ -23,7 +24,7 @@ import {
   pod,
   unit,
 } from '../../support/doctor-facts.ts';
-import { hostTree } from '../../support/host-trees.ts';
+import { hostTree, podManifest } from '../../support/host-trees.ts';
 
 const DOWN = { machine: { ...MACHINE, pid: undefined }, isRunning: false, own: {} };
 const DENIAL = {
@@ -152,7 +153,7 @@ test('names a disk that is not mounted, and replaces no member', async (t) => {
   const fstab = '# /dev/a /var ext4\n/dev/b / ext4\n/dev/c /var/lib/etcd ext4 nofail\n';
   const root = hostTree(t, { ...pod(), 'etc/fstab': fstab, 'var/lib/etcd/.keep': '' });
   const unmounted = findUnmounted(findHost({ root }));
-  assert.equal(unmounted, join(root, 'var/lib/etcd'));
+  assert.equal(unmounted?.point, join(root, 'var/lib/etcd'));
   const { causes } = await diagnoseCluster(t, (peer) => peer, {
     ...DOWN,
     unmounted,
@@ -526,4 +527,25 @@ test('only warns of the missing name of a spare client URL that does not answer'
   assert.deepEqual(idsOf(diagnose(facts).causes), ['certificate-mismatch']);
   const clientFailures = [{ url, kind: 'silent', reason: '', isAboutCertificate: false } as const];
   assert.ok(idsOf(diagnose({ ...facts, own: { clientFailures } }).warnings).includes('certificate-mismatch'));
+});
+
+test('finds an enabled mount unit whose disk is not mounted', (t) => {
+  const name = String.raw`srv-etcd\x2ddata.mount`;
+  const manifest = podManifest({ args: ['--data-dir=/var/lib/etcd'], dataPath: '/srv/etcd-data' });
+  const unmountedWith = (folder: string): unknown => {
+    const root = hostTree(t, { [MANIFEST]: manifest, [`etc/systemd/system/${folder}${name}`]: '' });
+    return findUnmounted(findHost({ root }))?.unit;
+  };
+  assert.deepEqual([unmountedWith('local-fs.target.wants/'), unmountedWith('')], [name, undefined]);
+});
+
+test('does not open an empty data directory to etcd without a condition', async (t) => {
+  const host = findHost({ root: hostTree(t, pod()) });
+  const denials = [{ ...DENIAL, part: 'data', path: dataDirOf(host) } as const];
+  const empty = { ...DOWN, host, denials, data: { wal: 'absent', isDatabaseMissing: true } } as const;
+  const [cause] = diagnose(await factsOf(t, empty)).causes;
+  assert.equal(cause!.id, 'permissions');
+  assert.doesNotMatch(commandsOf(cause), /chown/);
+  const siblingMembers = [{ dataDir: '/old', id: 1n, names: ['default'] }];
+  assert.deepEqual(idsOf(diagnose(await factsOf(t, { ...empty, siblingMembers })).causes), ['data-wiped']);
 });

@@ -1,7 +1,7 @@
 /** Checks of permissions, addresses, ports, locks and disks. */
 import { join } from 'node:path';
 import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
 import { dataDirOf, hostWalDirOf, settingPath } from '../../host.ts';
@@ -50,20 +50,25 @@ export const withoutMachine = ({ host }: HostFacts): CheckResult =>
   notChecked(host.root.isForeign ? 'the files are those of another machine' : 'this system has no /proc');
 
 export const checkPermissions: HostCheck = (facts) => {
-  const { host, denials } = facts;
+  const { host, data } = facts;
+  // A directory that the settings name by mistake is left as it is.
+  const isMisplaced = data.wal === 'absent' && misplacedDataDirOf(facts) !== undefined;
+  const denials = facts.denials.filter(({ part }) => part !== 'data' || !isMisplaced);
   // With peers, the remedy for the lost data creates the directory.
   const isAlone = clustersOf(facts).length === 0 && !hasMemberOnPorts(facts.machine);
-  if (denials.length === 0 && facts.uncreatable.length > 0 && isAlone && !misplacedDataDirOf(facts))
+  // The denial is all that keeps etcd from beginning empty, also after a reboot.
+  const unlessElsewhere = (steps: RemedyStep[]): RemedyStep[] =>
+    underCondition(
+      `${hostWalDirOf(host)} has no WAL. If the data lies elsewhere or on a disk that is not mounted, correct that. Go on only if this member has no data.`,
+      steps,
+    );
+  if (denials.length === 0 && facts.uncreatable.length > 0 && isAlone && !isMisplaced)
     return {
       summary: 'the user of etcd may not create its directory',
       proof: facts.uncreatable.map(
         (path) => `${path} does not exist, and user ${host.account!.uid} cannot write to its parent`,
       ),
-      steps: [
-        step(`If the data lies elsewhere or on a disk that is not mounted, correct that instead.`),
-        ...createSteps(facts),
-        ...restartSteps(facts),
-      ],
+      steps: unlessElsewhere([...createSteps(facts), ...restartSteps(facts)]),
       avoid: 'Do not make the parent directory writable for all users.',
     };
   if (
@@ -105,6 +110,10 @@ export const checkPermissions: HostCheck = (facts) => {
     ...(top ? [`chown ${uid}:${gids[0]} ${top}`, `chmod u+rwx ${top}`] : []),
     ...(trees ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`] : []),
   ];
+  const steps = [
+    step('Give the files to that user', ...commands),
+    ...(facts.isRunning ? [] : restartSteps(facts)),
+  ];
   return {
     summary: 'the user of etcd may not use its files',
     proof: denials
@@ -113,10 +122,7 @@ export const checkPermissions: HostCheck = (facts) => {
         ({ path, permission, owner }) =>
           `user ${uid} cannot ${VERBS[permission]} ${path}, which belongs to ${owner}`,
       ),
-    steps: [
-      step('Give the files to that user', ...commands),
-      ...(facts.isRunning ? [] : restartSteps(facts)),
-    ],
+    steps: top && isAlone && data.wal === 'absent' ? unlessElsewhere(steps) : steps,
     avoid: 'Do not use mode 777: the files hold all secrets of the cluster.',
     // etcd reads a key pair at each connection.
     isCurrent:
@@ -255,18 +261,19 @@ const NO_WAL_REMOVAL =
 export const checkMount: HostCheck = (facts) => {
   const { unmounted, data, host } = facts;
   if (unmounted === undefined) return undefined;
+  const { point, unit } = unmounted;
   const steps = [
     ...stopSteps(facts),
     step(
-      'Mount it. If the disk is lost for good, remove its line from /etc/fstab instead',
-      `mount ${pathArgument(unmounted)}`,
+      `Mount it. If the disk is lost for good, ${unit ? 'disable that unit' : 'remove its line from /etc/fstab'} instead`,
+      unit ? `systemctl start ${argument(unit)}` : `mount ${pathArgument(point)}`,
     ),
     step('Check again before you start etcd', doctorCommand(facts)),
   ];
   const loss = `The mount would hide the writes in ${dataDirOf(host)}. Go on only if the disk has the right data.`;
   return {
     summary: 'the disk of etcd is not mounted',
-    proof: [`/etc/fstab lists ${unmounted}, but nothing is mounted there`],
+    proof: [`${unit ?? '/etc/fstab'} lists ${point}, but nothing is mounted there`],
     steps: data.hasKeyWrites ? underCondition(loss, steps) : steps,
     avoid: 'Do not replace the member or restore a backup before you have looked at that disk.',
     isWarning: data.hasKeyWrites === true,

@@ -305,9 +305,7 @@ export const checkWipedData: HostCheck = (facts) => {
   if (hasMemberOnPorts(facts.machine) || isJoining(facts)) return undefined;
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
   const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
-  const newerSibling = cluster
-    ? facts.siblingMembers.find(({ id }) => id === cluster.own!.id)?.dataDir
-    : misplacedDataDirOf(facts);
+  const newerSibling = misplacedDataDirOf(facts);
   if (newerSibling !== undefined)
     return {
       summary: 'the settings name another directory than the one with the data of this member',

@@ -236,6 +236,13 @@ export const checkDataVolume: HostCheck = (facts) => {
   };
 };
 
+/** Returns whether the running etcd has itself started with a fatal setting. At some, it neither serves nor exits. */
+function hasLoadedError({ loaded, own }: HostFacts): boolean {
+  const version = knownVersion(own.metrics?.release ?? '');
+  if (!loaded || !version || !isSupportedVersion(version) || own.health?.isHealthy) return false;
+  return launchErrorsOf(loaded.host.settings, [version]).length > loaded.host.settings.errors.length;
+}
+
 export const checkSettings: HostCheck = (facts) => {
   const { host } = facts;
   const known = facts.version && knownVersion(formatMinor(facts.version));
@@ -287,7 +294,8 @@ export const checkSettings: HostCheck = (facts) => {
           step(`Edit ${settingsPlace(host)}${hints.length > 0 ? `: ${hints.join('; ')}` : ''}.`),
           step('Check again', doctorCommand(facts)),
         ],
-    avoid: 'Do not touch the data: etcd exits before it reads any.',
+    avoid: 'Do not touch the data: it is not the cause.',
+    isCurrent: hasLoadedError(facts),
   };
 };
 

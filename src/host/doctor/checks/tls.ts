@@ -258,6 +258,25 @@ function unsetCa(facts: HostFacts): CheckResult {
   );
 }
 
+/** Each cipher suite of TLS 1.2 works with one kind of key. The list does not apply to TLS 1.3. */
+function unfitSuites(facts: HostFacts): CheckResult {
+  const { host, pairs } = facts;
+  const suites = settingList(host.settings, 'cipher-suites');
+  if (suites.length === 0 || settingText(host.settings, 'tls-max-version') !== 'TLS1.2') return undefined;
+  const kindOf = ({ leaf }: PairFile): string =>
+    leaf!.publicKey.asymmetricKeyType === 'rsa' ? 'RSA' : 'ECDSA';
+  const unfit = pairs
+    .filter(({ role, pem }) => pem && (role === 'server' || (role === 'peer' && hasPeers(facts))))
+    .filter((pair) => !suites.some((name) => name.includes(`_${kindOf(pair)}_`)));
+  if (unfit.length === 0) return undefined;
+  return {
+    summary: 'no cipher suite fits the key of a certificate',
+    proof: unfit.map((pair) => `${pair.path} needs a suite with ${kindOf(pair)}, and cipher-suites has none`),
+    steps: [step(`Add such a suite to cipher-suites in ${settingsPlace(host)}, and restart etcd.`)],
+    avoid: NO_INSECURE,
+  };
+}
+
 function wrongSource(facts: HostFacts): CheckResult {
   const pair = facts.pairs.findLast(isOfPeers);
   const sources = pair?.pem ? findUnlistedSources(facts, pair) : [];
@@ -409,7 +428,7 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     (answers.length > 1 || found.length > 0);
   const isWarning = !hasWrongCa && found.every(({ isHarmless }) => isHarmless);
   if (isWarning) {
-    const other = unsetCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
+    const other = unfitSuites(facts) ?? unsetCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
     if (other || found.length === 0) return other;
   }
 

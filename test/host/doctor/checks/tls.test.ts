@@ -123,3 +123,18 @@ test('warns of a coming expiry beside an expired pair of the operator', async (t
   const ids = idsOf(warnings).filter((id) => id.startsWith('certificate'));
   assert.deepEqual(ids, ['certificate-expired', 'certificate-expiring']);
 });
+
+test('names cipher suites of TLS 1.2 that are for another kind of key', async (t) => {
+  const authority = await Authority.create('etcd-ca', 999);
+  const causesWith = async (kind: string, version: string): Promise<string[]> => {
+    const flags = [
+      `--cipher-suites=TLS_ECDHE_${kind}_WITH_AES_128_GCM_SHA256`,
+      `--tls-max-version=${version}`,
+    ];
+    const [files] = await hostOf(authority, { flags });
+    return idsOf((await examine(t, files)).causes);
+  };
+  assert.deepEqual(await causesWith('RSA', 'TLS1.2'), ['certificate-mismatch']);
+  assert.deepEqual(await causesWith('RSA', 'TLS1.3'), []);
+  assert.deepEqual(await causesWith('ECDSA', 'TLS1.2'), []);
+});
