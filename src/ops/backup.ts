@@ -53,7 +53,7 @@ import {
 import { packBackup } from './backup/packing.ts';
 import { streamBackup } from './snapshot/fetch.ts';
 
-/** No job runs this long, so an older part of a file is that of a killed job. */
+/** No job runs this long, so an older temporary file belongs to a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
 /** The compressed backup of an empty cluster is larger. */
 const STORED_BYTES_MIN = 256;
