@@ -106,3 +106,12 @@ test(
     assert.match(await printedOn(a), /member +\S+ of 1,/);
   },
 );
+
+test('names a setting with which etcd neither serves nor exits', { skip }, async (t) => {
+  const [a] = (await Site.start(t, 'kubeadm', '3.6')).nodes;
+  await a.stop('SIGTERM');
+  a.configure({ 'max-request-bytes': '10' });
+  a.start();
+  await a.untilLogged(/request is too large/);
+  assert.deepEqual((await examine(a)).causes, ['bad-setting']);
+});

@@ -144,7 +144,7 @@ async function askOnce(
     sent.on('socket', (socket) => {
       socket.once('lookup', () => (isResolving = false));
       socket.once('secureConnect', () => {
-        const raw = (socket as TLSSocket).getPeerCertificate()?.raw;
+        const raw = socket instanceof TLSSocket ? socket.getPeerCertificate()?.raw : undefined;
         certificate = raw && new X509Certificate(raw);
         sourceAddress = socket.localAddress;
       });

@@ -274,6 +274,7 @@ export const checkSettings: HostCheck = (facts) => {
     version && proof.length === unknownFlagsOf(host.settings, version).length
       ? changesFor(host, version)
       : undefined;
+  const isCurrent = hasLoadedError(facts);
   const hints = fatal?.flatMap(({ hint }) => hint ?? []) ?? [];
   const stored = parseVersion(facts.data.schema?.clusterVersion ?? '');
   const rollback =
@@ -292,10 +293,11 @@ export const checkSettings: HostCheck = (facts) => {
         changeSteps(facts, { text: `Use the flags of etcd ${version}`, changes }, startSteps(facts)))
       : [
           step(`Edit ${settingsPlace(host)}${hints.length > 0 ? `: ${hints.join('; ')}` : ''}.`),
+          ...(isCurrent ? [step('Restart etcd, which still runs with that setting.')] : []),
           step('Check again', doctorCommand(facts)),
         ],
     avoid: 'Do not touch the data: it is not the cause.',
-    isCurrent: hasLoadedError(facts),
+    isCurrent,
   };
 };
 
