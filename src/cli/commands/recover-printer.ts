@@ -89,6 +89,8 @@ function nextStep(
   const output = `-o ${pathArgument(freeName(report.paths[0]!))}`;
   if (lacksOnlyTail(report))
     return stepLines('To apply the last entries too', `${command} ${flagText('keep-tail')} ${output}`);
+  if (verdict === 'PARTIAL' && report.sources.length === 0)
+    return 'A restore would give an empty cluster. Add a backup, a WAL or another member to the inputs.\n';
   const goal =
     report.until === undefined
       ? 'To restore it'
