@@ -285,9 +285,9 @@ function runChecks(facts: HostFacts): Diagnosis {
   const hazards: Array<Pick<Cause, 'id' | 'summary'>> = [];
   const serves = facts.own.health?.isHealthy === true || facts.own.metrics?.hasLeader === true;
   for (const [id, effect, check, ...explainers] of CHECKS) {
-    // A warning hides only other warnings. One about a certificate has no consequence yet.
+    // A warning hides only other warnings. One about TLS does so only for files that etcd has not loaded, but the probes use.
     const hiding = warnings.filter((one) => !(CERTIFICATES as readonly string[]).includes(one.id));
-    const earlier = effect === 'warning' ? [...causes, ...hiding] : causes;
+    const earlier = effect === 'warning' ? [...causes, ...hiding, ...hazards] : causes;
     if (earlier.some((one) => (explainers as string[]).includes(one.id))) continue;
     // Every other cause makes a probe fail, which then stops etcd.
     if (id === 'killed' && causes.length > 0) continue;
