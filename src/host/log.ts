@@ -41,7 +41,9 @@ const UNIT_FAILURE =
 const UNIT_EXIT = /^\S+\.service: Main process exited/;
 const UNIT_TIMEOUT = /^\S+\.service: start operation timed out/i;
 const UNIT_END = /^\S+\.service: (?:Failed with result|Deactivated successfully|Succeeded)/;
-const FOREIGN_REQUEST = /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster/;
+/** A request in the member's own name comes from `doctor`. */
+const FOREIGN_REQUEST =
+  /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster(?!.*local-member-id": ?("\w+").*id-from": ?\1)/;
 /** A sound etcd also warns of the mode of its directory, and of its storage version. */
 const ERROR =
   /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version)).*"error":"|db file is flocked|level=error| E \| /;

@@ -127,3 +127,22 @@ test('advises a restart if all hosts have a new CA that no member has loaded', {
   await Promise.all(site.nodes.map((node) => node.untilLogged(/ready to serve client requests/)));
   assert.equal((await examine(site.nodes[0])).verdict, 'HEALTHY');
 });
+
+test('registers the URLs of two members that have swapped them', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, , c] = site.nodes;
+  await Promise.all([a.stop('SIGTERM'), c.stop('SIGTERM')]);
+  for (const [node, { peerUrl }] of [
+    [a, c],
+    [c, a],
+  ] as const) {
+    node.configure({ 'listen-peer-urls': peerUrl, 'initial-advertise-peer-urls': peerUrl });
+    node.start();
+  }
+  await Promise.all([a, c].map((node) => node.untilLogged(/ID mismatch/)));
+  for (const node of [a, c, a]) {
+    assert.deepEqual((await examine(node)).causes, ['peer-url-changed']);
+    await runAsPrinted(node, await printedOn(node));
+  }
+  await site.assertHealthy();
+});

@@ -115,3 +115,16 @@ test('names a setting with which etcd neither serves nor exits', { skip }, async
   await a.untilLogged(/request is too large/);
   assert.deepEqual((await examine(a)).causes, ['bad-setting']);
 });
+
+test('does not take its own request for that of another cluster', { skip }, async (t) => {
+  const [a, b, c] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  await a.restartAfter(() =>
+    a.configure({ 'listen-peer-urls': a.peerUrl.replace('127.0.0.1', 'localhost') }),
+  );
+  await assertNoAlarm(a);
+  await a.untilLogged(/failed to find remote peer/);
+  for (const node of [c, b]) await succeeded(a.etcdctl('member', 'remove', await node.memberId()));
+  await Promise.all([b.stop(), c.stop()]);
+  await a.untilServing();
+  await assertNoAlarm(a);
+});

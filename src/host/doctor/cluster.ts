@@ -291,8 +291,8 @@ export function urlOfNamesake(facts: HostFacts, { id, own }: ClusterView): strin
   const { machine, isRunning, registered, host } = facts;
   const mayBeThis = isRunning ? (facts.own.peer?.clusterId ?? id) === id : machine?.portHolders.length !== 0;
   const listened = settingList(host.settings, 'listen-peer-urls');
-  const isOther = ({ url, clusterId }: PeerAnswer): boolean =>
-    clusterId === id && own?.peerUrls.includes(url) === true && !listened.includes(url);
+  const isOther = ({ url, clusterId, isOtherMember }: PeerAnswer): boolean =>
+    clusterId === id && !isOtherMember && own?.peerUrls.includes(url) === true && !listened.includes(url);
   return mayBeThis ? undefined : registered.find(isOther)?.url;
 }
 

@@ -26,7 +26,7 @@ const VERSION = ['binary-too-old', 'binary-too-new'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const REPLACED = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'] as const;
 const TLS_FILES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
-const CERTIFICATES = [...TLS_FILES, 'volume-replaced', 'certificate-not-loaded'] as const;
+const CERTIFICATES = [...TLS_FILES, 'clock-skew', 'volume-replaced', 'certificate-not-loaded'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
 const SETUP = [
   'binary-too-old',
@@ -90,7 +90,8 @@ const CHECKS = [
   ['disk-read-only', 'start', machine.checkDisk],
   ['disk-full', 'start', machine.checkFullDisk],
   ['file-limit', 'cause', machine.checkOpenFiles],
-  ['certificate-expired', 'cause', tlsFiles.checkExpiry],
+  ['clock-skew', 'warning', tlsFiles.checkClocks],
+  ['certificate-expired', 'cause', tlsFiles.checkExpiry, 'clock-skew'],
   ['volume-replaced', 'cause', machine.checkVolumes, ...SETUP, 'tls-file', 'certificate-expired'],
   ['certificate-not-loaded', 'cause', tls.checkLoadedPairs, 'volume-replaced'],
   [
@@ -102,6 +103,7 @@ const CHECKS = [
     'bad-setting',
     'tls-file',
     'address-changed',
+    'clock-skew',
     'certificate-expired',
   ],
   ['peer-name-rejected', 'cause', tls.checkAllowedNames, ...CERTIFICATES],
@@ -215,8 +217,7 @@ const CHECKS = [
     'peer-name-rejected',
     'ca-not-loaded',
   ],
-  ['clock-skew', 'warning', membership.checkClocks],
-  ['certificate-expiring', 'warning', tlsFiles.checkComingExpiry, 'certificate-expired'],
+  ['certificate-expiring', 'warning', tlsFiles.checkComingExpiry, 'clock-skew', 'certificate-expired'],
   ['near-quota', 'warning', data.checkQuota, 'nospace'],
   ['low-disk', 'warning', machine.checkLowDisk, 'disk-full'],
   ['learner', 'warning', membership.checkLearner, ...REPLACED],

@@ -6,14 +6,14 @@ import type { MemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { dialUrlOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
-import { initialMembersOf } from '../settings/launch.ts';
+import { initialMembersOf, settingList } from '../settings/launch.ts';
 import {
   askClientPort,
   askDowngrade,
   askHash,
   askMetrics,
   askPeer,
-  askRemoval,
+  askRelation,
   askService,
   type HashPoint,
   type MemberMetrics,
@@ -67,7 +67,9 @@ export async function askPeers(
       .set(
         url,
         askPeer(url, access.peer).then((answer) =>
-          ownUrls.includes(url) ? answer : askFurther(answer, data, access),
+          ownUrls.includes(url)
+            ? askIdentity(answer, { host, data }, access.peer)
+            : askFurther(answer, data, access),
         ),
       )
       .get(url)!;
@@ -124,6 +126,19 @@ function atHostOf(peerUrl: string, clientUrl: string): string {
     : clientUrl;
 }
 
+/** Another member can have taken over the address. etcd logs a warning for the request, so a listen URL is not asked. */
+async function askIdentity(
+  answer: PeerAnswer,
+  { host, data }: Pick<Known, 'host' | 'data'>,
+  access: ProbeAccess,
+): Promise<PeerAnswer> {
+  const { url, members = [] } = answer;
+  const id = data.memberId ?? members.find(({ peerUrls }) => peerUrls.includes(url))?.id;
+  const isListened = settingList(host.settings, 'listen-peer-urls').includes(url);
+  if (isListened || members.length < 2 || members.every((one) => one.id !== id)) return answer;
+  return { ...answer, isOtherMember: (await askRelation(answer, id!, access)) === 'peer' };
+}
+
 async function askFurther(
   answer: PeerAnswer,
   { clusterId, memberId }: MemberSummary,
@@ -131,8 +146,8 @@ async function askFurther(
 ): Promise<Peer> {
   const member = answer.members?.find(({ peerUrls }) => peerUrls.includes(answer.url));
   const omitsOwn = answer.clusterId === clusterId && answer.members?.every(({ id }) => id !== memberId);
-  const [hasRemoved, ...all] = await Promise.all([
-    omitsOwn && memberId !== undefined ? askRemoval(answer, memberId, access.peer) : undefined,
+  const [relation, ...all] = await Promise.all([
+    omitsOwn && memberId !== undefined ? askRelation(answer, memberId, access.peer) : undefined,
     ...(member?.clientUrls ?? [])
       .map((url) => atHostOf(answer.url, url))
       .map(async (clientUrl) => ({
@@ -153,7 +168,7 @@ async function askFurther(
     member,
     metrics,
     hasRejectedClient,
-    hasRemoved,
+    hasRemoved: relation && relation !== 'peer' ? relation === 'removed' : undefined,
     isDowngrading,
     alarms: service?.alarms,
     stall: isStalled ? 'read' : undefined,

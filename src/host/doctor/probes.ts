@@ -230,6 +230,8 @@ export interface PeerAnswer {
   certificate?: X509Certificate | undefined;
   clusterId?: bigint | undefined;
   members?: Member[];
+  /** Set for a URL of this member at which another member of its cluster answers. */
+  isOtherMember?: boolean;
   /** The version on which its cluster has agreed, such as `3.6.0`. */
   clusterVersion?: string | undefined;
   /** The least time by which its clock is ahead of this one, or behind it if negative. */
@@ -269,17 +271,20 @@ export async function askPeer(url: string, access: ProbeAccess): Promise<PeerAns
 }
 
 /**
- * Returns whether a peer has recorded the removal of a member, or undefined if its answer does not show that. etcd
- * checks the sender of a raft stream before its receiver (rafthttp/http.go). The request names no receiver, so it opens no stream.
+ * Returns what a member id is to the process at a peer URL, or undefined if its answer does not show that. `unknown` also
+ * stands for its own id. etcd checks the sender of a raft stream before its receiver (rafthttp/http.go). The request names no
+ * receiver, so it opens no stream.
  */
-export async function askRemoval(
+export async function askRelation(
   { url, clusterId, clusterVersion = '' }: PeerAnswer,
   memberId: bigint,
   access: ProbeAccess,
-): Promise<boolean | undefined> {
+): Promise<'removed' | 'unknown' | 'peer' | undefined> {
   const headers = { 'x-etcd-cluster-id': formatId(clusterId!), 'x-server-version': clusterVersion };
   const { answer } = await ask(url, { path: `/raft/stream/message/${formatId(memberId)}`, headers }, access);
-  return answer?.status === 410 ? true : answer?.status === 404 ? false : undefined;
+  if (answer?.status === 410) return 'removed';
+  if (answer?.status === 404) return 'unknown';
+  return answer?.body.startsWith('to field mismatch') ? 'peer' : undefined;
 }
 
 /** Returns whether a peer reports a downgrade in progress. It needs a leader for that. */

@@ -569,16 +569,3 @@ export const checkLearner: HostCheck = (facts) => {
     isCurrent: isNeeded && facts.own.metrics?.hasLeader === true,
   };
 };
-
-export const checkClocks: HostCheck = ({ peers }) => {
-  const skewed = peers.filter(({ skewMs = 0 }) => Math.abs(skewMs) > 1000);
-  if (skewed.length === 0) return undefined;
-  return {
-    summary: 'the clocks of the members differ',
-    proof: skewed.map(
-      ({ url, skewMs }) =>
-        `the clock at ${url} is ${(Math.abs(skewMs!) / 1000).toFixed(1)} s ${skewMs! > 0 ? 'ahead of' : 'behind'} this one`,
-    ),
-    steps: [step('Check the time service on each host', 'timedatectl status')],
-  };
-};

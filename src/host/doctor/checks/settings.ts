@@ -18,7 +18,7 @@ import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { launchErrorsOf } from '../../settings/launch-errors.ts';
 import { judgeSettings, unknownFlagsOf } from '../../settings/version-check.ts';
-import { clusterToJoin, knownMembersOf, oldestVersionOf, ownClusterOf } from '../cluster.ts';
+import { clusterToJoin, hasPeers, knownMembersOf, oldestVersionOf, ownClusterOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
@@ -161,6 +161,14 @@ export const checkSkippedVersion: HostCheck = (facts) => {
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   const oldest = cluster && oldestVersionOf(cluster);
   if (!version || !oldest || version.minor <= oldest.minor + 1) return undefined;
+  const stored = facts.data.schema?.clusterVersion;
+  if (stored !== undefined && isNewer(stored, oldest))
+    return {
+      summary: `another member runs etcd ${formatMinor(oldest)}, which is too old for this cluster`,
+      proof: [`the cluster version in ${dataDirOf(host)} is ${stored}`],
+      steps: [step('Stop that member, and run etcdkit doctor on its host. Then check again here.')],
+      avoid: `Do not install etcd ${formatMinor(oldest)} here: it cannot read this data.`,
+    };
   return {
     summary: `etcd ${formatMinor(version)} is too new for its cluster`,
     proof: [
@@ -184,7 +192,9 @@ export const checkVersion: HostCheck = (facts) => {
   // A member without data must join the cluster that answers.
   const joined = data.wal === 'used' ? undefined : clusterToJoin(facts);
   const known = knownVersion(formatMinor(version));
-  const readsStorageVersion = !known || TRAITS[known].hasStorageVersion;
+  const isUnsupported = known !== undefined && !isSupportedVersion(known);
+  // etcd 3.4 ignores the storage version too, but no member with such data accepts it.
+  const readsStorageVersion = !known || isUnsupported || TRAITS[known].hasStorageVersion;
   const marks = {
     [`the storage version in ${dataDirOf(host)}`]: readsStorageVersion ? storageVersion : undefined,
     [`the cluster version in ${dataDirOf(host)}`]: downgrade?.isEnabled
@@ -207,7 +217,7 @@ export const checkVersion: HostCheck = (facts) => {
     ],
     avoid: `Do not ${joined ? 'add the member again yet' : 'delete the data'}: the old version cannot join a newer cluster.`,
     // etcd 3.4 does not read these marks. The full check shows whether it can start.
-    isWarning: !joined && known !== undefined && !isSupportedVersion(known) && !startObstacleOf(facts),
+    isWarning: !joined && isUnsupported && !startObstacleOf(facts) && !(storageVersion && hasPeers(facts)),
   };
 };
 

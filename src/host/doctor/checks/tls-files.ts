@@ -1,4 +1,4 @@
-/** Checks that the certificates and keys load, and that their dates are valid. */
+/** Checks that the certificates and keys load, and their dates against the clocks. */
 import type { X509Certificate } from 'node:crypto';
 import { plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
@@ -14,6 +14,8 @@ import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const WARNING_DAYS = 30;
+/** etcd logs a warning above this. */
+const SKEW_MS_MAX = 1000;
 
 export const isOfPeers = ({ role }: PairFile): boolean => role === 'peer' || role === 'peer client';
 
@@ -163,6 +165,8 @@ function datedCertificates({ pairs, nowMs }: HostFacts): Dated[] {
 
 const dateText = (date: string): string => `${new Date(date).toISOString().slice(0, 16)}Z`;
 
+const clockText = ({ nowMs }: HostFacts): string => dateText(new Date(nowMs).toISOString());
+
 const nameOf = ({ path, pair, isAuthority, certificate }: Dated): string =>
   isAuthority && path === pair.path
     ? `the CA ${certificate.subject.replaceAll('\n', ', ')} in ${path}`
@@ -185,6 +189,31 @@ function renewSteps(facts: HostFacts, found: readonly Dated[]): RemedyStep[] {
   ];
 }
 
+/** A wrong clock is a cause if it alone makes the certificates invalid. Issuing them again would spoil them. */
+export const checkClocks: HostCheck = (facts) => {
+  const { peers, nowMs } = facts;
+  const skewed = peers.filter(({ skewMs = 0 }) => Math.abs(skewMs) > SKEW_MS_MAX);
+  if (skewed.length === 0) return undefined;
+  const areValidAt = (timeMs: number): boolean =>
+    datedCertificates(facts).every((one) => isIdle(one.pair, facts) || isValidAt(one.certificate, timeMs));
+  const areValidForPeers = peers.every(({ skewMs, failure }) =>
+    skewMs === undefined ? !failure?.isAboutCertificate : areValidAt(nowMs + skewMs),
+  );
+  const isCurrent = !areValidAt(nowMs) && areValidForPeers;
+  return {
+    summary: 'the clocks of the members differ',
+    proof: [
+      ...skewed.map(
+        ({ url, skewMs }) =>
+          `the clock at ${url} is ${(Math.abs(skewMs!) / 1000).toFixed(1)} s ${skewMs! > 0 ? 'ahead of' : 'behind'} this one`,
+      ),
+      ...(isCurrent ? [`the certificates are valid by their time, but not at ${clockText(facts)}`] : []),
+    ],
+    steps: [step('Check the time service on each host', 'timedatectl status')],
+    ...(isCurrent && { isCurrent, avoid: 'Do not issue certificates: they would get the wrong dates.' }),
+  };
+};
+
 export const checkExpiry: HostCheck = (facts) => {
   const { nowMs } = facts;
   const invalid = datedCertificates(facts).filter(({ certificate }) => !isValidAt(certificate, nowMs));
@@ -194,11 +223,12 @@ export const checkExpiry: HostCheck = (facts) => {
     isEarly(one)
       ? `${nameOf(one)} is valid only from ${dateText(one.certificate.validFrom)}`
       : `${nameOf(one)} expired at ${dateText(one.certificate.validTo)}`;
-  const clock = step(`Check the clock first: it shows ${dateText(new Date(nowMs).toISOString())}.`);
+  const isClockConfirmed = facts.peers.some(({ skewMs = Infinity }) => Math.abs(skewMs) <= SKEW_MS_MAX);
+  const clock = isClockConfirmed ? [] : [step(`Check the clock first: it shows ${clockText(facts)}.`)];
   return {
     summary: invalid.every(isEarly) ? 'a certificate is not yet valid' : 'a certificate has expired',
     proof: [...new Set(invalid.map(lineOf))],
-    steps: [...(invalid.some(isEarly) ? [clock] : []), ...renewSteps(facts, invalid)],
+    steps: [...clock, ...renewSteps(facts, invalid)],
     avoid: NO_NEW_CA,
     isWarning: invalid.every(({ pair }) => isIdle(pair, facts)),
   };

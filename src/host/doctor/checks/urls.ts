@@ -8,7 +8,7 @@ import { dialUrlOf } from '../../certificates.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
 import type { ServeFlag } from '../../settings/flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
-import { endpointsOfOthers, knownMembersOf, ownClusterOf, ownIdOf } from '../cluster.ts';
+import { endpointsOfOthers, knownMembersOf, nameOfMember, ownClusterOf, ownIdOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { HEALTH_FLAGS, isUnspecified } from '../machine.ts';
 import {
@@ -71,9 +71,12 @@ function silenceAt({ own, registered, wasStalled }: HostFacts, url: string): str
   return failure?.kind === 'silent' && isListening && !wasStalled ? `${url}: ${failure.reason}` : undefined;
 }
 
+const isTakenOver = ({ registered }: HostFacts, url: string): boolean =>
+  registered.some((one) => one.url === url && one.isOtherMember);
+
 /** Returns whether the other members may reach this one at a URL. */
 function mayLeadHere(facts: HostFacts, url: string): boolean {
-  if (isLocalUrl(url) && spansHosts(facts)) return false;
+  if (isTakenOver(facts, url) || (isLocalUrl(url) && spansHosts(facts))) return false;
   // A proxy or NAT can lead from the URL to the listener.
   if (facts.registered.some((one) => one.url === url && one.members)) return true;
   const listeners = settingList(facts.host.settings, 'listen-peer-urls').filter((one) =>
@@ -114,6 +117,9 @@ export const checkPeerUrl: HostCheck = (facts) => {
     proof: [
       `the cluster has ${own.peerUrls.join(', ')} for this member`,
       `it listens on ${listened.join(', ')}`,
+      ...own.peerUrls
+        .filter((url) => isTakenOver(facts, url))
+        .map((url) => `another member answers at ${url}`),
       ...failures,
     ],
     steps: updateSteps(facts, own, wanted) ?? [
@@ -137,7 +143,25 @@ function updateSteps(facts: HostFacts, own: Member, url: string | undefined): Re
   const cluster = ownClusterOf(facts);
   const endpoints = cluster ? endpointsOfOthers(cluster) : [];
   if (url === undefined || (endpoints.length === 0 && !facts.own.metrics?.hasLeader)) return undefined;
-  const update = `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(url)}`;
+  const updateTo = (next: string): string =>
+    `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(next)}`;
+  const members = cluster?.members ?? knownMembersOf(facts);
+  const holder = members.find(({ id, peerUrls }) => id !== own.id && peerUrls.includes(url));
+  // etcd gives no URL to two members. After a swap, each waits for that of the other.
+  const release = own.peerUrls.some((one) => isTakenOver(facts, one))
+    ? [
+        ...loginSteps(facts),
+        step('Release the old URL. The new one is only a placeholder', updateTo(url.replace(/:\d+$/, ':1'))),
+      ]
+    : [];
+  if (holder)
+    return [
+      ...release,
+      step(
+        `The cluster still has ${url} for ${nameOfMember(holder)}. Run etcdkit doctor on that host to register its new URL, and then here again.`,
+      ),
+    ];
+  const update = updateTo(url);
   const condition = schemeCondition(facts, own, url);
   return [
     ...loginSteps(facts),

@@ -57,7 +57,7 @@ for (const [until, id] of [
       [CA_FILE]: (await Authority.create('kubernetes', 999)).cert,
     });
     assert.deepEqual(idsOf(report.causes), [id]);
-    assert.match(report.causes[0]!.steps[0]!.text, /ca\.crt has signed no certificate.*keep every key/);
+    assert.match(report.causes[0]!.steps.at(-1)!.text, /ca\.crt has signed no certificate.*keep every key/);
     assert.doesNotMatch(doctorText(report), /kubeadm (?:init|certs)/);
   });
 
