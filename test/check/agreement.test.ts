@@ -255,8 +255,7 @@ describe('reports a remaining entry with', () => {
       const member = await memberWithKeys(t);
       member.append(data, type);
       const report = await verify(await member.directory());
-      const notes = name.includes('removal') ? [/^note schema.membership: .* was removed/] : [];
-      assertLog(report, [...notes, /^fatal agreement.entry: etcd cannot apply entry 13: /]);
+      assertLog(report, [/^fatal agreement.entry: etcd cannot apply entry 13: /]);
       assert.ok(report.starts.every(({ obstacle }) => obstacle !== undefined));
     });
   }
