@@ -39,7 +39,11 @@ export class Root {
 
   /** Returns the path on this machine for an absolute path of the host. The result is its own resolution. */
   resolve(path: string): string {
-    if (this.path === '/') return resolve('/', path);
+    return this.path === '/' ? resolve('/', path) : this.follow(path);
+  }
+
+  /** Like {@link resolve}, but always replaces the links, also those to a missing target. */
+  follow(path: string): string {
     const pending = this.#partsOf(path);
     const parts: string[] = [];
     for (let linkCount = 0; pending.length > 0;) {

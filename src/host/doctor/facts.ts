@@ -78,6 +78,7 @@ import {
   type DiskSpace,
   type FileTimes,
   findBrokenLinks,
+  findDanglingLink,
   findDenials,
   findMissingFiles,
   findUncreatable,
@@ -138,6 +139,7 @@ export interface HostFacts {
   disks: DiskSpace[];
   /** A mount of the data that is missing. */
   unmounted: PlannedMount | undefined;
+  danglingLink: ReturnType<typeof findDanglingLink>;
   data: MemberSummary;
   /** Set if the data is that of another member. `data` then has no member id. */
   copiedFrom: Member | undefined;
@@ -319,6 +321,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     uncreatable: findUncreatable(host),
     uncreatableLogs: findUncreatableLogs(host),
     unmounted: findUnmounted(host),
+    danglingLink: findDanglingLink(host),
     isWalParentClosed: isWalParentClosed(host),
     disks: readDiskSpace(host),
     nested: findNested(host, data),

@@ -70,11 +70,15 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     host.kind === 'rke2' || tops.includes(dirname(path)) || path === dirname(path)
       ? []
       : [...parentsOf(dirname(path)), dirname(path)];
+  const used = [dataDir, walDir, ...files];
+  // A link leads through the directories above its target. The kubelet follows those of a volume.
+  const targets = view.mounts.length > 0 ? [] : used.map((path) => view.root.follow(path));
+  const ownDirectories = directories.flatMap((path) => [path, view.root.follow(path)]);
   const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [
     [
       'parent',
       ['x'],
-      [dataDir, walDir, ...files].flatMap(parentsOf).filter((path) => !directories.includes(path)),
+      [...used, ...targets].flatMap(parentsOf).filter((path) => !ownDirectories.includes(path)),
     ],
     ['data', ['r', 'w', 'x'], directories],
     ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
@@ -254,12 +258,20 @@ export function findUnmounted(host: Host): PlannedMount | undefined {
   const table = readProcessFile('/proc/self/mounts');
   if (root.isForeign || table === undefined) return undefined;
   const mounted = pointsIn(table);
+  const paths = [dataDirOf(host), hostWalDirOf(host)].map((path) => root.follow(path));
   return listPlannedMounts(root)
     .map((one) => ({ ...one, point: root.resolve(one.point) }))
-    .filter(({ point }) =>
-      [dataDirOf(host), hostWalDirOf(host)].some((path) => `${path}/`.startsWith(`${point}/`)),
-    )
+    .filter(({ point }) => paths.some((path) => `${path}/`.startsWith(`${root.follow(point)}/`)))
     .find(({ point, unit }) => (unit ?? statIfVisible(point)) && !mounted.includes(realPathOf(point)));
+}
+
+/** Returns a link on the way to the data or the WAL whose target is missing. etcd exits at it. */
+export function findDanglingLink(host: Host): { path: string; target: string } | undefined {
+  const isMissing = (path: string): boolean => accessError(path, constants.F_OK) === 'ENOENT';
+  const missingPartsOf = (path: string): string[] =>
+    isMissing(path) ? [...missingPartsOf(dirname(path)), path] : [];
+  const path = [dataDirOf(host), hostWalDirOf(host)].flatMap(missingPartsOf).find((one) => linkAt(one));
+  return path === undefined ? undefined : { path, target: host.root.follow(path) };
 }
 
 export interface DiskSpace {

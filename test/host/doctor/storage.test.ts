@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
-import { chmodSync } from 'node:fs';
+import { chmodSync, mkdirSync, realpathSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
-import { findDenials, findMountFailure, freeBlocksOfRoot } from '../../../src/host/doctor/storage.ts';
+import {
+  findDanglingLink,
+  findDenials,
+  findMountFailure,
+  freeBlocksOfRoot,
+} from '../../../src/host/doctor/storage.ts';
 import { findHost } from '../../../src/host/find.ts';
-import { factsOf, METRICS } from '../../support/doctor-facts.ts';
+import { Root } from '../../../src/host/root.ts';
+import { factsOf, METRICS, pod, unit } from '../../support/doctor-facts.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
 
 test('counts for root the reserved blocks of ext4, but not those of its metadata', () => {
@@ -53,4 +59,33 @@ test('ignores the directories above the mounts of RKE2', (t) => {
   chmodSync(join(root, server), 0o700);
   const parts = findDenials(findHost({ root }), []).map(({ part }) => part);
   assert.deepEqual([parts.includes('parent'), parts.includes('data')], [false, true]);
+});
+
+test('follows a link from the data directory to a disk that is not mounted', (t) => {
+  const tree = hostTree(t, { ...pod(), 'mnt/.keep': '', 'var/lib/.keep': '' });
+  const link = join(tree, 'var/lib/etcd');
+  symlinkSync(join(tree, 'mnt/etcd'), link);
+  // Only the root of this machine leaves links in its paths.
+  const root = new Root();
+  const mounts = [{ inside: '/var/lib/etcd', outside: link }];
+  const host = { ...findHost({ root: tree }), root, view: { root, workingDirectory: '/', mounts } };
+  assert.deepEqual(findDanglingLink(host), { path: link, target: join(realpathSync(tree), 'mnt/etcd') });
+  mkdirSync(join(tree, 'mnt/etcd'));
+  assert.equal(findDanglingLink(host), undefined);
+});
+
+test('checks the directories above the target of a link', (t) => {
+  const tree = hostTree(t, { 'closed/etcd/.keep': '' });
+  const link = join(tree, 'data');
+  symlinkSync(join(tree, 'closed/etcd'), link);
+  chmodSync(join(tree, 'closed'), 0o700);
+  const root = new Root();
+  const host = {
+    ...findHost({ root: hostTree(t, unit(`ETCD_DATA_DIR=${link}`)) }),
+    root,
+    view: { root, workingDirectory: '/', mounts: [] },
+    account: { uid: 54_321, gids: [54_321] },
+  };
+  const parents = findDenials(host, []).flatMap(({ part, path }) => (part === 'parent' ? path : []));
+  assert.ok(parents.includes(join(realpathSync(tree), 'closed')));
 });

@@ -259,8 +259,21 @@ const NO_WAL_REMOVAL =
   'Do not delete WAL segments, even if etcd logs "failed to read WAL, cannot be repaired".';
 
 export const checkMount: HostCheck = (facts) => {
-  const { unmounted, data, host } = facts;
-  if (unmounted === undefined) return undefined;
+  const { unmounted, danglingLink, data, host } = facts;
+  const avoid = 'Do not replace the member or restore a backup before you have looked at that disk.';
+  if (unmounted === undefined)
+    return (
+      danglingLink && {
+        summary: 'a link to the data of etcd leads nowhere',
+        proof: [`${danglingLink.path} is a link to ${danglingLink.target}, which does not exist`],
+        steps: [
+          ...stopSteps(facts),
+          step('Mount that disk, or correct the link. Only if the data is lost for good, remove the link.'),
+          step('Check again before you start etcd', doctorCommand(facts)),
+        ],
+        avoid,
+      }
+    );
   const { point, unit } = unmounted;
   const steps = [
     ...stopSteps(facts),
@@ -275,7 +288,7 @@ export const checkMount: HostCheck = (facts) => {
     summary: 'the disk of etcd is not mounted',
     proof: [`${unit ?? '/etc/fstab'} lists ${point}, but nothing is mounted there`],
     steps: data.hasKeyWrites ? underCondition(loss, steps) : steps,
-    avoid: 'Do not replace the member or restore a backup before you have looked at that disk.',
+    avoid,
     isWarning: data.hasKeyWrites === true,
   };
 };
