@@ -231,7 +231,7 @@ export function issueSteps(
     ? []
     : [
         step(
-          `This host lacks a ca.key that fits the ca.crt of etcd, which kubeadm needs. Copy it from ${hasPeers(facts) ? 'another member' : 'a backup of this host'}, and keep any present ca.key under another name. If the CA is external, issue the files there instead.`,
+          `kubeadm needs a ca.key that fits the first certificate in the ca.crt of etcd, and this host has none. If the key fits a later one, put that first. Otherwise copy the key from ${hasPeers(facts) ? 'another member' : 'a backup of this host'}, and keep any present ca.key under another name. If the CA is external, issue the files there instead.`,
         ),
       ];
   const steps = [

@@ -252,13 +252,15 @@ function listPlannedMounts(root: Root): PlannedMount[] {
   ];
 }
 
+const dataPathsOf = (host: Host): string[] => [join(dataDirOf(host), 'member/snap'), hostWalDirOf(host)];
+
 /** Returns the planned mount that holds the data or the WAL, and is not mounted. */
 export function findUnmounted(host: Host): PlannedMount | undefined {
   const { root } = host;
   const table = readProcessFile('/proc/self/mounts');
   if (root.isForeign || table === undefined) return undefined;
   const mounted = pointsIn(table);
-  const paths = [dataDirOf(host), hostWalDirOf(host)].map((path) => root.follow(path));
+  const paths = dataPathsOf(host).map((path) => root.follow(path));
   return listPlannedMounts(root)
     .map((one) => ({ ...one, point: root.resolve(one.point) }))
     .filter(({ point }) => paths.some((path) => `${path}/`.startsWith(`${root.follow(point)}/`)))
@@ -270,7 +272,9 @@ export function findDanglingLink(host: Host): { path: string; target: string } |
   const isMissing = (path: string): boolean => accessError(path, constants.F_OK) === 'ENOENT';
   const missingPartsOf = (path: string): string[] =>
     isMissing(path) ? [...missingPartsOf(dirname(path)), path] : [];
-  const path = [dataDirOf(host), hostWalDirOf(host)].flatMap(missingPartsOf).find((one) => linkAt(one));
+  const path = dataPathsOf(host)
+    .flatMap(missingPartsOf)
+    .find((one) => linkAt(one));
   return path === undefined ? undefined : { path, target: host.root.follow(path) };
 }
 

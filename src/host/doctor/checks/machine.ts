@@ -1,5 +1,5 @@
 /** Checks of permissions, addresses, ports, locks and disks. */
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
@@ -92,13 +92,16 @@ export const checkPermissions: HostCheck = (facts) => {
   const dataDir = dataDirOf(host);
   const denied = denials.filter(({ part }) => part === 'data').map(({ path }) => `${path}/`);
   const top = denied.includes(`${dataDir}/`) ? pathArgument(dataDir) : '';
+  // The slash follows a link to the tree. chown -H would also change the targets of the links inside it.
   const trees = [join(dataDir, MEMBER_DIRECTORY), hostWalDirOf(host)]
     .filter((tree) => denied.some((path) => path.startsWith(`${tree}/`)))
-    .map(pathArgument)
+    .map((tree) => pathArgument(`${tree}/`))
     .join(' ');
   // Another user keeps its file. A mode for all users could expose keys.
   const grant = ({ path, part, permission, isShared, ownerUid }: Denial): string[] => {
     const file = pathArgument(path);
+    // etcd writes this file again, and it may be a link to any other.
+    if (basename(path) === '.touch') return [`rm ${file}`];
     if (ownerUid === uid || (part === 'file' && ownerUid === 0))
       return [`chown ${uid} ${file}`, `chmod u+${permission} ${file}`];
     return isShared
@@ -108,7 +111,7 @@ export const checkPermissions: HostCheck = (facts) => {
   const commands = [
     ...denials.filter(({ part }) => part !== 'data').flatMap(grant),
     ...(top ? [`chown ${uid}:${gids[0]} ${top}`, `chmod u+rwx ${top}`] : []),
-    ...(trees ? [`chown -RH ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`] : []),
+    ...(trees ? [`chown -R ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`] : []),
   ];
   const steps = [
     step('Give the files to that user', ...commands),

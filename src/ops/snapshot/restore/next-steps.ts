@@ -191,9 +191,9 @@ function serviceSteps(
   const isWalInPlace = restoredWal === wantedWal || isSameFile(own.walDir!, service.walDir ?? '');
   const moveWal = isWalInPlace ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
   // The data directory can also hold the files of other programs.
-  const trees = `${dataDir}/member${walDir ? ` ${walDir}` : ''}`;
+  const trees = `${dataDir}/member/${walDir ? ` ${walDir}/` : ''}`;
   const { owner } = service;
-  const chown = owner === undefined ? [] : [`chown ${owner} ${dataDir}`, `chown -RH ${owner} ${trees}`];
+  const chown = owner === undefined ? [] : [`chown ${owner} ${dataDir}`, `chown -R ${owner} ${trees}`];
   // A host that keeps its old data would go on with the old cluster.
   const probes = members
     .filter((one) => one !== own && one.dataDir !== undefined && !isInPlace)

@@ -29,7 +29,7 @@ test('checks the directory of each other host first, and overwrites no member th
 });
 
 test('gives the user of etcd no other files in its data directory', () => {
-  assert.deepEqual(commandsFor({ owner: 'etcd:' }).match(/^chown -R.*/gm), ['chown -RH etcd: /data/member']);
+  assert.deepEqual(commandsFor({ owner: 'etcd:' }).match(/^chown -R.*/gm), ['chown -R etcd: /data/member/']);
 });
 
 const OBSTACLES: Record<string, Partial<HostService>> = {
