@@ -11,7 +11,7 @@ export interface DerElement {
 }
 
 const malformed = (offset: number): CorruptError =>
-  new CorruptError('server.tls', 'not the DER of a revocation list', { where: { offset } });
+  new CorruptError('server.tls', 'not the DER of a certificate or a revocation list', { where: { offset } });
 
 /** Reads the element at `at`, which must end by `limit`. Throws `server.tls`. */
 export function readElement(bytes: Uint8Array, at: number, limit = bytes.length): DerElement {

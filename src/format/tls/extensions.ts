@@ -1,7 +1,8 @@
 /** Reads the certificate extensions that Node does not expose, and checks name constraints like Go (RFC 5280 §4.2.1). */
 import type { X509Certificate } from 'node:crypto';
+import { readElement } from './der.ts';
 
-interface DerElement {
+interface Field {
   tag: number;
   body: Buffer;
 }
@@ -24,21 +25,19 @@ const WEAK_SIGNATURE_OIDS = ['2a864886f70d010104', '2a864886f70d010105', '2a8648
 /** Tags of the names that Go can constrain: email, DNS, URI and IP. */
 const CONSTRAINED_TAGS = [0x81, TAG.dns, 0x86, TAG.ip];
 
-/** Splits DER into its elements. Throws `RangeError` if it is malformed. */
-function elementsOf(bytes: Buffer = Buffer.alloc(0)): DerElement[] {
-  const elements: DerElement[] = [];
+/** Splits DER into its elements. Throws `server.tls` if it is malformed. */
+function elementsOf(bytes: Buffer = Buffer.alloc(0)): Field[] {
+  const elements: Field[] = [];
   for (let at = 0; at < bytes.length;) {
-    const [tag, first] = [bytes.readUInt8(at), bytes.readUInt8(at + 1)];
-    const lengthSize = first < 0x80 ? 0 : first - 0x80;
-    const start = at + 2 + lengthSize;
-    at = start + (first < 0x80 ? first : bytes.readUIntBE(at + 2, lengthSize));
-    elements.push({ tag, body: bytes.subarray(start, at) });
+    const { tag, start, end } = readElement(bytes, at);
+    elements.push({ tag, body: bytes.subarray(start, end) });
+    at = end;
   }
   return elements;
 }
 
 /** Returns the elements inside the first element. */
-const fieldsOf = (bytes: Buffer | undefined): DerElement[] => elementsOf(elementsOf(bytes)[0]?.body);
+const fieldsOf = (bytes: Buffer | undefined): Field[] => elementsOf(elementsOf(bytes)[0]?.body);
 
 function extensionsOf({ raw }: X509Certificate): Array<{ id: number; isCritical: boolean; value: Buffer }> {
   const list = elementsOf(fieldsOf(raw)[0]!.body).find(({ tag }) => tag === TAG.extensions);
@@ -53,26 +52,26 @@ function extensionsOf({ raw }: X509Certificate): Array<{ id: number; isCritical:
   });
 }
 
-const fieldsOfExtension = (certificate: X509Certificate, wanted: number): DerElement[] =>
+const fieldsOfExtension = (certificate: X509Certificate, wanted: number): Field[] =>
   fieldsOf(extensionsOf(certificate).find(({ id }) => id === wanted)?.value);
 
-/** Returns whether the certificate has a critical extension that Go does not know. Throws `RangeError` for bad DER. */
+/** Returns whether the certificate has a critical extension that Go does not know. Throws `server.tls` for bad DER. */
 export function hasUnknownCriticalExtension(certificate: X509Certificate): boolean {
   return extensionsOf(certificate).some(({ id, isCritical }) => isCritical && !KNOWN_OIDS.includes(id));
 }
 
-/** Returns whether the certificate is signed with MD5 or SHA-1, which Go rejects. Throws `RangeError` for bad DER. */
+/** Returns whether the certificate is signed with MD5 or SHA-1, which Go rejects. Throws `server.tls` for bad DER. */
 export function hasWeakSignature({ raw }: X509Certificate): boolean {
   return WEAK_SIGNATURE_OIDS.includes(elementsOf(fieldsOf(raw)[1]?.body)[0]?.body.toString('hex') ?? '');
 }
 
-/** Returns whether a CA's constraints allow the certificates below it, leaf first. Throws `RangeError` for bad DER. */
+/** Returns whether a CA's constraints allow the certificates below it, leaf first. Throws `server.tls` for bad DER. */
 export function allowsChain(issuer: X509Certificate, below: readonly X509Certificate[]): boolean {
   const limit = fieldsOfExtension(issuer, OID.basicConstraints).find(({ tag }) => tag === TAG.integer)?.body;
-  if (limit && below.length - 1 > limit.readUIntBE(0, limit.length)) return false;
+  if (limit && below.length - 1 > limit.reduce((value, byte) => value * 256 + byte, 0)) return false;
 
   const extension = extensionsOf(issuer).find(({ id }) => id === OID.nameConstraints);
-  const subtreesOf = (wanted: number): DerElement[] =>
+  const subtreesOf = (wanted: number): Field[] =>
     elementsOf(fieldsOf(extension?.value).find(({ tag }) => tag === wanted)?.body).flatMap(({ body }) =>
       elementsOf(body).slice(0, 1),
     );
@@ -86,7 +85,7 @@ export function allowsChain(issuer: X509Certificate, below: readonly X509Certifi
     if (!CONSTRAINED_TAGS.includes(name.tag) || inside!.length + outside!.length === 0) return true;
     // Constraints on email addresses and URIs are not evaluated, so such a name is rejected.
     if (name.tag !== TAG.dns && name.tag !== TAG.ip) return false;
-    const matches = ({ body }: DerElement): boolean =>
+    const matches = ({ body }: Field): boolean =>
       (name.tag === TAG.ip ? isInSubnet : isInDomain)(name.body, body);
     return (inside!.length === 0 || inside!.some(matches)) && !outside!.some(matches);
   });

@@ -1,5 +1,6 @@
 /** Accepts the server certificates that Go trusts (crypto/x509 `Verify`) and OpenSSL does not. */
 import { X509Certificate } from 'node:crypto';
+import { CorruptError } from '../../errors.ts';
 import { allowsChain, hasUnknownCriticalExtension } from './extensions.ts';
 import { isForHost } from './names.ts';
 
@@ -58,7 +59,7 @@ export function isIssuedForServer(
   try {
     return reachesAuthority([leaf]);
   } catch (error) {
-    if (error instanceof RangeError) return false;
+    if (error instanceof CorruptError) return false;
     throw error;
   }
 }

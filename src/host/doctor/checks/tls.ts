@@ -1,5 +1,6 @@
 /** Checks that the members and their clients accept each other's certificates. */
 import type { X509Certificate } from 'node:crypto';
+import { CorruptError } from '../../../errors.ts';
 import {
   allowsChain,
   hasUnknownCriticalExtension,
@@ -135,7 +136,7 @@ function wrongForGo({ pairs, nowMs, own }: HostFacts): Mismatch[] {
         text: `the chain of ${pair.path} ${fault}, so etcdctl and the API server reject it`,
       }));
   } catch (error) {
-    if (error instanceof RangeError) return [];
+    if (error instanceof CorruptError) return [];
     throw error;
   }
 }
