@@ -143,29 +143,23 @@ function updateSteps(facts: HostFacts, own: Member, url: string | undefined): Re
   const cluster = ownClusterOf(facts);
   const endpoints = cluster ? endpointsOfOthers(cluster) : [];
   if (url === undefined || (endpoints.length === 0 && !facts.own.metrics?.hasLeader)) return undefined;
-  const updateTo = (next: string): string =>
-    `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(next)}`;
+  const condition = schemeCondition(facts, own, url);
+  const register = (text: string, next: string): RemedyStep[] => {
+    const update = `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(next)}`;
+    return [...loginSteps(facts), condition ? conditionalStep(condition, update) : step(text, update)];
+  };
   const members = cluster?.members ?? knownMembersOf(facts);
   const holder = members.find(({ id, peerUrls }) => id !== own.id && peerUrls.includes(url));
+  if (!holder) return register('Register the new URL', url);
   // etcd gives no URL to two members. After a swap, each waits for that of the other.
   const release = own.peerUrls.some((one) => isTakenOver(facts, one))
-    ? [
-        ...loginSteps(facts),
-        step('Release the old URL. The new one is only a placeholder', updateTo(url.replace(/:\d+$/, ':1'))),
-      ]
+    ? register('Release the old URL. The one with port 1 is temporary', url.replace(/:\d+$/, ':1'))
     : [];
-  if (holder)
-    return [
-      ...release,
-      step(
-        `The cluster still has ${url} for ${nameOfMember(holder)}. Run etcdkit doctor on that host to register its new URL, and then here again.`,
-      ),
-    ];
-  const update = updateTo(url);
-  const condition = schemeCondition(facts, own, url);
   return [
-    ...loginSteps(facts),
-    condition ? conditionalStep(condition, update) : step('Register the new URL', update),
+    ...release,
+    step(
+      `The cluster still has ${url} for ${nameOfMember(holder)}. Run etcdkit doctor on that host to register its new URL, and then here again.`,
+    ),
   ];
 }
 
