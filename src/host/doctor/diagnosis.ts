@@ -26,7 +26,8 @@ const VERSION = ['binary-too-old', 'binary-too-new'] as const;
 const DAMAGE = ['database-damaged', 'wal-damaged'] as const;
 const REPLACED = [...IDENTITY, ...DAMAGE, 'entries-lost', 'diverged'] as const;
 const TLS_FILES = ['tls-file', 'certificate-expired', 'certificate-mismatch'] as const;
-const CERTIFICATES = [...TLS_FILES, 'clock-skew', 'volume-replaced', 'certificate-not-loaded'] as const;
+/** As causes, these faults break the handshakes. As warnings they do not, so they hide nothing. */
+const TLS_FAULTS = [...TLS_FILES, 'clock-skew', 'volume-replaced', 'certificate-not-loaded'] as const;
 /** With these faults, the settings may not say where the data is, or the data cannot be judged. */
 const SETUP = [
   'binary-too-old',
@@ -106,15 +107,8 @@ const CHECKS = [
     'clock-skew',
     'certificate-expired',
   ],
-  ['peer-name-rejected', 'cause', tls.checkAllowedNames, ...CERTIFICATES],
-  [
-    'ca-not-loaded',
-    'cause',
-    tls.checkLoadedAuthorities,
-    'permissions',
-    'peer-name-rejected',
-    ...CERTIFICATES,
-  ],
+  ['peer-name-rejected', 'cause', tls.checkAllowedNames, ...TLS_FAULTS],
+  ['ca-not-loaded', 'cause', tls.checkLoadedAuthorities, 'permissions', 'peer-name-rejected', ...TLS_FAULTS],
   ['duplicate-member', 'cause', membership.checkDuplicate],
   ['copied-data', 'cause', membership.checkCopiedData, ...SETUP],
   ['other-cluster', 'cause', membership.checkClusterId, ...SETUP, 'copied-data'],
@@ -150,13 +144,13 @@ const CHECKS = [
   ],
   ['split-cluster', 'cause', quorum.checkSplit, ...SETUP, ...REPLACED, 'nested-restore'],
   ['peer-url-changed', 'cause', urls.checkPeerUrl, 'duplicate-member', ...IDENTITY],
-  ['peer-untrusted', 'cause', quorum.checkUntrustedPeers, ...IDENTITY, ...CERTIFICATES],
+  ['peer-untrusted', 'cause', quorum.checkUntrustedPeers, ...IDENTITY, ...TLS_FAULTS],
   [
     'isolated',
     'cause',
     quorum.checkIsolation,
     ...IDENTITY,
-    ...CERTIFICATES,
+    ...TLS_FAULTS,
     'peer-untrusted',
     'peer-url-changed',
     'address-changed',
@@ -168,7 +162,7 @@ const CHECKS = [
     'wal-misplaced',
     'wal-damaged',
     ...IDENTITY,
-    ...CERTIFICATES,
+    ...TLS_FAULTS,
     'address-changed',
   ],
   [
@@ -178,7 +172,7 @@ const CHECKS = [
     'file-limit',
     'permissions',
     'ca-not-loaded',
-    ...CERTIFICATES,
+    ...TLS_FAULTS,
     ...IDENTITY,
   ],
   ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
@@ -202,7 +196,7 @@ const CHECKS = [
     'warning',
     quorum.checkPeers,
     ...IDENTITY,
-    ...CERTIFICATES,
+    ...TLS_FAULTS,
     'peer-untrusted',
     'isolated',
     'no-quorum',
@@ -212,7 +206,7 @@ const CHECKS = [
     'warning',
     urls.checkPeerCalls,
     ...IDENTITY,
-    ...CERTIFICATES,
+    ...TLS_FAULTS,
     'peer-url-changed',
     'peer-name-rejected',
     'ca-not-loaded',
@@ -286,8 +280,8 @@ function runChecks(facts: HostFacts): Diagnosis {
   const hazards: Array<Pick<Cause, 'id' | 'summary'>> = [];
   const serves = facts.own.health?.isHealthy === true || facts.own.metrics?.hasLeader === true;
   for (const [id, effect, check, ...explainers] of CHECKS) {
-    // A warning hides only other warnings. One about TLS does so only for files that etcd has not loaded, but the probes use.
-    const hiding = warnings.filter((one) => !(CERTIFICATES as readonly string[]).includes(one.id));
+    // Warnings hide only other warnings. So do hazards, such as a faulty TLS file that only the probes use yet.
+    const hiding = warnings.filter((one) => !(TLS_FAULTS as readonly string[]).includes(one.id));
     const earlier = effect === 'warning' ? [...causes, ...hiding, ...hazards] : causes;
     if (earlier.some((one) => (explainers as string[]).includes(one.id))) continue;
     // Every other cause makes a probe fail, which then stops etcd.
