@@ -1,13 +1,15 @@
 /** Faults with which a member passes `/health`, and still fails its clients. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { chmodSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { Authority } from '../support/authority.ts';
 import { podManifest } from '../support/host-trees.ts';
 import { fullOnly } from '../support/tier.ts';
+import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
 import { assertNoAlarm, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
-import { wipe } from './host-faults.ts';
+import { needsStrace, wipe } from './host-faults.ts';
 import { Node, PKI, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
 
@@ -145,4 +147,19 @@ test('registers the URLs of two members that have swapped them', { skip }, async
     await runAsPrinted(node, await printedOn(node));
   }
   await site.assertHealthy();
+});
+
+test('names a disk that has become slow after many fast syncs', { skip: skip || needsStrace }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  for (let count = 0; count < 200; count++) await succeeded(a.etcdctl('put', 'fast', 'x'));
+  const delay = ['-e', 'trace=fdatasync', '-e', 'inject=fdatasync:delay_enter=1200000'];
+  const strace = spawn('strace', ['-f', '-o', '/dev/null', ...delay, '-p', `${a.pid}`], { stdio: 'ignore' });
+  site.cleanups.push(() => strace.kill());
+  let isExamined = false;
+  const writing = until(async () => (await a.etcdctl('put', 'slow', 'x')) && isExamined);
+  await a.untilLogged(/slow fdatasync[^]*slow fdatasync[^]*slow fdatasync/);
+  const { causes } = await examine(a).finally(() => (isExamined = true));
+  await writing;
+  assert.deepEqual(causes, ['slow-disk']);
 });

@@ -44,7 +44,7 @@ const NOBODY = 65534;
 const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
 const needsRoot = process.getuid?.() !== 0 && 'needs root';
 const canRun = (file: string, ...args: string[]): boolean => spawnSync(file, args).status === 0;
-const needsStrace = !canRun('strace', '-o', '/dev/null', 'true') && 'needs strace';
+export const needsStrace = !canRun('strace', '-o', '/dev/null', 'true') && 'needs strace';
 
 export const databaseOf = (a: Node): string => join(a.dataDir, 'member/snap/db');
 export const wipe = (a: Node): void => rmSync(join(a.dataDir, 'member'), { recursive: true });

@@ -85,6 +85,10 @@ export class Node {
     return this.path(this.site.layout === 'kubeadm' ? POD_DATA : '/var/lib/etcd');
   }
 
+  get pid(): number | undefined {
+    return this.#child?.pid;
+  }
+
   get isRunning(): boolean {
     return this.#child?.exitCode === null && this.#child.signalCode === null;
   }

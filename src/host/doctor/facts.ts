@@ -4,7 +4,6 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
-import { isIPv6 } from 'node:net';
 import { dirname, join, relative } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,7 +35,6 @@ import {
   readPairFiles,
   readSigningCa,
   type RevocationList,
-  withListenHost,
 } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
@@ -57,6 +55,7 @@ import {
   readHostVersion,
   readMachine,
   readRunningHost,
+  urlsOnInterfaces,
   withLoadedPorts,
 } from './machine.ts';
 import { askPeers, findAnswering, findLedMembers, type Peer, urlsOf } from './peers.ts';
@@ -91,8 +90,6 @@ import {
   readRevocationLists,
 } from './storage.ts';
 
-/** A node of Kubernetes can have an address for each service. The addresses of its own interfaces come first. */
-const OWN_ADDRESSES_MAX = 8;
 /** Time after which a member that keeps starting and ending counts as stopped. */
 const REPEAT_MS_MAX = 3000;
 /** Time for which a state that may be transient is watched. */
@@ -169,7 +166,7 @@ export interface HostFacts {
     redirectedUrls?: string[];
     /** The reason why a client that trusts the CA of the server still rejects its chain. */
     chainFault?: string | undefined;
-    /** Whether a slow sync has ended while a read failed. The metrics alone also count those of the past. */
+    /** Whether a further slow sync has ended during the check. The metrics alone also count those of the past. */
     hasNewSlowSync?: boolean;
     /** The reason why there are no metrics. */
     failure?: ProbeFailure | undefined;
@@ -346,7 +343,11 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const guessedUrls = isAlone
     ? [...formerUrls, ...callerUrls, ...(namesNoPeer ? neighbourUrls : [])]
     : undefined;
-  const known = { host, data, ownUrls, storedUrls, guessedUrls, ownPeer };
+  const listenUrls = settingList(host.settings, 'listen-peer-urls').flatMap((url) => [
+    url,
+    ...(machine ? urlsOnInterfaces(url, machine.addresses) : []),
+  ]);
+  const known = { host, data, ownUrls, listenUrls, storedUrls, guessedUrls, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
   const [version, runs, own, answered, ledMembers, redirectedUrls] = await Promise.all([
@@ -468,11 +469,7 @@ async function askOwnPeerPort(
   const ask = (url: string): Promise<PeerAnswer> => askPeer(url, { ...access, authorities: undefined });
   const first = await ask(dialUrlOf(listened[0] ?? ''));
   if (first.members || first.failure?.kind === 'silent') return first;
-  const hosts = addresses
-    .filter((one) => !one.startsWith('fe80'))
-    .slice(0, OWN_ADDRESSES_MAX)
-    .map((one) => (isIPv6(one) ? `[${one}]` : one));
-  const urls = new Set(listened.flatMap((url) => hosts.map((host) => withListenHost(url, host))));
+  const urls = new Set(listened.flatMap((url) => urlsOnInterfaces(url, addresses)));
   urls.delete(first.url);
   return (await Promise.all([...urls].map(ask))).find(({ members }) => members) ?? first;
 }
@@ -517,7 +514,9 @@ async function askOwn(
     : reported;
   const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
   if (!('hasLeader' in metrics)) return { failure: metrics, health };
-  const hasNewSlowSync = !health?.isHealthy && (await awaitSlowSync(url, metrics, { ...access, startMs }));
+  // An idle member has no next sync, so one slow sync is not worth the wait if reads work.
+  const wasSlow = metrics.syncs.some(({ slowCount }) => slowCount > (health?.isHealthy ? 1 : 0));
+  const hasNewSlowSync = wasSlow && (await awaitSlowSync(url, metrics, { ...access, startMs }));
   return { metrics, health, clientFailures, chainFault, hasNewSlowSync };
 }
 
@@ -527,7 +526,6 @@ async function awaitSlowSync(
   { syncs }: MemberMetrics,
   access: ProbeAccess & { startMs: number },
 ): Promise<boolean> {
-  if (syncs.every(({ slowCount }) => slowCount === 0)) return false;
   const hasGrown = (now: MemberMetrics | ProbeFailure, key: 'count' | 'slowCount'): boolean =>
     'syncs' in now && now.syncs.some((one, at) => one.slowCount > 0 && one[key] > syncs[at]![key]);
   const isSettled = (now: MemberMetrics | ProbeFailure): boolean => 'kind' in now || hasGrown(now, 'count');

@@ -1,6 +1,6 @@
 /** Facts about this machine: the process of etcd, the holders of its ports, the addresses, and the version of the program. */
 import { execFile } from 'node:child_process';
-import { createServer, isIP } from 'node:net';
+import { createServer, isIP, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
@@ -9,6 +9,7 @@ import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { type MinorVersion, parseVersion } from '../../store/versions.ts';
+import { withListenHost } from '../certificates.ts';
 import {
   dataDirOf,
   etcdDataDirOf,
@@ -41,6 +42,8 @@ import { type EtcdSettings, settingList, settingText } from '../settings/launch.
 export const HEALTH_FLAGS = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
 const LISTEN_FLAGS = ['listen-peer-urls', ...HEALTH_FLAGS.toReversed()] as const;
 const ARP_INCOMPLETE = '0x0';
+/** A node of Kubernetes can have an address for each service. The addresses of its own interfaces come first. */
+const OWN_ADDRESSES_MAX = 8;
 const PORT_FLAGS = [...LISTEN_FLAGS, 'advertise-client-urls'] as const;
 
 /** A process other than this etcd. */
@@ -100,6 +103,13 @@ export interface MachineFacts {
 }
 
 export const isUnspecified = (host: string): boolean => ['', '0.0.0.0', '::'].includes(host);
+
+/** Returns the URL of a listener once for each address of this machine, which replaces an unspecified one. */
+export const urlsOnInterfaces = (listenUrl: string, addresses: readonly string[]): string[] =>
+  addresses
+    .filter((one) => !one.startsWith('fe80'))
+    .slice(0, OWN_ADDRESSES_MAX)
+    .map((one) => withListenHost(listenUrl, isIPv6(one) ? `[${one}]` : one));
 
 function tcpEndOf(url: string): SocketEnd | undefined {
   const address = addressOf(url);

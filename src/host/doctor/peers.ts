@@ -6,7 +6,7 @@ import type { MemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { dialUrlOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
-import { initialMembersOf, settingList } from '../settings/launch.ts';
+import { initialMembersOf } from '../settings/launch.ts';
 import {
   askClientPort,
   askDowngrade,
@@ -49,6 +49,8 @@ interface Known {
   host: Host;
   data: MemberSummary;
   ownUrls: readonly string[];
+  /** The URLs that certainly lead to the listeners of this member. */
+  listenUrls: readonly string[];
   storedUrls: readonly string[];
   /** URLs at which former peers may listen. Undefined if the data names peers. */
   guessedUrls: readonly string[] | undefined;
@@ -56,7 +58,7 @@ interface Known {
 }
 
 export async function askPeers(
-  { host, data, ownUrls, storedUrls, guessedUrls, ownPeer }: Known,
+  { host, data, ownUrls, listenUrls, storedUrls, guessedUrls, ownPeer }: Known,
   access: Access,
   givenUrls: readonly string[],
 ): Promise<{ peers: Peer[]; registered: PeerAnswer[]; guessed: PeerAnswer[] }> {
@@ -68,7 +70,7 @@ export async function askPeers(
         url,
         askPeer(url, access.peer).then((answer) =>
           ownUrls.includes(url)
-            ? askIdentity(answer, { host, data }, access.peer)
+            ? askIdentity(answer, { listenUrls, data }, access.peer)
             : askFurther(answer, data, access),
         ),
       )
@@ -129,13 +131,12 @@ function atHostOf(peerUrl: string, clientUrl: string): string {
 /** Another member can have taken over the address. etcd logs a warning for the request, so a listen URL is not asked. */
 async function askIdentity(
   answer: PeerAnswer,
-  { host, data }: Pick<Known, 'host' | 'data'>,
+  { listenUrls, data }: Pick<Known, 'listenUrls' | 'data'>,
   access: ProbeAccess,
 ): Promise<PeerAnswer> {
   const { url, members = [] } = answer;
   const id = data.memberId ?? members.find(({ peerUrls }) => peerUrls.includes(url))?.id;
-  const isListened = settingList(host.settings, 'listen-peer-urls').includes(url);
-  if (isListened || members.length < 2 || members.every((one) => one.id !== id)) return answer;
+  if (listenUrls.includes(url) || members.length < 2 || members.every((one) => one.id !== id)) return answer;
   return { ...answer, isOtherMember: (await askRelation(answer, id!, access)) === 'peer' };
 }
 
