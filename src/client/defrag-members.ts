@@ -43,14 +43,16 @@ export async function* defragMembers(client: Client, timeoutMs?: number): AsyncG
     const found = await reach(client, member);
     if ('tookMs' in found) yield found;
     // The leader can change at any time, so each member is asked just before its turn.
-    else if (found.isLeader && !postponed.has(member)) {
+    else if (found.leader === member.id && !postponed.has(member)) {
       postponed.add(member);
       pending.push(member);
     } else {
       const { endpoint } = found;
       const outcome = await defragEndpoint(client, endpoint, timeoutMs ?? Infinity);
       yield outcome;
-      await untilServing(client.at(endpoint), member, outcome, timeoutMs ?? RECOVERY_MS);
+      // A learner rejects linearizable reads, and a member that was already cut off cannot serve them.
+      const serializable = member.isLearner || found.leader === 0n;
+      await untilServing(client.at(endpoint), { serializable }, outcome, timeoutMs ?? RECOVERY_MS);
     }
   }
 }
@@ -59,13 +61,13 @@ export async function* defragMembers(client: Client, timeoutMs?: number): AsyncG
 async function reach(
   client: Client,
   { id, clientUrls }: MemberMessage,
-): Promise<{ endpoint: string; isLeader: boolean } | MemberDefrag> {
+): Promise<{ endpoint: string; leader: bigint } | MemberDefrag> {
   const began = performance.now();
   let error: Error = new ToolError('rpc.status', 'the member has not started');
   for (const endpoint of clientUrls) {
     try {
       const { header, leader } = await client.at(endpoint).call('Status', {});
-      if (header?.memberId === id) return { endpoint, isLeader: leader === id };
+      if (header?.memberId === id) return { endpoint, leader };
       error = new ToolError('rpc.status', `member ${formatId(id)} advertises the URL of another member`);
     } catch (cause) {
       error = cause as Error;
@@ -77,14 +79,13 @@ async function reach(
 /** Waits until the member has applied the entries that it missed. Throws if it may still be blocked. */
 async function untilServing(
   client: Client,
-  { isLearner }: MemberMessage,
+  { serializable }: { serializable: boolean },
   { endpoint, error }: MemberDefrag,
   timeoutMs: number,
 ): Promise<void> {
   let cause: unknown = error;
   if (!isUnanswered(cause)) {
-    // A learner rejects linearizable reads.
-    const read = { key: Buffer.from('health'), countOnly: true, serializable: isLearner };
+    const read = { key: Buffer.from('health'), countOnly: true, serializable };
     cause = await client.call('Range', read, { timeoutMs }).then(
       () => undefined,
       (failure: unknown) => failure,

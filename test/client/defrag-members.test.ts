@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { defragMembers } from '../../src/client/defrag-members.ts';
 import { memberListResponse } from '../../src/format/proto/cluster-service.ts';
+import { rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { statusResponse } from '../../src/format/proto/maintenance-service.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { clientOf, DOWN, EMPTY, fakeMember, NO_LEADER } from './fake-members.ts';
@@ -33,7 +34,8 @@ async function defragThree(t: TestContext, { leader, failures = {}, secondUrls }
         memberListResponse.encode({ members: ids.map((id, at) => ({ id, clientUrls: urlsOf(at) })) }),
       Status: () => statusResponse.encode({ header: { memberId }, leader: leader(calls) }),
       Defragment: record(`defrag ${memberId}`),
-      Range: record(`read ${memberId}`),
+      Range: (request) =>
+        record(`${rangeRequest.decode(request).serializable ? 'local read' : 'read'} ${memberId}`)(),
     });
     urls.push(endpoint);
   }
@@ -59,6 +61,11 @@ test('defragments the leader last, and reads from each member before the next', 
 test('postpones a member that becomes the leader during the run', async (t) => {
   const { calls } = await defragThree(t, { leader: (before) => (before.length === 0 ? 3n : 2n) });
   assert.equal(calls, 'defrag 1, read 1, defrag 3, read 3, defrag 2, read 2');
+});
+
+test('waits for no quorum at a member that has no leader', async (t) => {
+  const { calls } = await defragThree(t, { leader: (before) => (before.length === 0 ? 0n : 3n) });
+  assert.equal(calls, 'defrag 1, local read 1, defrag 2, read 2, defrag 3, read 3');
 });
 
 test('stops if a defragmentation has no answer, or the member does not serve afterwards', async (t) => {
