@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { ToolError, UsageError } from '../errors.ts';
 import type { Version } from '../store/versions.ts';
 import { findHost, type HostOptions, hostUsing } from './find.ts';
-import { dataDirOf, localPathIn, settingPath } from './host.ts';
+import { dataDirOf, type Host, localPathIn, settingPath } from './host.ts';
 import { readPodProgram } from './readers/static-pod.ts';
 import { Root } from './root.ts';
 import { readLaunch } from './settings/launch.ts';
@@ -49,9 +49,20 @@ export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
         ...data,
         source: host.source,
         release: host.release,
-        config: judgeSettings(host.settings, to, host.source),
+        config: judgeHost(host, to),
       }
     : data;
+}
+
+/** A unit spreads its settings over several files. Each finding names the last one that has its setting. */
+function judgeHost({ settings, source, service, root }: Host, to: Version): ConfigVerdict {
+  const verdict = judgeSettings(settings, to, source);
+  const files = settings.file ? [] : (service?.files ?? []);
+  const findings = verdict.findings.map(({ where, ...finding }) => {
+    const file = files.findLast(({ path }) => where.field && root.read(path)?.includes(where.field));
+    return { ...finding, where: file ? { ...where, file: file.path } : where };
+  });
+  return { ...verdict, findings };
 }
 
 function judgeFile(file: string, to: Version, root: Root): ConfigVerdict {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readUpgradeSubject } from '../../src/host/upgrade-subject.ts';
-import { hostTree, podManifest } from '../support/host-trees.ts';
+import { hostTree, podManifest, UNIT_TEXT } from '../support/host-trees.ts';
 
 const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
 
@@ -23,4 +23,23 @@ test('judges the flags of a static pod, from the host or from a file, but not fo
     );
   }
   assert.equal(ask(join(root, 'copy')), undefined);
+});
+
+test('names the file of a variable, and its replacement as a variable', (t) => {
+  const root = hostTree(t, {
+    'lib/systemd/system/etcd.service': UNIT_TEXT,
+    'etc/default/etcd':
+      'ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=true\nETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME=5m\n',
+  });
+  const { findings } = readUpgradeSubject({
+    root,
+    path: undefined,
+    configFile: undefined,
+    to: '3.7',
+  }).config!;
+  assert.deepEqual(findings.map(({ hint }) => hint!).toSorted(), [
+    'write ETCD_CORRUPT_CHECK_TIME instead',
+    'write ETCD_FEATURE_GATES=InitialCorruptCheck=true instead',
+  ]);
+  for (const { where } of findings) assert.equal(where.file, join(root, 'etc/default/etcd'));
 });

@@ -5,7 +5,7 @@
 import type { ErrorCode, Finding, Severity } from '../../errors.ts';
 import { isSupportedVersion, type Version } from '../../store/versions.ts';
 import { readConfigFileLeniently, type Setting } from './config-file.ts';
-import { isServeFlag, SERVE_FLAGS, type ServeFlag } from './flags.ts';
+import { isServeFlag, SERVE_FLAGS, type ServeFlag, variableOf } from './flags.ts';
 import { FLAG_RULES, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
 import { launchErrorsOf, parseGoInteger } from './launch-errors.ts';
 import { type EtcdSettings, parseGoBoolean } from './launch.ts';
@@ -39,18 +39,19 @@ export function judgeSettings(given: EtcdSettings, to: Version, file: string): C
   for (const message of launchErrorsOf(given, [to])) found('fatal', undefined, message);
   for (const name of unknownFlagsOf(given, to)) {
     const other = isServeFlag(name) ? settingIn(to, name, flags.get(name)!) : undefined;
-    const written = other?.includes(': ') ? other.replaceAll(/([\w-]+): /g, '--$1=') : `--${other}`;
     found(
       'fatal',
       name,
       `etcd ${to} has no flag --${name}`,
-      other ? `write ${written} instead` : `correct or remove --${name}`,
+      other ? `write ${respelled(other, (one) => `--${one}`)} instead` : `correct or remove --${name}`,
     );
   }
-  for (const [name, { text }] of settings) {
-    if (isKnownTo(to, name) || (!given.file && flags.has(name))) continue;
-    const other = settingIn(to, name, text);
-    if (asksForNothing(name, text))
+  for (const [flag, { text }] of settings) {
+    if (isKnownTo(to, flag) || (!given.file && flags.has(flag))) continue;
+    const name = given.file ? flag : variableOf(flag);
+    const key = settingIn(to, flag, text);
+    const other = given.file ? key : key && respelled(key, variableOf);
+    if (asksForNothing(flag, text))
       found('note', name, `${name} has no effect and is unknown to etcd ${to}: it can be removed`);
     else
       found(
@@ -71,6 +72,14 @@ export function judgeSettings(given: EtcdSettings, to: Version, file: string): C
     return Number.isNaN(number) ? undefined : number;
   };
   return { findings, quotaBytes: numberOf('quota-backend-bytes'), learnersMax: numberOf('max-learners') };
+}
+
+/** Turns a key, or keys with their values, from a configuration file into flags or variables. */
+function respelled(keys: string, spell: (name: ServeFlag) => string): string {
+  return keys.replaceAll(
+    /(?<=^|, )([\w-]+)(: |$)/g,
+    (_, name: ServeFlag, colon: string) => spell(name) + (colon && '='),
+  );
 }
 
 /** Returns the flags at which version `to` exits. The flags of 3.4 are not recorded. */
