@@ -163,3 +163,19 @@ test('names a disk that has become slow after many fast syncs', { skip: skip || 
   await writing;
   assert.deepEqual(causes, ['slow-disk']);
 });
+
+test('joins two members that have the same name', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await c.restartAfter(() => c.configure({ name: b.name }));
+  await a.stop();
+  wipe(a);
+  await succeeded(b.etcdctl('member', 'remove', await a.memberId()));
+  await succeeded(b.etcdctl('member', 'add', 'a', '--learner', `--peer-urls=${a.peerUrl}`));
+  const listed = `a=${a.peerUrl},b=${b.peerUrl},b=${c.peerUrl}`;
+  a.configure({ 'initial-cluster-state': 'existing', 'initial-cluster': listed });
+  await a.failToStart(/member count is unequal/);
+  assert.deepEqual((await examine(a)).causes, ['bad-join']);
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+});

@@ -31,6 +31,17 @@ export const hasStarted = ({ clientUrls }: Member): boolean => clientUrls.length
 export const nameOfMember = ({ name, id }: Member): string => name || formatId(id);
 
 /**
+ * Returns the other members with names that fit into an `initial-cluster` beside this member. A cluster allows equal
+ * names, but etcd reads them there as one member.
+ */
+export function withDistinctNames(facts: HostFacts, others: readonly Member[]): Member[] {
+  const names = [ownNameOf(facts), ...others.map(({ name }) => name)];
+  const isUsable = (name: string): boolean =>
+    /^[\w.-]+$/.test(name) && names.indexOf(name) === names.lastIndexOf(name);
+  return others.map((one) => (isUsable(one.name) ? one : { ...one, name: formatId(one.id) }));
+}
+
+/**
  * Returns whether a peer follows a leader that can only be of this member's cluster. A wiped member that has run alone
  * skips entries when it returns, so its list can lack members.
  */

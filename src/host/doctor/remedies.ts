@@ -306,12 +306,12 @@ export function newPeerUrls({ host: { settings } }: HostFacts, formerUrls: strin
   return settings.values.has(flag) ? settingList(settings, flag) : formerUrls;
 }
 
-/** Returns the step that restores the rescued file, for this member and these others. The file may list no member. */
+/** Returns the step that restores the rescued file, for this member and these others with distinct names. The file may list no member. */
 export function restoreStep(facts: HostFacts, others: readonly Member[] = []): RemedyStep {
   const { host } = facts;
   const listed = [
     ...newPeerUrls(facts, facts.ownUrls).map((url) => `${ownNameOf(facts)}=${url}`),
-    ...others.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`)),
+    ...others.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)),
   ];
   // k3s and RKE2 restore a single member by themselves.
   const cluster = isRancher(host) ? '' : ` --initial-cluster ${argument(listed.join(','))}`;

@@ -29,6 +29,7 @@ import {
   ownRevisionOf,
   quorumOf,
   urlOfNamesake,
+  withDistinctNames,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { hasMemberOnPorts } from './machine.ts';
@@ -305,7 +306,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
     own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
   const others = cluster.members.filter((one) => one !== own);
   const listed = [
-    ...others.flatMap((one) => one.peerUrls.map((url) => `${nameOfMember(one)}=${url}`)),
+    ...withDistinctNames(facts, others).flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)),
     ...urls.map((url) => `${name}=${url}`),
   ];
   const changes = new Map<ServeFlag, string | undefined>([['initial-cluster-state', 'existing']]);

@@ -1,6 +1,6 @@
 /** Checks of the identity of this member, against what its peers know. */
 import { join } from 'node:path';
-import { joinWithAnd } from '../../../bytes/text/humanize.ts';
+import { joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { clusterId, formatId, memberId } from '../../../format/ids.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
@@ -404,6 +404,11 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
     [...initial.values()].flat(),
     cluster.members.flatMap(({ peerUrls }) => peerUrls),
   ];
+  if (listed.length === actual.length && initial.size !== cluster.members.length)
+    return [
+      ...problems,
+      `initial-cluster has ${plural(initial.size, 'distinct name')}, but the cluster has ${plural(cluster.members.length, 'member')}`,
+    ];
   const isResolved = listed.length === actual.length && [...listed, ...actual].some(hasHostName);
   return textOf(listed) === textOf(actual) || isResolved
     ? problems

@@ -18,6 +18,7 @@ import {
   ownIdOf,
   quorumOf,
   STALLS,
+  withDistinctNames,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { type Peer, urlsOf } from '../peers.ts';
@@ -133,7 +134,10 @@ function rebuildSteps(facts: HostFacts): RemedyStep[] {
       (hasStarted(one) || !one.isLearner) && absenteesOf(facts).every(({ member }) => member.id !== one.id),
   );
   // Another survivor can have writes that this member lacks. `recover` fails until its copy is there.
-  const survivors = remaining.filter(({ id }) => id !== ownIdOf(facts));
+  const survivors = withDistinctNames(
+    facts,
+    remaining.filter(({ id }) => id !== ownIdOf(facts)),
+  );
   const others = survivors.map(nameOfMember);
   const copies = others.map((name) => `copy-of-${name}`);
   const [dataDir, walDir] = [dataDirOf(facts.host), settingPath(facts.host, 'wal-dir')];
@@ -270,8 +274,10 @@ export const checkPeers: HostCheck = (facts) => {
     return notChecked(`${facts.data.accessError}; run this as root`);
   const peers = facts.own.health?.isHealthy ? (ownClusterOf(facts)?.peers ?? []) : [];
   // A firewall in front of the client ports would hide those of all members.
-  const areClientPortsOpen =
-    !facts.wasStalled && (peers.some(({ metrics }) => metrics) || facts.ledMembers.length > 0);
+  const areClientPortsOpen = peers.some(({ metrics }) => metrics) || facts.ledMembers.length > 0;
+  // A peer with older data lists itself as started, even if it has never taken part in this cluster.
+  const hasNeverJoined = ({ id }: Member): boolean =>
+    knownMembersOf(facts).some((one) => one.id === id && one.name !== '' && !hasStarted(one));
   const faultOf = ({ member, metrics, stall }: Peer): string | false => {
     if (!metrics) return areClientPortsOpen && hasStarted(member!) && 'not on its client port';
     if (!metrics.hasLeader) return 'has no leader';
@@ -279,16 +285,22 @@ export const checkPeers: HostCheck = (facts) => {
   };
   const idle = peers.filter(faultOf).map((peer) => ({
     member: peer.member!,
+    isCertain: peer.metrics !== undefined || !facts.wasStalled || hasNeverJoined(peer.member!),
     text: `${nameOfMember(peer.member!)} answers, but ${faultOf(peer)}`,
   }));
   const isUnheard = ({ member }: Absentee): boolean =>
     facts.wasStalled && facts.own.metrics?.activePeerIds?.includes(member.id) === true;
-  const certain = [...absent.filter((one) => one.isCertain && !isUnheard(one)), ...idle];
-  if (certain.length === 0)
-    return absent.length === 0 ? undefined : notChecked(absent.map(({ text }) => text).join('; '));
+  const certain = [...absent.filter((one) => !isUnheard(one)), ...idle].filter(({ isCertain }) => isCertain);
+  if (certain.length === 0) {
+    const texts = [...absent, ...idle].map(({ text }) => text);
+    if (texts.length === 0) return undefined;
+    return notChecked(
+      [...texts, ...(facts.wasStalled ? ['this host is busy, so raise --timeout'] : [])].join('; '),
+    );
+  }
   // A member learns of the starts of the others only from a leader.
   const mayBeNew = facts.data.isBootstrapped && facts.data.wal === 'used';
-  const founders = certain.filter(({ member }) => mayBeNew && member.name !== '' && !hasStarted(member));
+  const founders = certain.filter(({ member }) => mayBeNew && hasNeverJoined(member));
   const foreign = absent.filter(({ hasAnswered }) => hasAnswered);
   const names = joinWithAnd(
     (foreign.length > 0 ? foreign : certain).map(({ member }) => nameOfMember(member)),

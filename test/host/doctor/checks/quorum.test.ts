@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Peer } from '../../../../src/host/doctor/peers.ts';
+import { diagnoseCluster, idsOf, MEMBERS, METRICS } from '../../../support/doctor-facts.ts';
+
+const withoutClientPort = (peer: Peer): Peer =>
+  peer.member!.name === 'c' ? { ...peer, metrics: undefined } : peer;
+
+test('reports a silent client port as not checked if this host is busy', async (t) => {
+  for (const wasStalled of [false, true]) {
+    const { warnings, notChecked } = await diagnoseCluster(t, withoutClientPort, {
+      hasLeader: true,
+      wasStalled,
+    });
+    const found = [warnings, notChecked].map((list) => list.some(({ id }) => id === 'peer-down'));
+    assert.deepEqual(found, [!wasStalled, wasStalled]);
+  }
+});
+
+test('warns of a member that has started only before this cluster was founded', async (t) => {
+  const members = MEMBERS.with(2, { ...MEMBERS[2]!, clientUrls: [] });
+  const { warnings } = await diagnoseCluster(t, withoutClientPort, {
+    hasLeader: true,
+    wasStalled: true,
+    data: { wal: 'used', isBootstrapped: true, memberId: 1n, clusterId: 7n },
+    own: {
+      peer: { url: 'http://a:2380', clusterId: 7n, members },
+      metrics: METRICS,
+      health: { isHealthy: true, alarm: undefined, reason: '' },
+    },
+  });
+  assert.ok(idsOf(warnings).includes('peer-down'));
+  assert.match(JSON.stringify(warnings), /If c has run before/);
+});
