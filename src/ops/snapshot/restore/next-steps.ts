@@ -1,6 +1,7 @@
 /** The steps that an operator takes after a restore, ending with the start command of each member. */
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
+import { realPathOf } from '../../../bytes/disk/directory.ts';
 import { isSameFile } from '../../../bytes/disk/open-file-holders.ts';
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
@@ -120,6 +121,10 @@ function placeOf(members: readonly RestoredMember[]): string {
   return names.length > 1 ? `only on the hosts of ${names.join(', ')}` : 'only on the host of this member';
 }
 
+/** Returns whether an etcd exits at a restore for a later version. One without storage versions does not notice. */
+export const isTooOld = (version: Version, restoredFor: Version): boolean =>
+  TRAITS[version].hasStorageVersion && compareVersions(version, restoredFor) < 0;
+
 export function nextStepsOf(restored: Restored): NextStep[] {
   const { members } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
@@ -165,12 +170,11 @@ function serviceSteps(
   own: RestoredMember,
 ): NextStep[] {
   const { version = targetVersion } = service;
-  const place = placeOf(members);
-  if (TRAITS[version].hasStorageVersion && compareVersions(version, targetVersion) < 0) {
+  if (isTooOld(version, targetVersion)) {
     const text = `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`;
     return [{ text, commands: [] }];
   }
-  const obstacle = service.doubt ?? obstacleIn(service, { members, databaseBytes });
+  const obstacle = service.doubt ?? obstacleIn(service, { members, databaseBytes }, own);
   if (obstacle)
     return [
       {
@@ -185,18 +189,22 @@ function serviceSteps(
     member === own
       ? `cp -a ${pathArgument(join(own.dataDir!, 'member'))} ${dataDir}/`
       : remoteCopyOf(member, dataDir!);
-  const remote = members.filter((member) => member.dataDir === undefined).map(({ name }) => name);
+  const locals = members.filter((member) => member.dataDir !== undefined);
+  const remote = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
   const restoredWal = hasSeparateWal(own) ? pathArgument(resolve(own.walDir!)) : `${dataDir}/member/wal`;
   const wantedWal = walDir ?? `${dataDir}/member/wal`;
   const isWalInPlace = restoredWal === wantedWal || isSameFile(own.walDir!, service.walDir ?? '');
-  const moveWal = isWalInPlace ? [] : [aside(wantedWal), `mv ${restoredWal} ${wantedWal}`];
+  // The operator repeats the last step if a start times out.
+  const moveWal = isWalInPlace
+    ? []
+    : [`test ! -d ${restoredWal} || { ${aside(wantedWal)} && mv ${restoredWal} ${wantedWal}; }`];
   // The data directory can also hold the files of other programs.
   const trees = `${dataDir}/member/${walDir ? ` ${walDir}/` : ''}`;
   const { owner } = service;
   const chown = owner === undefined ? [] : [`chown ${owner} ${dataDir}`, `chown -R ${owner} ${trees}`];
   // A host that keeps its old data would go on with the old cluster.
-  const probes = members
-    .filter((one) => one !== own && one.dataDir !== undefined && !isInPlace)
+  const probes = locals
+    .filter((one) => one !== own && !isInPlace)
     .map((one) => `${sshTo(one)} ls -d ${dataDir}`);
   const check = `read the settings of each other host, and remove force-new-cluster. If they name ${dataDir} and it is missing, create it. If they name other paths, use those in all steps`;
   const steps = [
@@ -209,27 +217,39 @@ function serviceSteps(
       ? []
       : [
           {
-            text: `move the old data aside ${place}`,
+            text: `move the old data aside ${placeOf(locals)}`,
             commands: [aside(`${dataDir}/member`), `mkdir -p -m 700 ${dataDir}`],
           },
           {
             text: 'copy the restored data to its host',
-            commands: members.filter((one) => one.dataDir !== undefined).map(copyOf),
+            commands: locals.map(copyOf),
           },
         ]),
     ...(remote.length > 0
-      ? [{ text: `restore the same input on the hosts of ${remote.join(', ')}`, commands: [] }]
+      ? [
+          {
+            text: `unless that is done, restore the same input on the hosts of ${remote.join(', ')}, and follow its steps up to this one`,
+            commands: [],
+          },
+        ]
       : []),
   ];
-  return [...steps, { text: `start etcd ${place}`, commands: [...moveWal, ...chown, ...service.start] }];
+  // Without its data, the first node of kubeadm founds an empty cluster.
+  const start = [`ls ${dataDir}/member/snap/db`, ...moveWal, ...chown, ...service.start];
+  const together = members.length > 1 ? ', on all at once, because each waits for a quorum' : '';
+  return [...steps, { text: `start etcd ${placeOf(members)}${together}`, commands: start }];
 }
 
 /** Returns the change of the settings that must precede a start from the restored data. */
 function obstacleIn(
-  { fault, forcedBy, quotaBytes = Infinity }: HostService,
+  { fault, forcedBy, dataDir, quotaBytes = Infinity }: HostService,
   { members, databaseBytes }: Omit<Data, 'targetVersion'>,
+  own: RestoredMember,
 ): string | undefined {
   if (fault !== undefined) return `${fault}: follow etcdkit doctor`;
+  const memberDir = join(dataDir, 'member');
+  if (`${realPathOf(own.dataDir!)}/`.startsWith(`${realPathOf(memberDir)}/`))
+    return `etcd does not use a restore inside ${memberDir}, and would begin empty if that has no other data`;
   if (forcedBy !== undefined && members.length > 1)
     return `${forcedBy} would split the new cluster: remove it on every host`;
   return databaseBytes >= quotaBytes

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
-import { symlinkSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type HostService, nextStepsOf } from '../../../../src/ops/snapshot/restore/next-steps.ts';
+import {
+  type HostService,
+  type NextStep,
+  nextStepsOf,
+} from '../../../../src/ops/snapshot/restore/next-steps.ts';
 import { MEMBERS } from '../../../support/doctor-facts.ts';
 import { scratch } from '../../../support/scratch.ts';
 
@@ -49,5 +54,39 @@ for (const [title, over] of Object.entries(OBSTACLES))
 test('leaves a restore in place that a link leads to', (t) => {
   const [real, link] = [scratch(t), join(scratch(t), 'link')];
   symlinkSync(real, link);
-  assert.equal(commandsFor({ dataDir: link }, real), 'halt\nlaunch');
+  assert.equal(commandsFor({ dataDir: link }, real), `halt\nls ${link}/member/snap/db\nlaunch`);
+});
+
+test('does not move a restore aside that lies inside the member directory', () => {
+  assert.equal(commandsFor({}, '/data/member'), '');
+});
+
+/** Returns the steps for a run that restores only member a. */
+function stepsOfOne(over: Partial<HostService>): NextStep[] {
+  const members = MEMBERS.map((one, at) => ({
+    ...one,
+    ...(at === 0 && { dataDir: 'a', walDir: 'a/member/wal' }),
+  }));
+  const restored = { members, oldMembers: [], token: 't', isAllMembers: false, databaseBytes: 100 };
+  return nextStepsOf({ ...restored, targetVersion: '3.7', service: { ...SERVICE, ...over } });
+}
+
+test('moves the old data aside only where this run replaces it', () => {
+  assert.equal(stepsOfOne({})[1]!.text, 'move the old data aside only on the host of this member');
+});
+
+test('starts no host without data, and keeps the restored WAL if the start is repeated', (t) => {
+  const dataDir = scratch(t);
+  const walDir = join(dataDir, 'wal');
+  const script = stepsOfOne({ dataDir, walDir, start: ['echo started'] })
+    .at(-1)!
+    .commands.join('\n');
+  assert.equal(String(spawnSync('sh', ['-ec', script]).stdout), '');
+  for (const name of ['member/snap', 'member/wal', 'wal'])
+    mkdirSync(join(dataDir, name), { recursive: true });
+  for (const name of ['member/snap/db', 'member/wal/new', 'wal/old']) writeFileSync(join(dataDir, name), '');
+  for (let count = 0; count < 2; count++) {
+    assert.match(String(execFileSync('sh', ['-ec', script])), /started/);
+    assert.deepEqual(readdirSync(walDir), ['new']);
+  }
 });
