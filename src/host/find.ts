@@ -1,16 +1,17 @@
 /** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
-import { resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { isDirectory, isThere } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
-import { isSameFile } from '../bytes/disk/open-file-holders.ts';
+import { identityIfVisible, isSameFile, writersOf } from '../bytes/disk/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import { dataDirOf, type Host } from './host.ts';
-import { readProcesses } from './readers/process.ts';
+import { readMemberProcess, readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
 import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
 import { isUnitMasked, launcherOfUnit, readUnits } from './readers/unit.ts';
 import { Root } from './root.ts';
+import { settingText } from './settings/launch.ts';
 
 export interface HostOptions {
   /** Directory below which the files of the host lie. Defaults to `/`. */
@@ -64,9 +65,32 @@ export function listServices(root: Root): Host[] {
   return stopped.length > 0 ? stopped : withData.length > 0 ? withData : units;
 }
 
+/** Returns the root. It is foreign if it is a copy of this machine, whose etcd runs. Throws `io.not-a-directory`. */
+export function openRoot(path: string | undefined): Root {
+  const root = new Root(path);
+  try {
+    const isCopy = root.path !== '/' && !root.isForeign && listServices(root).some(runsOutsideRoot);
+    return new Root(path, { isCopy });
+  } catch (error) {
+    if (error instanceof ToolError) return root;
+    throw error;
+  }
+}
+
+/** Returns whether an etcd with the peer port of the host has the same path open on this machine, but another file. */
+function runsOutsideRoot(host: Host): boolean {
+  const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
+  const original = join('/', relative(host.root.path, database));
+  const identity = isSameFile(original, database) ? undefined : identityIfVisible(original);
+  const portsOf = (one: Host | undefined): string | undefined =>
+    one && settingText(one.settings, 'listen-peer-urls');
+  const writers = identity ? writersOf(identity) : [];
+  return writers.some((pid) => portsOf(readMemberProcess(new Root(), pid)) === portsOf(host));
+}
+
 /** Returns the etcd of the host. Throws `host.` and `io.` errors. */
 export function findHost({ root: path, installation }: HostOptions = {}): Host {
-  const root = new Root(path);
+  const root = openRoot(path);
   const isSelected = (host: Host): boolean =>
     installation === undefined ||
     installation === host.kind ||

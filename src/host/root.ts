@@ -21,15 +21,18 @@ export interface Account {
 export class Root {
   /** Absolute path of the directory on this machine. */
   readonly path: string;
+  readonly #isCopy: boolean;
 
-  /** Throws `io.not-a-directory`. */
-  constructor(path = '/') {
+  /** `isCopy` makes it foreign, whatever its machine id. Throws `io.not-a-directory`. */
+  constructor(path = '/', { isCopy = false } = {}) {
+    this.#isCopy = isCopy;
     this.path = resolve(path);
     if (!isDirectory(this.path)) throw new ToolError('io.not-a-directory', `${path} is not a directory`);
   }
 
   /** Whether these are the files of another machine. The processes and addresses here then say nothing about them. */
   get isForeign(): boolean {
+    if (this.#isCopy) return true;
     const id = this.read(MACHINE_ID)?.trim();
     if (id === undefined || this.path === '/') return false;
     // Clones of an image can share their id, but only a running system has entries in /proc.

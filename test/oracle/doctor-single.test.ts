@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
+import { hostTree, podManifest } from '../support/host-trees.ts';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason, type Version } from './cache.ts';
 import { assertNoAlarm, doctorOf, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
@@ -127,4 +128,17 @@ test('does not take its own request for that of another cluster', { skip }, asyn
   await Promise.all([b.stop(), c.stop()]);
   await a.untilServing();
   await assertNoAlarm(a);
+});
+
+test('checks only the files of a copy whose original runs', { skip }, async (t) => {
+  const a = await startSingle(t, 'kubeadm', '3.6');
+  const args = [`--data-dir=${a.dataDir}`, `--listen-peer-urls=${a.peerUrl}`, '--peer-auto-tls'];
+  const manifest = podManifest({ args, dataPath: a.dataDir }).replace(
+    'mountPath: /var/lib/etcd',
+    `mountPath: ${a.dataDir}`,
+  );
+  const root = hostTree(t, { 'etc/kubernetes/manifests/etcd.yaml': manifest });
+  await a.restartAfter(() => cpSync(a.dataDir, root + a.dataDir, { recursive: true }));
+  const { stdout } = await a.shell(`etcdkit doctor --root ${root}`);
+  assert.match(stdout, /^UNDECIDED[^]*pass the full check/);
 });
