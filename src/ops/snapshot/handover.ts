@@ -23,6 +23,8 @@ import { openInput } from '../../input/input.ts';
 import { recognise } from '../../member/paths.ts';
 import { readOpenedState } from '../../state/state.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
+import { knownVersion, type Version } from '../../store/versions.ts';
+import { isTooOld } from './restore/next-steps.ts';
 import { verifyOpened } from './verify.ts';
 
 const BOOTSTRAP_PREFIX = '/bootstrap/';
@@ -33,8 +35,12 @@ const IDENTITY_SETTINGS = ['config', 'data-dir', 'node-name', 'node-ip', 'flanne
 export interface HandoverOptions {
   kind: RancherKind;
   root: Root;
-  /** Whether the caller has asked for a change of the data, such as an earlier point in time. */
-  isRewritten: boolean;
+  /** Whether the caller has asked for an earlier point in time. */
+  hasUntil: boolean;
+  /** The version for which the caller wants the data. */
+  targetVersion: Version | undefined;
+  /** The version that the server has started last, if its files show that. */
+  hostVersion: Version | undefined;
   environment: Readonly<Record<string, string | undefined>>;
 }
 
@@ -63,12 +69,15 @@ export async function planHandover(
   const canUnpack = plainPath !== path && !isThere(plainPath);
   const unpack = `gunzip -k${path.endsWith('.zip') ? ' -S .zip' : ''} ${pathArgument(path)}`;
   const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
-  if (!isReadable || options.isRewritten) {
+  if (!isReadable || options.hasUntil) {
     const text = 'write one first, with any --until, and restore that';
     return new RefusedError('restore.handover', `${kind} restores its etcd itself, from a plain backup`, {
       steps: [{ text, command: recover }],
     });
   }
+  const version = knownVersion(report.facts.storageVersion ?? report.facts.clusterVersion ?? '');
+  const conversion = version && planConversion(path, version, options);
+  if (conversion) return conversion;
   const hashes = await readOpenedState(input, { report: () => {} }, async ({ rows }) => {
     using keys = await KeyDirectory.read(rows, {
       disk: context.disk,
@@ -97,7 +106,7 @@ export async function planHandover(
   const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
   return new RefusedError(
     'restore.handover',
-    `nothing was restored: ${kind} must do that itself. ${path} is good, and fits the token in ${source}`,
+    `nothing was restored: ${kind} must do that itself. ${path} is a good backup${version ? ` of etcd ${version}` : ''}, and fits the token in ${source}`,
     {
       steps: [
         ...(joins
@@ -120,6 +129,30 @@ export async function planHandover(
       ],
     },
   );
+}
+
+/** Returns the refusal of a backup that must be written for another version first. */
+function planConversion(
+  path: string,
+  version: Version,
+  { kind, targetVersion, hostVersion }: HandoverOptions,
+): RefusedError | undefined {
+  const wanted = targetVersion ?? (hostVersion && isTooOld(hostVersion, version) ? hostVersion : version);
+  if (wanted === version) return undefined;
+  const [directory, file] = [`for-${wanted}.etcd`, `for-${wanted}.db`];
+  const reason = targetVersion
+    ? `${kind} cannot change its version`
+    : `this server has last run etcd ${wanted}`;
+  return new RefusedError('restore.handover', `${path} is a backup of etcd ${version}, and ${reason}`, {
+    steps: [
+      {
+        text: `write it for etcd ${wanted}`,
+        command: `etcdkit restore ${pathArgument(path)} --target-version ${wanted} --data-dir ${directory} > /dev/null`,
+      },
+      { text: 'make a backup of that', command: `${recoverCommand(directory, undefined)} -o ${file}` },
+      { text: 'show the remaining steps', command: `etcdkit restore ${file}` },
+    ],
+  });
 }
 
 /**

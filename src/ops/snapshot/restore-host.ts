@@ -6,7 +6,7 @@ import { ToolError } from '../../errors.ts';
 import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
 import { readHostVersion } from '../../host/doctor/machine.ts';
 import { findUnmounted, readFileTimes } from '../../host/doctor/storage.ts';
-import { type HostOptions, listServices } from '../../host/find.ts';
+import { type HostOptions, listServices, openRoot } from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath, unmountedPaths } from '../../host/host.ts';
 import { readRuns } from '../../host/log.ts';
 import {
@@ -16,11 +16,11 @@ import {
   rancherServerDirectory,
 } from '../../host/readers/rancher.ts';
 import { POD_MANIFEST } from '../../host/readers/static-pod.ts';
-import { Root } from '../../host/root.ts';
+import type { Root } from '../../host/root.ts';
 import { isSwitchedOn, settingList } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
-import { formatMinor, knownVersion } from '../../store/versions.ts';
+import { formatMinor, knownVersion, type Version } from '../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
 import type { RestoreOptions } from './restore.ts';
 import type { HostService } from './restore/next-steps.ts';
@@ -38,7 +38,7 @@ export async function prepareHost(
   options: Options,
   context: Context,
 ): Promise<HostService | undefined> {
-  const root = new Root(options.root);
+  const root = openRoot(options.root);
   const hosts = servicesIfReadable(root).filter(({ kind, source }) =>
     [undefined, kind, source].includes(options.installation),
   );
@@ -58,10 +58,16 @@ export async function prepareHost(
     kinds.find(isTarget) ?? (isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined);
   if (kind !== undefined) {
     const { planHandover } = await import('./handover.ts');
-    const isRewritten = options.until !== undefined || options.targetVersion !== undefined;
+    const { targetVersion, until } = options;
+    const host = hosts.find((one) => one.kind === kind);
+    const hostVersion = host && (await knownVersionOf(host));
     if (options.bump)
       context.notice?.(`--bump-revision has no effect, because ${kind} restores the backup itself`);
-    throw await planHandover(path, { kind, root, environment, isRewritten }, context);
+    throw await planHandover(
+      path,
+      { kind, root, environment, targetVersion, hostVersion, hasUntil: until !== undefined },
+      context,
+    );
   }
   // The steps of a service would control this machine, and copy to the mount point on the other hosts.
   if (root.isForeign) return undefined;
@@ -92,12 +98,16 @@ function servicesIfReadable(root: Root): Host[] {
   }
 }
 
-async function serviceOf(host: Host, { installation }: HostOptions): Promise<HostService> {
+async function knownVersionOf(host: Host): Promise<Version | undefined> {
   const version = await readHostVersion(host, TIMEOUT_MS);
+  return version && knownVersion(formatMinor(version));
+}
+
+async function serviceOf(host: Host, { installation }: HostOptions): Promise<HostService> {
   const { service, settings } = host;
   const quotaBytes = Number(settings.values.get('quota-backend-bytes')?.text);
   return {
-    version: version && knownVersion(formatMinor(version)),
+    version: await knownVersionOf(host),
     stop: stopCommandsOf(host),
     start: service!.start,
     name: settings.values.get('name')?.text,

@@ -9,7 +9,7 @@ import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
 import type { RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
-import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
+import { buildDatabase, metaRows, put, sealed, text } from '../../store/database-builder.ts';
 import { zipOf } from '../../support/archives.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
 
@@ -23,6 +23,7 @@ interface Case {
   name?: string;
   target?: (server: string) => RestoreTarget;
   environment?: Record<string, string>;
+  targetVersion?: '3.5' | '3.6';
   /** The files of a host on which the server has never run. */
   files?: Record<string, string>;
 }
@@ -41,13 +42,18 @@ for (const kind of ['k3s', 'rke2']) {
       backup = backupWith(`/bootstrap/${HASH}`),
       name = 'b.db',
       environment = {},
+      targetVersion,
     } = given;
     const root = hostTree(t, {
       ...(given.files ?? { [`${server}/db/etcd/config`]: 'name: a', [`${server}/token`]: token }),
       [name]: backup,
     });
     const target = given.target?.(join(root, server)) ?? { allMembers: 'out' };
-    return await prepareHost(join(root, name), { root, target, environment }, plainContext()).then(
+    return await prepareHost(
+      join(root, name),
+      { root, target, environment, ...(targetVersion && { targetVersion }) },
+      plainContext(),
+    ).then(
       () => 'restores',
       (error: unknown) => {
         assert.ok(error instanceof ToolError);
@@ -56,6 +62,7 @@ for (const kind of ['k3s', 'rke2']) {
           ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db `,
           ', unpacking': `gunzip -k ${root}/b.db.gz`,
           ', unzipping': `gunzip -k -S .zip ${root}/b.db.zip`,
+          ', converting': 'etcdkit restore for-3.5.db',
           ', edit': 'remove the setting server',
           ', identity': ' --config=/c.yaml --node-ip=10.0.0.5',
           ', flag': `--token="$${variable}"`,
@@ -85,6 +92,8 @@ for (const kind of ['k3s', 'rke2']) {
       'restore.handover with reset',
     ],
     ['a target elsewhere', { target: () => ({ dataDir: 'copy.etcd' }) }, 'restores'],
+    ['the version of the backup as target', { targetVersion: '3.6' }, 'restore.handover with reset'],
+    ['an older target version', { targetVersion: '3.5' }, 'restore.handover, converting'],
     ['another token', { token: 'hunter3' }, 'restore.token'],
     ['no token', { token: '' }, 'restore.token'],
     [
@@ -125,6 +134,22 @@ for (const kind of ['k3s', 'rke2']) {
   for (const [title, given, outcome] of CASES)
     test(`${kind} with ${title}: ${outcome}`, async (t) => assert.equal(await outcomeOf(t, given), outcome));
 }
+
+test('hands no backup over to an RKE2 whose etcd is too old for it', async (t) => {
+  const buckets = { meta: metaRows({ storageVersion: text('3.7.0') }) };
+  const root = hostTree(t, {
+    'var/lib/rancher/rke2/server/db/etcd/config': 'name: a',
+    'var/lib/rancher/rke2/agent/pod-manifests/etcd.yaml': podManifest({
+      args: [],
+      image: 'etcd:v3.6.4-k3s1',
+    }),
+    'b.db': sealed(buildDatabase({ records: [put(2, `/bootstrap/${HASH}`)], buckets })),
+  });
+  const options = { root, target: { allMembers: 'out' }, environment: {} };
+  await assert.rejects(prepareHost(join(root, 'b.db'), options, plainContext()), {
+    message: /backup of etcd 3\.7, and this server has last run etcd 3\.6/,
+  });
+});
 
 test('stops the pod of any host, although that of this host is stopped', async (t) => {
   const manifest = podManifest({
