@@ -82,7 +82,15 @@ export interface DoctorOptions extends HostOptions {
 
 /** The result of `doctor`. */
 export interface DoctorReport extends Diagnosis {
-  host: { kind: HostKind; source: string; dataDir: string; name: string; version: string | undefined };
+  host: {
+    kind: HostKind;
+    source: string;
+    dataDir: string;
+    name: string;
+    version: string | undefined;
+    /** The effective setting. With `new`, a start without data founds a cluster. */
+    initialClusterState: string;
+  };
   /** Undefined if the files are those of another machine, or if a hidden process has the ports. */
   isRunning: boolean | undefined;
   /** Ids in hex. Each is undefined if it is unknown. */
@@ -305,6 +313,7 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
       dataDir: dataDirOf(host),
       name: ownNameOf(facts),
       version: version && formatMinor(version),
+      initialClusterState: settingText(host.settings, 'initial-cluster-state'),
     },
     isRunning: facts.isRunning || (isHidden ? undefined : false),
     memberId,
@@ -382,7 +391,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
     };
   }
   const known = [
-    ...(checked?.damageCount === 0 ? ['its database and its WAL pass the full check'] : []),
+    ...(checked?.verdict === 'GOOD' ? ['its database and its WAL pass the full check'] : []),
     ...(data.wal === 'absent' ? ['it has no WAL'] : []),
     ...(data.wal === 'absent' && facts.host.root.isForeign
       ? [`its data may be on a file system that is not mounted below ${facts.host.root.path}`]

@@ -34,7 +34,7 @@ function headlineOf({ verdict, causes, warnings, isRunning }: DoctorReport): str
     : 'serves reads through its quorum';
   if (verdict === 'HEALTHY')
     return `${verdict}${warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : ''}: etcd ${service}`;
-  if (isRunning === undefined) return `${verdict}: the files show no cause`;
+  if (isRunning === undefined) return `${verdict}: the checks that could run have found no cause`;
   return `${verdict}: etcd ${isRunning ? 'runs, but may not serve its clients' : 'is not running'}, and no check shows why`;
 }
 

@@ -141,7 +141,9 @@ async function askOnce(
       : requestHttp(options, resolve);
     let sourceAddress: string | undefined;
     let isResolving = host !== '' && isIP(host) === 0;
+    let isConnected = false;
     sent.on('socket', (socket) => {
+      socket.once('connect', () => (isConnected = true));
       socket.once('lookup', () => (isResolving = false));
       socket.once('secureConnect', () => {
         const raw = socket instanceof TLSSocket ? socket.getPeerCertificate()?.raw : undefined;
@@ -153,7 +155,7 @@ async function askOnce(
       reject(
         Object.assign(
           error,
-          { sourceAddress, certificate },
+          { sourceAddress, certificate, isConnected },
           isResolving && deadline.signal.aborted && { code: 'EAI_AGAIN' },
         ),
       ),
@@ -177,10 +179,14 @@ function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServe
 }
 
 type RequestError = NodeJS.ErrnoException &
-  Pick<ProbeFailure, 'sourceAddress' | 'certificate'> & { reason?: string; address?: string };
+  Pick<ProbeFailure, 'sourceAddress' | 'certificate'> & {
+    reason?: string;
+    address?: string;
+    isConnected?: boolean;
+  };
 
 function failureOf(
-  { code = '', reason: words = '', address, sourceAddress, certificate }: RequestError,
+  { code = '', reason: words = '', address, sourceAddress, certificate, isConnected }: RequestError,
   pair: PairFile | undefined,
 ): ProbeFailure {
   // OpenSSL has several codes for each alert, but the same words.
@@ -190,11 +196,12 @@ function failureOf(
     return { kind: 'rejected', reason: `TLS alert ${alert}`, isAboutCertificate, certificate };
   }
   const lacksTls = code === 'EPROTO';
-  const text = REASONS[code] ?? (lacksTls ? 'the TLS handshake fails' : 'it closes the connection');
+  const silence = REASONS[code] ?? (isConnected === false ? `this host cannot connect (${code})` : undefined);
+  const text = silence ?? (lacksTls ? 'the TLS handshake fails' : 'it closes the connection');
   const place =
     address === OWN_NAME_ADDRESS ? ` at ${address}, which is valid only on this host; see /etc/hosts` : '';
   return {
-    kind: code in REASONS ? 'silent' : 'rejected',
+    kind: silence ? 'silent' : 'rejected',
     reason: sourceAddress ? `${text} after the TLS handshake` : text + place,
     isAboutCertificate: false,
     lacksTls,

@@ -389,11 +389,15 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
   const nearbyMemberDirs = [...siblings.map((path) => join(path, 'member')), ...childrenOf(dataDir)].filter(
     (path) => path !== memberDir && timeOf(join(path, 'snap/db'), 'mtimeMs') > 0,
   );
+  // A manifest also moves with its directory. A rename changes the ctime of that, and a new entry its mtime too.
+  const folder = dirname(host.source);
+  const mayBeRenamed = host.manifestFault?.kind === 'moved' && basename(folder).includes('manifests');
+  const isRenamed = mayBeRenamed && timeOf(folder, 'ctimeMs') > timeOf(folder, 'mtimeMs');
   return {
     walCreatedMs,
     dataChangedMs,
     sourceChangedMs: timeOf(host.source, 'mtimeMs'),
-    sourceMovedMs: timeOf(host.source, 'ctimeMs'),
+    sourceMovedMs: Math.max(timeOf(host.source, 'ctimeMs'), isRenamed ? timeOf(folder, 'ctimeMs') : 0),
     newerSiblings: siblings.filter((path) => isSkeleton || writtenMs(path) > dataChangedMs),
     nearbyMemberDirs,
     youngerMemberDirs: nearbyMemberDirs.filter(

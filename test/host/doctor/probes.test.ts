@@ -23,3 +23,9 @@ test('blames the name service, not the member, if the lookup does not end', asyn
   const { failure } = await askPeer('https://b.invalid:2380', access);
   assert.equal(failure!.reason, 'this host cannot resolve that name, so check its DNS');
 });
+
+test('takes any failure before the connection for silence', async () => {
+  const access = { pairs: [], timeoutMs: 60_000, signal: undefined, lookup: () => {} };
+  const { failure } = await askPeer('unix:///dev/null/socket', access);
+  assert.deepEqual([failure!.kind, failure!.reason], ['silent', 'this host cannot connect (ENOTDIR)']);
+});
