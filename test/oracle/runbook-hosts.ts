@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -19,6 +19,7 @@ import { QUICK, STEADY } from './server.ts';
 import { toolEnvironment } from './tools.ts';
 
 export const RUNBOOKS = join(projectRoot(), 'docs', 'recovery');
+const UNITS = 'etc/systemd/system';
 const LIMIT_MS = 180_000;
 
 /** One machine with an etcd unit. */
@@ -55,7 +56,16 @@ export class Host {
       ENV_FILE: join(this.home, 'etcd.env'),
       ETCDCTL_ENDPOINTS: `http://127.0.0.1:${ports.client}`,
     };
-    mkdirSync(join(this.home, 'backups'), { recursive: true });
+    for (const folder of ['backups', UNITS]) mkdirSync(join(this.home, folder), { recursive: true });
+    // `doctor` reads only the files of another machine.
+    writeFileSync(join(this.home, 'etc/machine-id'), 'another');
+    this.writeUnit();
+  }
+
+  /** Writes the unit that `doctor` reads. The harness starts etcd without it. */
+  writeUnit(flags = ''): void {
+    const text = `[Service]\nEnvironmentFile=-/etcd.env\nExecStart=/usr/bin/etcd ${flags}\n`;
+    writeFileSync(join(this.home, UNITS, 'etcd.service'), text);
   }
 
   /** The server that was started last. */
@@ -178,6 +188,7 @@ function prelude(home: string): string {
     `cd ${argument(home)}`,
     // The default limits are too short for a busy machine. A later flag overrides them.
     'etcdkit() { if [ "$1" = ctl ]; then shift; set -- ctl --dial-timeout=60s --command-timeout=60s "$@"; fi',
+    '  if [ "$1" = doctor ]; then set -- "$@" --root .; fi',
     `  ${commandLine([process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')])} "$@"; }`,
     `etcdctl() { ${argument(file)} etcdctl --dial-timeout=60s --command-timeout=60s "$@"; }`,
     `etcdutl() { ${argument(file)} etcdutl "$@"; }`,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once, setMaxListeners } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -154,7 +154,15 @@ async function corruptMember(book: Runbook, hosts: Hosts): Promise<void> {
   const keys = await keysOf(others[0]!.etcd);
 
   corrupt.variables['ETCDCTL_ENDPOINTS'] = others.map((host) => host.etcd.endpoint).join(',');
-  await book.run('1a 2a 3a', [corrupt]);
+  await book.run('1a 2a', [corrupt]);
+  // A configuration file replaces the variables.
+  writeFileSync(join(corrupt.home, 'etcd.yml'), 'name: a\n');
+  corrupt.writeUnit('--config-file /etcd.yml');
+  await book.run('3a', [corrupt], { code: 1 });
+  assert.ok(existsSync(segment));
+  corrupt.writeUnit();
+  writeFileSync(corrupt.variables['ENV_FILE']!, '# a last line without its end');
+  await book.run('3a', [corrupt]);
   await assertServes([corrupt.etcd], keys);
   assert.equal((await endpointStatus(corrupt.etcd)).header.clusterId, header.clusterId);
 }
@@ -229,7 +237,7 @@ async function deletedNamespace(book: Runbook, [host]: Hosts): Promise<void> {
   assert.match(applied, /^kind: Namespace$/m);
 
   await succeed(host, 'rm now.db before.db; etcdctl put app/a old');
-  await snapshotSave(host.etcd, join(host.variables['BACKUPS']!, 'last-night.db'));
+  await succeed(host, 'etcdkit backup "$BACKUPS"');
   await succeed(host, 'etcdctl put app/a new; etcdctl put app/b new');
   const keys = await keysOf(host.etcd);
   const before = (await endpointStatus(host.etcd)).header.revision;
