@@ -46,7 +46,7 @@ const FOREIGN_REQUEST =
   /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster(?!.*local-member-id": ?("\w+").*id-from": ?\1)/;
 /** A sound etcd also warns of the mode of its directory, and of its storage version. */
 const ERROR =
-  /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version)).*"error":"|db file is flocked|level=error| E \| /;
+  /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version|Failed to detect schema version)).*"error":"|db file is flocked|level=error| E \| /;
 
 /** Returns the last runs, oldest first. The list is empty if there is no log. */
 export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun[]> {

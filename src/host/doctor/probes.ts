@@ -167,7 +167,13 @@ async function askOnce(
       ? distrustOf(response.socket, { host, authorities: authorities.certificates })
       : undefined;
   let body = '';
-  for await (const chunk of response.setEncoding('utf8')) if ((body += chunk).length > BODY_BYTES_MAX) break;
+  try {
+    for await (const chunk of response.setEncoding('utf8'))
+      if ((body += chunk).length > BODY_BYTES_MAX) break;
+  } catch (error) {
+    // Node reports an abort in the middle of an answer as a reset by the server.
+    throw deadline.signal.aborted ? Object.assign(error as Error, { code: 'ETIMEDOUT' }) : error;
+  }
   const clusterId = response.headers['x-etcd-cluster-id'] as string | undefined;
   return { status: response.statusCode, body, clusterId, distrust, certificate };
 }

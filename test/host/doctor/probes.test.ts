@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { createLookup } from '../../../src/host/doctor/lookup.ts';
-import { askPeer } from '../../../src/host/doctor/probes.ts';
+import { askMetrics, askPeer } from '../../../src/host/doctor/probes.ts';
 import { fullOnly } from '../../support/tier.ts';
 
 test('does not count its own work against the deadline of a member', { skip: fullOnly }, async (t) => {
@@ -28,4 +29,23 @@ test('takes any failure before the connection for silence', async () => {
   const access = { pairs: [], timeoutMs: 60_000, signal: undefined, lookup: () => {} };
   const { failure } = await askPeer('unix:///dev/null/socket', access);
   assert.deepEqual([failure!.kind, failure!.reason], ['silent', 'this host cannot connect (ENOTDIR)']);
+});
+
+test('takes an answer that stalls for silence', async (t) => {
+  const stopping = new AbortController();
+  const server = createServer((_, response) => response.write('['));
+  t.after(() => server.close());
+  const abort = (): void => void setImmediate(() => stopping.abort());
+  subscribe('http.client.response.finish', abort);
+  t.after(() => unsubscribe('http.client.response.finish', abort));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const access = { pairs: [], timeoutMs: 600_000, signal: stopping.signal, lookup: () => {} };
+  assert.deepEqual(await askMetrics(url, access), {
+    kind: 'silent',
+    reason: 'no answer in time',
+    isAboutCertificate: false,
+    lacksTls: false,
+    sourceAddress: undefined,
+  });
 });
