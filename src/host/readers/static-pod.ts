@@ -5,6 +5,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { basename, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
+import { identityIfVisible } from '../../bytes/disk/open-file-holders.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -194,10 +195,7 @@ export function readStoppedPod(root: Root): Host[] {
     )
     .filter(isTrusted)
     .sort((a, b) => changedMs(b) - changedMs(a));
-  if (moved.length > 0)
-    return [
-      hostAt(root, moved[0]!, { kind: 'moved', isCertain: /\/\.?etcd\.yaml(?:\.\d+)?$/.test(moved[0]!) }),
-    ].filter(isUsed);
+  if (moved.length > 0) return selectMoved(root, moved).filter(isUsed);
   return servers && isUsed() && isThere(root.resolve(`${PKI}/peer.crt`))
     ? [hostAt(root, POD_MANIFEST, { kind: 'missing' })]
     : [];
@@ -283,4 +281,24 @@ export function apiServerOf(root: Root): { servers: string[]; clients: ClientFil
     servers,
     clients: certFile && keyFile ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
   };
+}
+
+/** The kubelet stops a pod within this time after its manifest has left. */
+export const STOP_MS_MAX = 60_000;
+
+/**
+ * Returns the manifests that may have run last, of these paths with the newest first. The remedies and the runbooks park it
+ * in `/etc/kubernetes`. A later file elsewhere can be the current one or a copy, so both count if they differ.
+ */
+function selectMoved(root: Root, paths: readonly string[]): Host[] {
+  const hostOf = (path: string): Host =>
+    hostAt(root, path, { kind: 'moved', isCertain: /\/\.?etcd\.yaml(?:\.\d+)?$/.test(path) });
+  const newest = paths[0]!;
+  const parkedPath = paths.find((path) => /^\/etc\/kubernetes\/etcd\.yaml(?:\.\d+)?$/.test(path));
+  if (parkedPath === undefined || parkedPath === newest) return [hostOf(newest)];
+  const parked = hostOf(parkedPath);
+  const database = join(dataDirOf(parked), 'member/snap/db');
+  const writtenMs = identityIfVisible(database) ? statSync(database).mtimeMs : 0;
+  if (writtenMs > statSync(parked.source).ctimeMs + STOP_MS_MAX) return [hostOf(newest)];
+  return root.read(parkedPath) === root.read(newest) ? [parked] : [parked, hostOf(newest)];
 }

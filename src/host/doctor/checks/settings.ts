@@ -12,7 +12,7 @@ import {
 } from '../../../store/versions.ts';
 import type { SettingChanges } from '../../edit.ts';
 import { dataDirOf, type Host, mountOf, unmountedPaths } from '../../host.ts';
-import { freePathFor, POD_MANIFEST_NAME } from '../../readers/static-pod.ts';
+import { freePathFor, POD_MANIFEST_NAME, STOP_MS_MAX } from '../../readers/static-pod.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
 import { isKnownTo } from '../../settings/known-flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
@@ -36,8 +36,6 @@ import {
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { startObstacleOf } from './data.ts';
 
-/** The kubelet stops a pod within this time after its manifest has left. */
-const STOP_MS_MAX = 60_000;
 const OF_OTHERS = 'the version of the other members';
 
 export const checkManifest: HostCheck = ({ host: { manifestFault: fault, source } }) => {
