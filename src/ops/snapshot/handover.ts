@@ -3,8 +3,7 @@
  * the member, so a directory from another tool does not work there. It needs the token with which the backup was made.
  */
 import { createHash } from 'node:crypto';
-import { resolve } from 'node:path';
-import { isFile, isThere } from '../../bytes/disk/directory.ts';
+import { isFile, isThere, realPathOf } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { recoverCommand } from '../../check/advice.ts';
@@ -67,7 +66,7 @@ export async function planHandover(
   // Some releases of k3s cannot restore their own .zip (k3s-io/k3s#14526). gunzip reads one that has a single file.
   const plainPath = input.isUnpacked ? path.replace(/(?:(?<=\.db)\.gz|\.zip)$/, '') : path;
   const canUnpack = plainPath !== path && !isThere(plainPath);
-  const unpack = `gunzip -k${path.endsWith('.zip') ? ' -S .zip' : ''} ${pathArgument(path)}`;
+  const unpack = `gunzip < ${pathArgument(path)} > ${pathArgument(plainPath)}`;
   const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
   if (!isReadable || options.hasUntil) {
     const text = 'write one first, with any --until, and restore that';
@@ -101,7 +100,7 @@ export async function planHandover(
     return setting?.isOfUnit ? ` --${name}=${argument(setting.text)}` : '';
   }).join('');
   const joins = readRancherSetting(root, kind, 'server');
-  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(resolve(plainPath))} --etcd-s3=false${unitFlags}${flag}`;
+  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(realPathOf(plainPath))} --etcd-s3=false${unitFlags}${flag}`;
   // Stopping the unit of RKE2 leaves its etcd running.
   const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
   return new RefusedError(

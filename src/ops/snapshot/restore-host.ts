@@ -72,8 +72,7 @@ export async function prepareHost(
   // The steps of a service would control this machine, and copy to the mount point on the other hosts.
   if (root.isForeign) return undefined;
   const [host] = hosts;
-  const isUsable =
-    hosts.length === 1 && !isRancher(host!) && !host!.unresolved && host!.settings.values.size > 0;
+  const isUsable = hosts.length === 1 && !host!.unresolved && host!.settings.values.size > 0;
   return isUsable ? await serviceOf(host!, options) : undefined;
 }
 
@@ -108,6 +107,7 @@ async function serviceOf(host: Host, { installation }: HostOptions): Promise<Hos
   const quotaBytes = Number(settings.values.get('quota-backend-bytes')?.text);
   return {
     version: await knownVersionOf(host),
+    restorer: isRancher(host) ? host.kind : undefined,
     stop: stopCommandsOf(host),
     start: service!.start,
     name: settings.values.get('name')?.text,

@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ToolError } from '../../../src/errors.ts';
+import { findHost } from '../../../src/host/find.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
 import type { RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
 import { buildDatabase, metaRows, put, sealed, text } from '../../store/database-builder.ts';
 import { zipOf } from '../../support/archives.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
+import { until } from '../../support/wait.ts';
 
 const PASSWORD = 'hunter2';
 const HASH = createHash('sha256').update(PASSWORD).digest('hex').slice(0, 12);
@@ -60,8 +62,8 @@ for (const kind of ['k3s', 'rke2']) {
         assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
         const parts = {
           ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db `,
-          ', unpacking': `gunzip -k ${root}/b.db.gz`,
-          ', unzipping': `gunzip -k -S .zip ${root}/b.db.zip`,
+          ', unpacking': `gunzip < ${root}/b.db.gz > ${root}/b.db`,
+          ', unzipping': `gunzip < ${root}/b.db.zip > ${root}/b.db`,
           ', converting': 'etcdkit restore for-3.5.db',
           ', edit': 'remove the setting server',
           ', identity': ' --config=/c.yaml --node-ip=10.0.0.5',
@@ -192,6 +194,27 @@ test('doubts a manifest with another name, unless it is selected', async (t) => 
     (await prepareHost('b.db', { ...options, installation }, plainContext()))!.doubt;
   assert.match((await doubtWith())!, /old copy/);
   assert.equal(await doubtWith(join(root, name)), undefined);
+});
+
+test('does not take a later copy for the stopped manifest', async (t) => {
+  const manifest = podManifest({ args: ['--data-dir=/var/lib/etcd'] });
+  const root = hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest });
+  const parked = join(root, 'etc/kubernetes/etcd.yaml');
+  const copy = (text: string): Promise<void> =>
+    until(
+      () => (
+        writeFileSync(`${parked}.save`, text),
+        statSync(`${parked}.save`).ctimeMs > statSync(parked).ctimeMs
+      ),
+    );
+  await copy(manifest);
+  assert.equal(findHost({ root }).source, parked);
+  await copy(manifest.replace('/var/lib/etcd', '/var/lib/etcd/old'));
+  assert.throws(() => findHost({ root }), { code: 'host.several' });
+  assert.equal(
+    await prepareHost('b.db', { root, target: { allMembers: 'out' }, environment: {} }, plainContext()),
+    undefined,
+  );
 });
 
 test('does not doubt a stopped manifest whose data directory was renamed', async (t) => {

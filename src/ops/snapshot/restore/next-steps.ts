@@ -27,6 +27,8 @@ export interface NextStep {
 
 /** The etcd service of the host on which the restore runs. */
 export interface HostService {
+  /** The program that must restore this etcd itself, if there is one. */
+  restorer?: string | undefined;
   stop: readonly string[];
   start: readonly string[];
   /** The name of its member, if the settings have one. */
@@ -126,7 +128,11 @@ export const isTooOld = (version: Version, restoredFor: Version): boolean =>
   TRAITS[version].hasStorageVersion && compareVersions(version, restoredFor) < 0;
 
 export function nextStepsOf(restored: Restored): NextStep[] {
-  const { members } = restored;
+  const { members, service: { restorer } = {} } = restored;
+  if (restorer !== undefined) {
+    const text = `use this directory only as a copy; ${restorer} must restore its etcd itself, and a restore without --data-dir shows those steps`;
+    return [{ text, commands: [] }];
+  }
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
   const place = placeOf(members);
   const own = locals.find((member) => isOfThisHost(member, restored));

@@ -42,6 +42,7 @@ const OBSTACLES: Record<string, Partial<HostService>> = {
   'has too small a quota': { quotaBytes: 99 },
   'would not use its data directory': { fault: '/data is not mounted' },
   'may have other settings': { doubt: 'its manifest may be an old copy' },
+  'restores itself': { restorer: 'k3s' },
   'is too old': { version: '3.6' },
   'has only the name of a member': { peerUrls: ['http://staging:2380'] },
 };
