@@ -171,6 +171,7 @@ export class Host {
   }
 
   async #systemctl(request: string): Promise<void> {
+    if (request === 'daemon-reload') return;
     if (request === 'start etcd') return await this.start();
     assert.equal(request, 'stop etcd');
     await this.server?.stop();

@@ -353,7 +353,7 @@ export const checkDivergence: HostCheck = (facts) => {
   const advice =
     hasMajority && !suspects.includes(ownId!)
       ? `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${joinWithAnd(suspects.map(nameOf))}.`
-      : 'No majority shows the right data. Start any member that is down, and check again. If most exit at their initial hash check, stop the one that runs first. Otherwise follow docs/recovery/corrupt-member.md.';
+      : 'No majority shows the right data. Start any member that is down, and check again. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare, and follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.';
   const next =
     differs || unheard.length > 0
       ? step(advice)
