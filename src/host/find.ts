@@ -8,7 +8,7 @@ import { memberDatabaseOf } from '../member/paths.ts';
 import { dataDirOf, type Host } from './host.ts';
 import { readMemberProcess, readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
-import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
+import { apiServerOf, readStaticPods, readStoppedPod, withLaterData } from './readers/static-pod.ts';
 import { isUnitMasked, launcherOfUnit, readUnits } from './readers/unit.ts';
 import { Root } from './root.ts';
 import { settingText } from './settings/launch.ts';
@@ -62,7 +62,7 @@ export function listServices(root: Root): Host[] {
   if (others.length + used.length > 0) return [...others, ...used];
   const withData = units.filter((unit) => isDirectory(`${dataDirOf(unit)}/member`));
   const stopped = readStoppedPod(root);
-  return stopped.length > 0 ? stopped : withData.length > 0 ? withData : units;
+  return stopped.length > 0 ? withLaterData(stopped, withData) : withData.length > 0 ? withData : units;
 }
 
 /** Returns the root. It is foreign if it is a copy of this machine, whose etcd runs. Throws `io.not-a-directory`. */

@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
-import { basename, join, posix } from 'node:path';
+import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { identityIfVisible } from '../../bytes/disk/open-file-holders.ts';
@@ -195,7 +195,10 @@ export function readStoppedPod(root: Root): Host[] {
     )
     .filter(isTrusted)
     .sort((a, b) => changedMs(b) - changedMs(a));
-  if (moved.length > 0) return selectMoved(root, moved).filter(isUsed);
+  const hosts = moved.map((path) =>
+    hostAt(root, path, { kind: 'moved', isCertain: /\/\.?etcd\.yaml(?:\.\d+)?$/.test(path) }),
+  );
+  if (hosts.length > 0) return withLaterData(selectMoved(hosts), hosts).filter(isUsed);
   return servers && isUsed() && isThere(root.resolve(`${PKI}/peer.crt`))
     ? [hostAt(root, POD_MANIFEST, { kind: 'missing' })]
     : [];
@@ -286,19 +289,30 @@ export function apiServerOf(root: Root): { servers: string[]; clients: ClientFil
 /** The kubelet stops a pod within this time after its manifest has left. */
 export const STOP_MS_MAX = 60_000;
 
+/** Returns the time of the last write to the database of a host, or 0 if it has none. */
+function writtenMsOf(host: Host): number {
+  const database = memberDatabaseOf(join(dataDirOf(host), 'member'));
+  return identityIfVisible(database) ? statSync(database).mtimeMs : 0;
+}
+
+/** Adds the first of `others` whose database was written later than those of the selected hosts. It may have run last. */
+export function withLaterData(selected: readonly Host[], others: readonly Host[]): Host[] {
+  const isLater = (other: Host): boolean =>
+    selected.every((one) => dataDirOf(one) !== dataDirOf(other) && writtenMsOf(other) > writtenMsOf(one));
+  return [...selected, ...others.filter(isLater).slice(0, 1)];
+}
+
 /**
- * Returns the manifests that may have run last, of these paths with the newest first. The remedies and the runbooks park it
- * in `/etc/kubernetes`. A later file elsewhere can be the current one or a copy, so both count if they differ.
+ * Returns the manifests that may have run last, of these with the newest first. The remedies and the runbooks park it in
+ * `/etc/kubernetes`. A later file elsewhere can be the current one or a copy, so both count if they differ.
  */
-function selectMoved(root: Root, paths: readonly string[]): Host[] {
-  const hostOf = (path: string): Host =>
-    hostAt(root, path, { kind: 'moved', isCertain: /\/\.?etcd\.yaml(?:\.\d+)?$/.test(path) });
-  const newest = paths[0]!;
-  const parkedPath = paths.find((path) => /^\/etc\/kubernetes\/etcd\.yaml(?:\.\d+)?$/.test(path));
-  if (parkedPath === undefined || parkedPath === newest) return [hostOf(newest)];
-  const parked = hostOf(parkedPath);
-  const database = join(dataDirOf(parked), 'member/snap/db');
-  const writtenMs = identityIfVisible(database) ? statSync(database).mtimeMs : 0;
-  if (writtenMs > statSync(parked.source).ctimeMs + STOP_MS_MAX) return [hostOf(newest)];
-  return root.read(parkedPath) === root.read(newest) ? [parked] : [parked, hostOf(newest)];
+function selectMoved(hosts: readonly Host[]): Host[] {
+  const newest = hosts[0]!;
+  const { root } = newest;
+  const parked = hosts.find(
+    ({ source }) =>
+      dirname(source) === root.resolve(KUBERNETES) && /^etcd\.yaml(?:\.\d+)?$/.test(basename(source)),
+  );
+  if (!parked || writtenMsOf(parked) > statSync(parked.source).ctimeMs + STOP_MS_MAX) return [newest];
+  return root.read(parked.source) === root.read(newest.source) ? [parked] : [parked, newest];
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -216,6 +216,22 @@ test('does not take a later copy for the stopped manifest', async (t) => {
     undefined,
   );
 });
+
+for (const [title, path, text] of [
+  ['manifest', 'root/etcd.yaml', podManifest({ args: ['--data-dir=/var/lib/etcd'], dataPath: '/srv/etcd' })],
+  ['unit', 'lib/systemd/system/etcd.service', '[Service]\nExecStart=/usr/bin/etcd --data-dir /srv/etcd\n'],
+] as const)
+  test(`does not pass over a stopped ${title} with later data`, (t) => {
+    const [old, later] = ['var/lib/etcd/member/snap/db', 'srv/etcd/member/snap/db'] as const;
+    const root = hostTree(t, {
+      [path]: text,
+      [old]: '',
+      [later]: '',
+      'etc/kubernetes/etcd.yaml': podManifest({ args: ['--data-dir=/var/lib/etcd'] }),
+    });
+    utimesSync(join(root, old), 1, 1);
+    assert.throws(() => findHost({ root }), { code: 'host.several' });
+  });
 
 test('does not doubt a stopped manifest whose data directory was renamed', async (t) => {
   const root = hostTree(t, {

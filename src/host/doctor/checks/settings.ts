@@ -114,7 +114,9 @@ export function evidenceOfOldCopy({
 export const checkMovedManifest: HostCheck = (facts) => {
   const { manifestFault, source } = facts.host;
   if (manifestFault?.kind !== 'moved') return undefined;
-  const doubt = evidenceOfOldCopy(facts);
+  // Peers bring old data up to date or reject it. A single member would serve it.
+  const isUnconfirmed = facts.runs.length === 0 && !hasPeers(facts);
+  const doubt = evidenceOfOldCopy(facts) ?? (isUnconfirmed ? 'no log shows that it has run last' : undefined);
   return {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',
     proof: ['the kubelet has no manifest of etcd', `${source} is one`],
