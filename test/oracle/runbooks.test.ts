@@ -159,6 +159,8 @@ async function corruptMember(book: Runbook, hosts: Hosts): Promise<void> {
   writeFileSync(join(corrupt.home, 'etcd.yml'), 'name: a\n');
   corrupt.writeUnit('--config-file /etcd.yml');
   await book.run('3a', [corrupt], { code: 1 });
+  corrupt.writeUnit('--force-new-cluster');
+  await book.run('3a', [corrupt], { code: 1 });
   assert.ok(existsSync(segment));
   corrupt.writeUnit();
   writeFileSync(corrupt.variables['ENV_FILE']!, '# a last line without its end');
