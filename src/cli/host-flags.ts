@@ -32,7 +32,7 @@ export async function readHostConnection(
 ): Promise<HostConnection> {
   const { findHost } = await import('../host/find.ts');
   const { hostConnectionOf: connectionOf } = await import('../host/certificates.ts');
-  const host = findHost(hostOptionsOf(call));
+  const host = findHost(hostOptionsOf(call), { isClient: true });
   // Its endpoint, such as 127.0.0.1, would lead to the etcd of this machine.
   if (host.root.isForeign)
     throw new UsageError(

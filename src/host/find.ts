@@ -8,7 +8,7 @@ import { memberDatabaseOf } from '../member/paths.ts';
 import { dataDirOf, type Host } from './host.ts';
 import { readMemberProcess, readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
-import { apiServerOf, readStaticPods, readStoppedPod, withLaterData } from './readers/static-pod.ts';
+import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
 import { isUnitMasked, launcherOfUnit, readUnits } from './readers/unit.ts';
 import { Root } from './root.ts';
 import { settingText } from './settings/launch.ts';
@@ -61,8 +61,8 @@ export function listServices(root: Root): Host[] {
   );
   if (others.length + used.length > 0) return [...others, ...used];
   const withData = units.filter((unit) => isDirectory(`${dataDirOf(unit)}/member`));
-  const stopped = readStoppedPod(root);
-  return stopped.length > 0 ? withLaterData(stopped, withData) : withData.length > 0 ? withData : units;
+  const stopped = readStoppedPod(root, withData);
+  return stopped.length > 0 ? stopped : withData.length > 0 ? withData : units;
 }
 
 /** Returns the root. It is foreign if it is a copy of this machine, whose etcd runs. Throws `io.not-a-directory`. */
@@ -88,13 +88,19 @@ function runsOutsideRoot(host: Host): boolean {
   return writers.some((pid) => portsOf(readMemberProcess(new Root(), pid)) === portsOf(host));
 }
 
-/** Returns the etcd of the host. Throws `host.` and `io.` errors. */
-export function findHost({ root: path, installation }: HostOptions = {}): Host {
+/** Returns whether `HostOptions.installation` selects the host. */
+export const matchesInstallation = (host: Host, installation: string | undefined): boolean =>
+  installation === undefined ||
+  installation === host.kind ||
+  [host.source, dataDirOf(host)].includes(resolve(installation));
+
+/**
+ * Returns the etcd of the host. With `isClient`, stopped manifests with the same data count as one, because nothing will
+ * start them. Throws `host.` and `io.` errors.
+ */
+export function findHost({ root: path, installation }: HostOptions = {}, { isClient = false } = {}): Host {
   const root = openRoot(path);
-  const isSelected = (host: Host): boolean =>
-    installation === undefined ||
-    installation === host.kind ||
-    [host.source, dataDirOf(host)].includes(resolve(installation));
+  const isSelected = (host: Host): boolean => matchesInstallation(host, installation);
   const services = listServices(root).filter(isSelected);
   const other =
     installation === undefined ? OTHERS.find(([marker]) => isThere(root.resolve(marker))) : undefined;
@@ -103,7 +109,11 @@ export function findHost({ root: path, installation }: HostOptions = {}): Host {
   const vague = services.find(({ unresolved }) => unresolved !== undefined);
   const hosts = services.length > 0 && !vague ? services : readProcesses(root).filter(isSelected);
   if (vague && hosts.length === 0) throw unresolvedError(`${vague.source} ${vague.unresolved}`);
-  if (hosts.length === 1) return hosts[0]!;
+  const [first, ...rest] = hosts;
+  const isSameMember = (host: Host): boolean =>
+    host.manifestFault?.kind === 'moved' && dataDirOf(host) === dataDirOf(first!);
+  if (first && rest.every((host) => isClient && isSameMember(host)))
+    return { ...first, isSelected: installation !== undefined };
   if (hosts.length === 0 && installation !== undefined)
     throw new ToolError(
       'host.none',

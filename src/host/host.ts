@@ -1,6 +1,9 @@
 /** One installation of etcd. Every path in it is a path on this machine, so it includes the root and any volume. */
+import { statSync } from 'node:fs';
 import { join, posix } from 'node:path';
+import { identityIfVisible } from '../bytes/disk/open-file-holders.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import { memberDatabaseOf } from '../member/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
 import type { Account, Root } from './root.ts';
 import type { ServeFlag } from './settings/flags.ts';
@@ -70,6 +73,8 @@ export interface Host {
   /** The URLs of the probes whose failure makes the kubelet stop etcd. */
   probeUrls?: string[] | undefined;
   manifestFault?: ManifestFault | undefined;
+  /** Set if the caller has selected this installation, so that printed commands must select it too. */
+  isSelected?: boolean;
   /** The reason why only a running process shows the settings, such as `takes NODE from the kubelet`. */
   unresolved?: string | undefined;
 }
@@ -109,6 +114,12 @@ export const etcdDataDirOf = (settings: EtcdSettings): string =>
   settingText(settings, 'data-dir') || `${settingText(settings, 'name')}.etcd`;
 
 export const dataDirOf = ({ view, settings }: Host): string => localPathIn(view, etcdDataDirOf(settings));
+
+/** Returns the time of the last write to the database in a data directory, or 0 if none is visible. */
+export function writtenMsOf(dataDir: string): number {
+  const database = memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY));
+  return identityIfVisible(database) ? statSync(database).mtimeMs : 0;
+}
 
 export function hostWalDirOf(host: Host): string {
   return settingPath(host, 'wal-dir') ?? join(dataDirOf(host), MEMBER_DIRECTORY, WAL_DIRECTORY);

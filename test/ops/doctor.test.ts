@@ -542,3 +542,15 @@ test('names an unreadable database although the WAL is missing too', async (t) =
   const truncated = readFileSync(fixture('snap/snap-3.6.db')).subarray(0, 8192);
   assert.equal(await causeWith(truncated), 'database-damaged');
 });
+
+test('prints commands that select the same installation', async (t) => {
+  const root = hostTree(t, {
+    [MANIFEST]: podManifest({ args: ['--data-dir=/var/lib/etcd', '--tokn=1'] }),
+    'etc/machine-id': 'another',
+    'etc/systemd/system/multi-user.target.wants/etcd.service': '',
+    'etc/systemd/system/etcd.service': '[Service]\nExecStart=/usr/bin/etcd --data-dir /srv/etcd\n',
+  });
+  const { causes } = await diagnoseHost({ root, installation: 'kubeadm' }, plainContext());
+  const command = causes[0]!.steps.flatMap(({ commands }) => commands).at(-1)!;
+  assert.equal(findHost({ root, installation: command.split('--installation ')[1] }).kind, 'kubeadm');
+});

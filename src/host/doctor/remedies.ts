@@ -44,10 +44,12 @@ export const underCondition = (condition: string, steps: readonly RemedyStep[]):
   ...steps.map((one) => (one.commands.length > 0 ? conditionalStep(one.text, ...one.commands) : one)),
 ];
 
-/** Returns the flags with which another command finds this host. */
+/** Returns the flags with which another command finds this host. A stop or a start moves its manifest, but not its data. */
 function hostFlags(host: Host): string {
   const root = host.root.path === '/' ? '' : ` --root ${pathArgument(host.root.path)}`;
-  return host.kind === 'process' ? `${root} --installation ${pathArgument(dataDirOf(host))}` : root;
+  return host.kind === 'process' || host.isSelected
+    ? `${root} --installation ${pathArgument(dataDirOf(host))}`
+    : root;
 }
 
 export const doctorCommand = ({ host, givenUrls }: HostFacts): string =>

@@ -13,6 +13,7 @@ import {
   localPathIn,
   mountOf,
   settingPath,
+  writtenMsOf,
 } from '../host.ts';
 import { logFilesOf, logPathsOf } from '../log.ts';
 import { readProcessFile } from '../processes.ts';
@@ -375,16 +376,15 @@ export interface FileTimes {
 export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean }): FileTimes {
   const timeOf = (path: string, name: 'birthtimeMs' | 'mtimeMs' | 'ctimeMs'): number =>
     accessError(path, constants.F_OK) === undefined ? statSync(path)[name] : 0;
-  const writtenMs = (directory: string): number => timeOf(join(directory, 'member/snap/db'), 'mtimeMs');
   const [dataDir, parent] = [dataDirOf(host), dirname(dataDirOf(host))];
-  const dataChangedMs = writtenMs(dataDir);
+  const dataChangedMs = writtenMsOf(dataDir);
   const memberDir = join(dataDir, 'member');
   // A copy that preserves times is created after its last change.
   const isCopy = timeOf(memberDir, 'birthtimeMs') > timeOf(memberDir, 'mtimeMs');
   const walCreatedMs = isCopy ? timeOf(memberDir, 'mtimeMs') : timeOf(hostWalDirOf(host), 'birthtimeMs');
   const usual = USUAL_PARENTS.flatMap((path) => childrenOf(host.root.resolve(path)));
   const siblings = [...new Set([...childrenOf(parent), parent, ...childrenOf(dataDir), ...usual])].filter(
-    (path) => path !== dataDir && writtenMs(path) > 0,
+    (path) => path !== dataDir && writtenMsOf(path) > 0,
   );
   const nearbyMemberDirs = [...siblings.map((path) => join(path, 'member')), ...childrenOf(dataDir)].filter(
     (path) => path !== memberDir && timeOf(join(path, 'snap/db'), 'mtimeMs') > 0,
@@ -398,7 +398,7 @@ export function readFileTimes(host: Host, { isSkeleton }: { isSkeleton: boolean 
     dataChangedMs,
     sourceChangedMs: timeOf(host.source, 'mtimeMs'),
     sourceMovedMs: Math.max(timeOf(host.source, 'ctimeMs'), isRenamed ? timeOf(folder, 'ctimeMs') : 0),
-    newerSiblings: siblings.filter((path) => isSkeleton || writtenMs(path) > dataChangedMs),
+    newerSiblings: siblings.filter((path) => isSkeleton || writtenMsOf(path) > dataChangedMs),
     nearbyMemberDirs,
     youngerMemberDirs: nearbyMemberDirs.filter(
       (path) => timeOf(join(path, 'wal'), 'birthtimeMs') > walCreatedMs,

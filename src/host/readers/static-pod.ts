@@ -5,7 +5,6 @@ import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
-import { identityIfVisible } from '../../bytes/disk/open-file-holders.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -18,6 +17,7 @@ import {
   localPathIn,
   type ManifestFault,
   type Service,
+  writtenMsOf,
 } from '../host.ts';
 import type { Root } from '../root.ts';
 import { type Launch, readLaunch, settingList, settingText, startsMember } from '../settings/launch.ts';
@@ -33,6 +33,8 @@ export const PKI = '/etc/kubernetes/pki/etcd';
 const STOP_DIRECTORIES = [KUBERNETES, MANIFESTS, `${KUBERNETES}/tmp`, '/root', '/tmp'];
 /** Any folder there can hold it, except those with kubeadm's patches, or with its copies from before an upgrade. */
 const STOP_FOLDER = /^(?!kubeadm-|patches$)/;
+/** The names that a plain move gives the manifest. Any other name suggests a copy. */
+const USUAL_NAME = /\/\.?etcd\.yaml(?:\.\d+)?$/;
 const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
 const MANIFEST_BYTES_MAX = 1 << 20;
 
@@ -171,12 +173,15 @@ function listStopDirectories(root: Root): string[] {
   ]).filter((path) => isDirectory(root.resolve(path)));
 }
 
-/** Returns the static pod whose manifest has left its directory, unless the API server uses another etcd. */
-export function readStoppedPod(root: Root): Host[] {
+/**
+ * Returns the static pod whose manifest has left its directory, unless the API server uses another etcd. Other manifests,
+ * and these disabled units, are returned with it if they may have run last.
+ */
+export function readStoppedPod(root: Root, units: readonly Host[]): Host[] {
   const servers = apiServerOf(root)?.servers;
-  const isUsed = (host?: Host): boolean => {
+  const isUsed = (host: Host): boolean => {
     const flags = ['listen-client-urls', 'advertise-client-urls'] as const;
-    const ownUrls = host ? flags.flatMap((flag) => settingList(host.settings, flag)) : [];
+    const ownUrls = flags.flatMap((flag) => settingList(host.settings, flag));
     const addresses = Object.values(networkInterfaces()).flatMap((list = []) =>
       list.map(({ address }) => address),
     );
@@ -195,13 +200,10 @@ export function readStoppedPod(root: Root): Host[] {
     )
     .filter(isTrusted)
     .sort((a, b) => changedMs(b) - changedMs(a));
-  const hosts = moved.map((path) =>
-    hostAt(root, path, { kind: 'moved', isCertain: /\/\.?etcd\.yaml(?:\.\d+)?$/.test(path) }),
-  );
-  if (hosts.length > 0) return withLaterData(selectMoved(hosts), hosts).filter(isUsed);
-  return servers && isUsed() && isThere(root.resolve(`${PKI}/peer.crt`))
-    ? [hostAt(root, POD_MANIFEST, { kind: 'missing' })]
-    : [];
+  const hosts = moved.map((path) => hostAt(root, path, { kind: 'moved', isCertain: USUAL_NAME.test(path) }));
+  const isMissing = hosts.length === 0 && servers && isThere(root.resolve(`${PKI}/peer.crt`));
+  const pods = (isMissing ? [hostAt(root, POD_MANIFEST, { kind: 'missing' })] : hosts).filter(isUsed);
+  return pods.length === 0 ? [] : selectLastRun([...pods, ...units]);
 }
 
 export const hostOfUrl = (url: string): string => URL.parse(url)?.hostname.replaceAll(/[[\]]/g, '') ?? url;
@@ -289,30 +291,26 @@ export function apiServerOf(root: Root): { servers: string[]; clients: ClientFil
 /** The kubelet stops a pod within this time after its manifest has left. */
 export const STOP_MS_MAX = 60_000;
 
-/** Returns the time of the last write to the database of a host, or 0 if it has none. */
-function writtenMsOf(host: Host): number {
-  const database = memberDatabaseOf(join(dataDirOf(host), 'member'));
-  return identityIfVisible(database) ? statSync(database).mtimeMs : 0;
-}
-
-/** Adds the first of `others` whose database was written later than those of the selected hosts. It may have run last. */
-export function withLaterData(selected: readonly Host[], others: readonly Host[]): Host[] {
-  const isLater = (other: Host): boolean =>
-    selected.every((one) => dataDirOf(one) !== dataDirOf(other) && writtenMsOf(other) > writtenMsOf(one));
-  return [...selected, ...others.filter(isLater).slice(0, 1)];
-}
-
 /**
- * Returns the manifests that may have run last, of these with the newest first. The remedies and the runbooks park it in
- * `/etc/kubernetes`. A later file elsewhere can be the current one or a copy, so both count if they differ.
+ * Returns the stopped installations that may have run last. `hosts` has the manifests with the newest file first, and then
+ * any units. Each kind of evidence names one, and manifests with equal texts count once.
  */
-function selectMoved(hosts: readonly Host[]): Host[] {
-  const newest = hosts[0]!;
-  const { root } = newest;
-  const parked = hosts.find(
-    ({ source }) =>
-      dirname(source) === root.resolve(KUBERNETES) && /^etcd\.yaml(?:\.\d+)?$/.test(basename(source)),
+function selectLastRun(hosts: readonly Host[]): Host[] {
+  const writtenMs = (host: Host): number => writtenMsOf(dataDirOf(host));
+  const textOf = ({ root, source }: Host): string | undefined => root.read(source);
+  const usual = hosts.filter(
+    (host) =>
+      host.manifestFault?.kind === 'moved' &&
+      host.manifestFault.isCertain &&
+      writtenMs(host) <= statSync(host.source).ctimeMs + STOP_MS_MAX,
   );
-  if (!parked || writtenMsOf(parked) > statSync(parked.source).ctimeMs + STOP_MS_MAX) return [newest];
-  return root.read(parked.source) === root.read(newest.source) ? [parked] : [parked, newest];
+  // The remedies and the runbooks move the manifest to /etc/kubernetes.
+  const parked = usual.filter(({ root, source }) => dirname(source) === root.resolve(KUBERNETES)).slice(0, 1);
+  const newest = hosts[0]!;
+  const lastWritten = hosts.reduce((best, host) => (writtenMs(host) > writtenMs(best) ? host : best));
+  const named = [...parked, newest];
+  if (!named.some((host) => writtenMs(host) === writtenMs(lastWritten))) named.push(lastWritten);
+  const originalOf = (host: Host): Host =>
+    [...parked, ...usual].find((one) => textOf(one) === textOf(host)) ?? host;
+  return [...new Set(named.map(originalOf))];
 }

@@ -69,7 +69,7 @@ export async function planHandover(
   const unpack = `gunzip < ${pathArgument(path)} > ${pathArgument(plainPath)}`;
   const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
   if (!isReadable || options.hasUntil) {
-    const text = 'write one first, with any --until, and restore that';
+    const text = 'write one first, with any --until. Then restore that with the other flags';
     return new RefusedError('restore.handover', `${kind} restores its etcd itself, from a plain backup`, {
       steps: [{ text, command: recover }],
     });

@@ -1,12 +1,12 @@
 /** Adapts a restore to the host on which it runs. */
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { isDirectory, realPathOf } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
 import { readHostVersion } from '../../host/doctor/machine.ts';
 import { findUnmounted, readFileTimes } from '../../host/doctor/storage.ts';
-import { type HostOptions, listServices, openRoot } from '../../host/find.ts';
+import { type HostOptions, listServices, matchesInstallation, openRoot } from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath, unmountedPaths } from '../../host/host.ts';
 import { readRuns } from '../../host/log.ts';
 import {
@@ -39,9 +39,7 @@ export async function prepareHost(
   context: Context,
 ): Promise<HostService | undefined> {
   const root = openRoot(options.root);
-  const hosts = servicesIfReadable(root).filter(({ kind, source }) =>
-    [undefined, kind, source].includes(options.installation),
-  );
+  const hosts = servicesIfReadable(root).filter((host) => matchesInstallation(host, options.installation));
   const { target, environment } = options;
   const isAllMembers = 'allMembers' in target;
   const directory = isAllMembers ? target.allMembers : target.dataDir;
@@ -71,6 +69,10 @@ export async function prepareHost(
   }
   // The steps of a service would control this machine, and copy to the mount point on the other hosts.
   if (root.isForeign) return undefined;
+  if (hosts.length > 1)
+    context.notice?.(
+      `for the steps of this host, pass --installation with one of: ${hosts.map(({ source }) => source).join(', ')}`,
+    );
   const [host] = hosts;
   const isUsable = hosts.length === 1 && !host!.unresolved && host!.settings.values.size > 0;
   return isUsable ? await serviceOf(host!, options) : undefined;
@@ -117,7 +119,7 @@ async function serviceOf(host: Host, { installation }: HostOptions): Promise<Hos
       : undefined,
     quotaBytes: quotaBytes > 0 ? quotaBytes : undefined,
     fault: faultOf(host),
-    doubt: installation === host.source ? undefined : await doubtAboutManifest(host),
+    doubt: installation && resolve(installation) === host.source ? undefined : await doubtAboutManifest(host),
     dataDir: dataDirOf(host),
     walDir: settingPath(host, 'wal-dir'),
     owner: chownArgumentOf(host),

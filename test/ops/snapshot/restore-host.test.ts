@@ -210,7 +210,10 @@ test('does not take a later copy for the stopped manifest', async (t) => {
   await copy(manifest);
   assert.equal(findHost({ root }).source, parked);
   await copy(manifest.replace('/var/lib/etcd', '/var/lib/etcd/old'));
+  assert.throws(() => findHost({ root }, { isClient: true }), { code: 'host.several' });
+  await copy(`${manifest}# edited\n`);
   assert.throws(() => findHost({ root }), { code: 'host.several' });
+  assert.equal(findHost({ root }, { isClient: true }).source, parked);
   assert.equal(
     await prepareHost('b.db', { root, target: { allMembers: 'out' }, environment: {} }, plainContext()),
     undefined,
