@@ -86,6 +86,8 @@ export interface DoctorReport extends Diagnosis {
     kind: HostKind;
     source: string;
     dataDir: string;
+    /** The setting `wal-dir`, as a path on this machine. */
+    walDir: string | undefined;
     name: string;
     version: string | undefined;
     /** The effective setting. With `new`, a start without data founds a cluster. */
@@ -311,6 +313,7 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
       kind: host.kind,
       source: host.source,
       dataDir: dataDirOf(host),
+      walDir: settingPath(host, 'wal-dir'),
       name: ownNameOf(facts),
       version: version && formatMinor(version),
       initialClusterState: settingText(host.settings, 'initial-cluster-state'),

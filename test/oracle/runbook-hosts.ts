@@ -64,7 +64,7 @@ export class Host {
 
   /** Writes the unit that `doctor` reads. The harness starts etcd without it. */
   writeUnit(flags = ''): void {
-    const text = `[Service]\nEnvironmentFile=-/etcd.env\nExecStart=/usr/bin/etcd ${flags}\n`;
+    const text = `[Service]\nEnvironmentFile=-/etcd.env\nExecStart=/usr/bin/etcd --data-dir /etcd ${flags}\n`;
     writeFileSync(join(this.home, UNITS, 'etcd.service'), text);
   }
 
@@ -78,6 +78,7 @@ export class Host {
   separateWal(): void {
     const walDir = join(this.home, 'wal');
     this.variables['WAL_DIR'] = walDir;
+    this.writeUnit('--wal-dir /wal');
     this.options = { ...this.options, args: [...this.options.args!, `--wal-dir=${walDir}`] };
   }
 

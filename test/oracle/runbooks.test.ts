@@ -156,11 +156,16 @@ async function corruptMember(book: Runbook, hosts: Hosts): Promise<void> {
   corrupt.variables['ETCDCTL_ENDPOINTS'] = others.map((host) => host.etcd.endpoint).join(',');
   await book.run('1a 2a', [corrupt]);
   // A configuration file replaces the variables.
-  writeFileSync(join(corrupt.home, 'etcd.yml'), 'name: a\n');
-  corrupt.writeUnit('--config-file /etcd.yml');
-  await book.run('3a', [corrupt], { code: 1 });
-  corrupt.writeUnit('--force-new-cluster');
-  await book.run('3a', [corrupt], { code: 1 });
+  writeFileSync(join(corrupt.home, 'etcd.yml'), 'data-dir: /etcd\n');
+  for (const flags of [
+    '--config-file /etcd.yml',
+    '--force-new-cluster',
+    '--data-dir /other',
+    '--wal-dir /wal',
+  ]) {
+    corrupt.writeUnit(flags);
+    await book.run('3a', [corrupt], { code: 1 });
+  }
   assert.ok(existsSync(segment));
   corrupt.writeUnit();
   writeFileSync(corrupt.variables['ENV_FILE']!, '# a last line without its end');
