@@ -122,8 +122,8 @@ export interface ClusterMatch {
   isSame: boolean;
   /** The evidence for `isSame`. */
   reason: string;
-  /** Set if no key could be compared, so that only the member ids decide. */
-  isByMembers?: true;
+  /** Set if the match rests on only one of the two kinds of evidence. */
+  sharesOnly?: 'member ids' | 'keys';
   /** Current revision of the cluster. */
   revision: number;
   /** Number of revisions that the input lacks. It is negative if the cluster is behind the input. */

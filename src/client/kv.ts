@@ -68,6 +68,9 @@ export async function inParts<T, R>(
 }
 
 /** Returns whether the server has rejected a call with this text. etcd's protocol has no other code for it. */
-export function isEtcdError(error: unknown, text: 'lease not found' | 'has been compacted'): boolean {
+export function isEtcdError(
+  error: unknown,
+  text: 'lease not found' | 'has been compacted' | 'permission denied',
+): boolean {
   return error instanceof RpcError && error.message.includes(text);
 }

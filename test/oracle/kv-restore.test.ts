@@ -20,7 +20,15 @@ import { BIN, runProgram } from '../cli/program.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
 import { program } from './cache.ts';
-import { ask, compactPhysically, type EtcdServer, getAll, skipReason, snapshotSave } from './etcd.ts';
+import {
+  ask,
+  compactPhysically,
+  endpointStatus,
+  type EtcdServer,
+  getAll,
+  skipReason,
+  snapshotSave,
+} from './etcd.ts';
 import { startQuick } from './healthy.ts';
 import { toolEnvironment } from './tools.ts';
 
@@ -298,7 +306,26 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
     await putAll(source, { 'few/absent': 'later', later: '1' });
     assert.match(verify(), /same cluster \(2 revisions behind\)/);
     await ask(source, ['del', '', '--prefix']);
+    assert.match(verify(), /same cluster \(3 revisions behind\)/);
+    await ask(source, ['compaction', String((await endpointStatus(source)).header.revision)]);
     assert.match(verify(), /same member ids \(3 revisions behind\)/);
+  });
+
+  test('snapshot verify takes neither one equal key nor other member ids for a proof', async (t) => {
+    const here = scratch(t);
+    const [one, other] = await Promise.all(
+      ['one', 'other'].map((name) => startQuick('3.6', { dataDir: join(here, name) })),
+    );
+    t.after(() => Promise.all([one!.kill(), other!.kill()]));
+    const file = join(here, 'one.db');
+    const verify = (): string => runProgram(['verify', file, '--endpoints', other!.endpoint]).stdout;
+    for (const key of ['schema', 'setting'])
+      for (const each of [one!, other!]) await ask(each, ['put', key, '1']);
+    await ask(one!, ['snapshot', 'save', file]);
+    assert.match(verify(), /same keys/);
+    await ask(other!, ['put', 'setting', '2']);
+    await ask(other!, ['compaction', '4']);
+    assert.match(verify(), /UNCHECKED[^]*may be of another cluster/);
   });
 
   test('snapshot verify exits with 1 for another cluster, also if that has the same keys', async (t) => {

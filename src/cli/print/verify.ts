@@ -90,7 +90,7 @@ function checkedLines(report: VerifyReport): string {
       .join(', ');
   const rest = namesOf(false) && `; not checked: ${namesOf(false)}`;
   const match = isPlainMatch(report)
-    ? `, same ${cluster!.isByMembers ? 'member ids' : 'cluster'} (${plural(cluster!.revisionsBehind, 'revision')} behind)`
+    ? `, same ${cluster!.sharesOnly ?? 'cluster'} (${plural(cluster!.revisionsBehind, 'revision')} behind)`
     : '';
   return labeledLine('checked', `${namesOf(true) || 'size'}${match}${rest}`) + uncoveredLine(report);
 }

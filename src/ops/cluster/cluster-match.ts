@@ -1,6 +1,6 @@
 /**
  * Decides whether a backup comes from a running cluster. A backup holds no cluster id, and a cluster that is created
- * again with the same URLs gets the same member ids. So a sample of keys is compared first: a live key that has not
+ * again with the same URLs gets the same member ids. So a sample of keys is compared too: a live key that has not
  * changed since the backup must be equal to the key in the backup. A data directory also has the ids in its WAL.
  */
 import { compareBytes, latin1, showBytes } from '../../bytes/memory/order.ts';
@@ -142,16 +142,20 @@ function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promis
       const { revision } = await readKeys(client, [sample[0]?.key ?? Uint8Array.of(0)]);
       const keys = sample.map(({ key }) => key);
       const found = await inParts(keys, async (part) => (await readKeys(client, part)).found);
-      const byKeys = judgeByKeys(sample, found, state.revision);
-      const difference =
-        input.isDirectory || !byKeys
-          ? await findDifference(client, { sample, directory, state, revision })
-          : undefined;
+      const { equalCount, otherKey } = compareKeys(sample, found, state.revision);
+      const sharesIds = await hasCommonMember(client, state);
+      // A cluster that was restored from an older backup is behind the later ones, which are still its own.
+      const isDecided = !input.isDirectory && (otherKey !== undefined || (sharesIds && equalCount > 0));
+      const atRevision = isDecided
+        ? undefined
+        : await compareAtRevision(client, { sample, directory, state, revision });
+      const reason =
+        atRevision?.difference ??
+        (otherKey && `key ${showBytes(otherKey)} has another history there`) ??
+        (await findLackingKey(client, directory, state));
+      const evidence = { sharesIds, equalCount: atRevision ? sample.length : equalCount };
       const verdict =
-        difference ??
-        byKeys ??
-        (await findLackingKey(client, directory, state)) ??
-        (await judgeByMembers(client, state));
+        reason === undefined ? judgeMatch(input, evidence, sample.length) : { isSame: false, reason };
       return {
         endpoint: client.endpoints.join(','),
         ...verdict,
@@ -172,15 +176,14 @@ interface MemberState {
 
 /**
  * A member or a backup has a state that its cluster had, so both are compared at the input's revision. Returns
- * undefined if they agree, or if that revision is compacted.
+ * undefined if that revision is compacted.
  */
-async function findDifference(
+async function compareAtRevision(
   client: Client,
   { sample, directory, state, revision }: MemberState,
-): Promise<Verdict | undefined> {
-  const differs = (reason: string): Verdict => ({
-    isSame: false,
-    reason: `${reason}, so it may have writes that the cluster lacks`,
+): Promise<{ difference?: string } | undefined> {
+  const differs = (reason: string): { difference: string } => ({
+    difference: `${reason}, so it may have writes that the cluster lacks`,
   });
   if (state.revision > revision)
     return differs(`it is at revision ${state.revision}, and the cluster only at ${revision}`);
@@ -195,7 +198,7 @@ async function findDifference(
     const all = { ...ALL_KEYS, revision: BigInt(state.revision), countOnly: true };
     let surplus = (await client.call('Range', all)).count;
     for (const _ of directory.live()) surplus--;
-    return surplus === 0 ? undefined : differs(`the number of keys differs at revision ${state.revision}`);
+    return surplus === 0 ? {} : differs(`the number of keys differs at revision ${state.revision}`);
   } catch (error) {
     if (isEtcdError(error, 'has been compacted')) return undefined;
     throw error;
@@ -219,14 +222,14 @@ function sampleOf(directory: KeyDirectory, { rows }: State): KeyValue[] {
   return sample.map((revision) => keyValue.decode(new Uint8Array(rows.get('key', revision)!)));
 }
 
-type Verdict = Pick<ClusterMatch, 'isSame' | 'reason' | 'isByMembers'>;
+type Verdict = Pick<ClusterMatch, 'isSame' | 'reason' | 'sharesOnly'>;
 
-/** Returns undefined if every key of the sample has changed since the backup. */
-function judgeByKeys(
+/** Returns the number of unchanged keys in the sample, and a key that has another history in the cluster. */
+function compareKeys(
   sample: readonly KeyValue[],
   found: ReadonlyArray<KeyValue | undefined>,
   revision: number,
-): Verdict | undefined {
+): { equalCount: number; otherKey?: Uint8Array } {
   let equalCount = 0;
   for (const [i, { key, createRevision, modRevision, value }] of sample.entries()) {
     const live = found[i];
@@ -234,21 +237,27 @@ function judgeByKeys(
     const isChanged = live.modRevision > revision;
     const isEqual = live.modRevision === modRevision && compareBytes(live.value, value) === 0;
     if (live.createRevision !== createRevision || !(isChanged || isEqual))
-      return { isSame: false, reason: `key ${showBytes(key)} has another history there` };
+      return { equalCount, otherKey: key };
     if (isEqual) equalCount++;
   }
-  return equalCount === 0
-    ? undefined
-    : { isSame: true, reason: `${equalCount} of ${sample.length} sampled keys are unchanged` };
+  return { equalCount };
 }
 
-/** Returns a verdict if the cluster has a key that is as old as the input, and is not in it. That outlasts a compaction. */
+/**
+ * Describes a key of the cluster that is as old as the input, and is not in it. That evidence outlasts a compaction. A
+ * user who may read only some keys gets none.
+ */
 async function findLackingKey(
   client: Client,
   directory: KeyDirectory,
   { revision }: State,
-): Promise<Verdict | undefined> {
-  const { kvs } = await client.call('Range', { ...ALL_KEYS, keysOnly: true, limit: BigInt(LISTED_KEYS_MAX) });
+): Promise<string | undefined> {
+  const { kvs } = await client
+    .call('Range', { ...ALL_KEYS, keysOnly: true, limit: BigInt(LISTED_KEYS_MAX) })
+    .catch((error: unknown) => {
+      if (isEtcdError(error, 'permission denied')) return { kvs: [] };
+      throw error;
+    });
   const old = new Map(
     kvs
       .map((bytes) => keyValue.decode(bytes))
@@ -257,20 +266,27 @@ async function findLackingKey(
   );
   for (const { key } of directory.live()) old.delete(key);
   const [lacking] = old.values();
-  return (
-    lacking && {
-      isSame: false,
-      reason: `it lacks key ${showBytes(lacking)}, which the cluster had at revision ${revision}`,
-    }
-  );
+  return lacking && `it lacks key ${showBytes(lacking)}, which the cluster had at revision ${revision}`;
 }
 
-async function judgeByMembers(client: Client, { rows }: State): Promise<Verdict> {
+async function hasCommonMember(client: Client, { rows }: State): Promise<boolean> {
   const live = (await client.call('MemberList', {})).members.map(({ id }) => id);
-  const isSame = new Cluster(new Overlay(rows)).members().some(({ id }) => live.includes(id));
-  return {
-    isSame,
-    isByMembers: true,
-    reason: `no sampled key is unchanged, and the member ids ${isSame ? 'match' : 'differ'}`,
-  };
+  return new Cluster(new Overlay(rows)).members().some(({ id }) => live.includes(id));
+}
+
+/**
+ * Judges an input that does not contradict the cluster. Other member ids prove nothing, because members get replaced. A
+ * few equal keys do not either, because an application writes the same first keys everywhere. Throws `backup.unhealthy`.
+ */
+function judgeMatch(
+  { name }: OpenedInput,
+  { sharesIds, equalCount }: { sharesIds: boolean; equalCount: number },
+  sampleSize: number,
+): Verdict {
+  const reason = `${equalCount} of ${sampleSize} sampled keys are confirmed, and the member ids ${sharesIds ? 'match' : 'differ'}`;
+  if (sharesIds) return { isSame: true, reason, ...(equalCount === 0 && { sharesOnly: 'member ids' }) };
+  if (equalCount > 0 && equalCount === sampleSize) return { isSame: true, reason, sharesOnly: 'keys' };
+  throw new ToolError('backup.unhealthy', `${name} may be of another cluster: ${reason}`, {
+    hint: `if that cluster was restored or has replaced all members since, check the files alone: etcdkit verify ${pathArgument(name)}`,
+  });
 }
