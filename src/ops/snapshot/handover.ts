@@ -3,6 +3,7 @@
  * the member, so a directory from another tool does not work there. It needs the token with which the backup was made.
  */
 import { createHash } from 'node:crypto';
+import { basename, resolve } from 'node:path';
 import { isFile, isThere, realPathOf } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
@@ -63,10 +64,10 @@ export async function planHandover(
     throw new (report!.verdict === 'DAMAGED' ? CorruptError : ToolError)(damage.code, damage.message, {
       hint: recover,
     });
-  // Some releases of k3s cannot restore their own .zip (k3s-io/k3s#14526). gunzip reads one that has a single file.
-  const plainPath = input.isUnpacked ? path.replace(/(?:(?<=\.db)\.gz|\.zip)$/, '') : path;
-  const canUnpack = plainPath !== path && !isThere(plainPath);
-  const unpack = `gunzip < ${pathArgument(path)} > ${pathArgument(plainPath)}`;
+  // Some releases of k3s cannot restore their own .zip (k3s-io/k3s#14526).
+  const plainPath = input.isUnpacked ? resolve(`unpacked-${basename(path)}.db`) : path;
+  const canUnpack = input.isUnpacked && !isThere(plainPath);
+  const unpack = `${recoverCommand(path, undefined)} -o ${pathArgument(plainPath)}`;
   const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
   if (!isReadable || options.hasUntil) {
     const text = 'write one first, with any --until. Then restore that with the other flags';

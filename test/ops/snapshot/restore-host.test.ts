@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, statSync, utimesSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ToolError } from '../../../src/errors.ts';
@@ -61,9 +61,9 @@ for (const kind of ['k3s', 'rke2']) {
         assert.ok(error instanceof ToolError);
         assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
         const parts = {
-          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${root}/b.db `,
-          ', unpacking': `gunzip < ${root}/b.db.gz > ${root}/b.db`,
-          ', unzipping': `gunzip < ${root}/b.db.zip > ${root}/b.db`,
+          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${name === 'b.db' ? join(root, name) : resolve(`unpacked-${name}.db`)} `,
+          ', unpacking': `etcdkit recover ${root}/b.db.gz -o `,
+          ', unzipping': `etcdkit recover ${root}/b.db.zip -o `,
           ', converting': 'etcdkit restore for-3.5.db',
           ', edit': 'remove the setting server',
           ', identity': ' --config=/c.yaml --node-ip=10.0.0.5',
@@ -85,7 +85,10 @@ for (const kind of ['k3s', 'rke2']) {
     ],
     [
       'a zipped backup',
-      { name: 'b.db.zip', backup: zipOf({ 'b.db': backupWith(`/bootstrap/${HASH}`) }) },
+      {
+        name: 'b.db.zip',
+        backup: zipOf({ token: text(PASSWORD), 'b.db': backupWith(`/bootstrap/${HASH}`) }),
+      },
       'restore.handover with reset, unzipping',
     ],
     [
