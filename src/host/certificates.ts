@@ -9,15 +9,12 @@ import { type KeyPair, readAuthorities, readKeyPair } from '../format/tls/files.
 import { isForHost } from '../format/tls/names.ts';
 import { pemBlocks } from '../format/tls/pem.ts';
 import { readRevokedSerials, serialOf } from '../format/tls/revocation.ts';
+import { allowsUsage } from '../format/tls/trust.ts';
 import { addressOf } from '../format/urls.ts';
 import { type Host, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { isSwitchedOn, settingList } from './settings/launch.ts';
 
-/** Object ids of extended key usages (RFC 5280). */
-const ANY_USAGE = '2.5.29.37.0';
-const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
-const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
 const CHAIN_LENGTH_MAX = 8;
 
 /** The certificates of a file, or the reason why it has none. */
@@ -130,16 +127,18 @@ export const listensWithTls = ({ settings }: Host, side: 'peer' | 'client'): boo
 
 /** Returns the key pairs that etcd and its local clients use. */
 export function readPairFiles(host: Host): PairFile[] {
-  const pairOf = (role: PairFile['role'], ...flags: [ServeFlag, ServeFlag, ServeFlag]): PairFile[] => {
+  const pairOf = (role: PairFile['role'], ...flags: ServeFlag[]): PairFile[] => {
     const [cert, ...others] = flags.map((flag) => settingPath(host, flag));
     if (cert === undefined) return [];
-    const list = settingPath(host, role === 'server' ? 'client-crl-file' : 'peer-crl-file');
+    const list = settingPath(host, role.startsWith('peer') ? 'peer-crl-file' : 'client-crl-file');
     return [{ ...readPairFile(role, [cert, ...others]), revocations: readRevocationList(list) }];
   };
   const clients = host.clients.map(({ isApiServer, certFile, keyFile, caFile }) =>
     readPairFile(isApiServer ? 'API server' : 'operator', [certFile, keyFile, caFile]),
   );
-  const ofClients = [...pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file'), ...clients];
+  // etcd calls itself with this pair, so it can stand in for that of an operator.
+  const spare = clients.length > 0 ? [] : pairOf('operator', 'client-cert-file', 'client-key-file');
+  const ofClients = [...pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file'), ...clients, ...spare];
   const ofPeers = [
     ...pairOf('peer', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'),
     ...pairOf('peer client', 'peer-client-cert-file', 'peer-client-key-file', 'peer-trusted-ca-file'),
@@ -157,11 +156,8 @@ export function readPairFiles(host: Host): PairFile[] {
 export const isValidAt = (certificate: X509Certificate, timeMs: number): boolean =>
   Date.parse(certificate.validFrom) <= timeMs && timeMs <= Date.parse(certificate.validTo);
 
-const allows = ({ keyUsage }: X509Certificate, usage: string): boolean =>
-  keyUsage?.some((one) => one === usage || one === ANY_USAGE) ?? true;
-
-export const isForClients = (leaf: X509Certificate): boolean => allows(leaf, CLIENT_AUTH);
-export const isForServers = (leaf: X509Certificate): boolean => allows(leaf, SERVER_AUTH);
+export const isForClients = (leaf: X509Certificate): boolean => allowsUsage(leaf, 'client');
+export const isForServers = (leaf: X509Certificate): boolean => allowsUsage(leaf, 'server');
 
 /**
  * Returns the certificates from a leaf to one in `authorities`, or undefined if there is no such chain. Dates only

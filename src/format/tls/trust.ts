@@ -23,8 +23,14 @@ const DOUBTFUL_CODES = [
   // Node has no code for a violated name constraint.
   'UNSPECIFIED',
 ];
-/** OIDs of `serverAuth` and `anyExtendedKeyUsage`. */
-const SERVER_USAGES = ['1.3.6.1.5.5.7.3.1', '2.5.29.37.0'];
+/** Object ids of extended key usages (RFC 5280). */
+const USAGES = { any: '2.5.29.37.0', server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' };
+
+/** Returns whether Go allows a certificate for one side of a connection. An empty list of usages allows both. */
+export function allowsUsage({ keyUsage }: X509Certificate, side: 'server' | 'client'): boolean {
+  // Node's `keyUsage` holds the extended usages, and is undefined without them.
+  return !keyUsage?.length || keyUsage.some((one) => one === USAGES[side] || one === USAGES.any);
+}
 
 /** Returns whether Go may trust a certificate that OpenSSL has rejected with this code. */
 export const mayGoTrust = (code: unknown): boolean => DOUBTFUL_CODES.includes(String(code));
@@ -64,12 +70,10 @@ export function isIssuedForServer(
   }
 }
 
-function isUsable({ validFrom, validTo, keyUsage }: X509Certificate): boolean {
+function isUsable(certificate: X509Certificate): boolean {
+  const { validFrom, validTo } = certificate;
   const isCurrent = Date.parse(validFrom) <= Date.now() && Date.now() <= Date.parse(validTo);
-  // Node's `keyUsage` holds the extended usages, and is undefined without them.
-  return (
-    isCurrent && ((keyUsage as string[] | undefined)?.some((one) => SERVER_USAGES.includes(one)) ?? true)
-  );
+  return isCurrent && allowsUsage(certificate, 'server');
 }
 
 /** Parses the certificates in a PEM text. Like Go's `AppendCertsFromPEM`, it skips malformed ones. */
