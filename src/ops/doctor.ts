@@ -90,8 +90,8 @@ export interface DoctorReport extends Diagnosis {
     walDir: string | undefined;
     name: string;
     version: string | undefined;
-    /** The effective setting. With `new`, a start without data founds a cluster. */
-    initialClusterState: string;
+    /** The effective setting, or undefined if it is invalid. With `new`, a start without data founds a cluster. */
+    initialClusterState: 'new' | 'existing' | undefined;
   };
   /** Undefined if the files are those of another machine, or if a hidden process has the ports. */
   isRunning: boolean | undefined;
@@ -316,7 +316,9 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
       walDir: settingPath(host, 'wal-dir'),
       name: ownNameOf(facts),
       version: version && formatMinor(version),
-      initialClusterState: settingText(host.settings, 'initial-cluster-state'),
+      initialClusterState: (['new', 'existing'] as const).find(
+        (state) => state === settingText(host.settings, 'initial-cluster-state'),
+      ),
     },
     isRunning: facts.isRunning || (isHidden ? undefined : false),
     memberId,

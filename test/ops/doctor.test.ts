@@ -43,6 +43,7 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [unit('ETCD_LOG_OUTPUTS=/var/log/etcd/etcd.log'), /directory is missing/],
   [pod(`--initial-cluster-token ${SECRET}`), /--initial-cluster-token needs =/],
   [pod('--listen-metrics-urls=http://127.0.0.1:2381,http://0.0.0.0:2381'), /overlaps/],
+  [unit(`ETCD_INITIAL_CLUSTER_STATE=new${SECRET}`), /must be new or existing/],
   [pod('--log-level=warning'), /unknown log-level/],
   [{ [MANIFEST]: podManifest({ args: ['--datadir=/var/lib/etcd'] }) }, /has no flag --datadir/],
   [pod('--log-format=text'), /json or console/],
@@ -63,7 +64,7 @@ for (const [files, proof] of BAD_SETTINGS)
       ['bad-setting'],
     );
     assert.match(report.causes[0]!.proof.join(), proof);
-    assert.doesNotMatch(doctorText(report), new RegExp(SECRET));
+    assert.doesNotMatch(doctorText(report) + JSON.stringify(report), new RegExp(SECRET));
   });
 
 test('names a flag that YAML has appended to the path above it', async (t) => {

@@ -96,7 +96,10 @@ export function doctorEntry(report: DoctorReport): ReportEntry {
     { field: 'Causes', column: 'causes', value: idsOf(causes) },
     { field: 'Warnings', column: 'warnings', value: idsOf(warnings) },
     { field: 'Not checked', column: 'not checked', value: idsOf(notChecked) },
-    { json: 'host', value: { ...host, walDir: host.walDir ?? null, version: host.version ?? null } },
+    {
+      json: 'host',
+      value: Object.fromEntries(Object.entries(host).map(([name, value]) => [name, value ?? null])),
+    },
     { json: 'running', field: 'Running', value: report.isRunning ?? null },
     { json: 'memberId', field: 'Member', value: report.memberId ?? null },
     { json: 'clusterId', field: 'Cluster', value: report.clusterId ?? null },
