@@ -497,6 +497,23 @@ test(
   },
 );
 
+test('does not remove the member that has moved to a new host', { skip: fullOnly || skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b] = site.nodes;
+  const moved = new Node(site, 'a2', await freePorts(3));
+  t.after(() => moved.stop());
+  await a.stop('SIGTERM');
+  await succeeded(b.etcdctl('member', 'update', await a.memberId(), `--peer-urls=${moved.peerUrl}`));
+  cpSync(a.root, moved.root, { recursive: true });
+  const urls = { 'listen-peer-urls': moved.peerUrl, 'listen-client-urls': moved.clientUrl };
+  moved.configure({ ...a.flags, ...urls, 'advertise-client-urls': moved.clientUrl });
+  moved.start();
+  await moved.untilServing();
+  const report = await examine(a);
+  assert.deepEqual(report.causes, ['duplicate-member'], report.text);
+  assert.doesNotMatch(report.text, /member remove/);
+});
+
 test(
   'keeps a member without a database whose WAL is ahead of a forced cluster',
   { skip: fullOnly || skip },

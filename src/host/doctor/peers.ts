@@ -63,13 +63,17 @@ export async function askPeers(
   givenUrls: readonly string[],
 ): Promise<{ peers: Peer[]; registered: PeerAnswer[]; guessed: PeerAnswer[] }> {
   const asked = new Map<string, Promise<Peer>>();
+  // The cluster can have another URL for this member than its files, as after a move to a new host.
+  const isOwn = ({ url, clusterId, members = [] }: PeerAnswer): boolean =>
+    ownUrls.includes(url) ||
+    (clusterId === data.clusterId && urlsOf(members.filter(({ id }) => id === data.memberId)).includes(url));
   const ask = (url: string): Promise<Peer> =>
     asked.get(url) ??
     asked
       .set(
         url,
         askPeer(url, access.peer).then((answer) =>
-          ownUrls.includes(url)
+          isOwn(answer)
             ? askIdentity(answer, { listenUrls, data }, access.peer)
             : askFurther(answer, data, access),
         ),
@@ -97,7 +101,6 @@ export async function askPeers(
     ownPeer?.then(askListed),
   ]);
   const all = await Promise.all(asked.values());
-  const isOwn = ({ url }: Peer): boolean => ownUrls.includes(url);
   return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn), guessed };
 }
 

@@ -140,6 +140,13 @@ export function replaceSteps(
       `This member may have writes that the others lack: ${later ?? doubt ?? 'it has run with its keys in another cluster'}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
       steps,
     );
+  // The data of a cloned or a former host has the id of a member that lives elsewhere.
+  const { own } = cluster!;
+  if (own && !newPeerUrls(facts, own.peerUrls).some((url) => own.peerUrls.includes(url)))
+    return underCondition(
+      `This removes the member at ${own.peerUrls.join(', ')}, which is not the peer URL of this host. Go on only if that member is gone for good. To add this host beside it, stop etcd, rename ${dataDirOf(facts.host)}/member, and check again.`,
+      steps,
+    );
   const [{ member, metrics }] = cluster!.peers as [Peer];
   if (mayBeFoundedEmpty(facts, cluster!))
     return underCondition(

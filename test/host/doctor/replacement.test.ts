@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CauseId } from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
+import { findHost } from '../../../src/host/find.ts';
 import { parseVersion } from '../../../src/store/versions.ts';
-import { diagnoseCluster } from '../../support/doctor-facts.ts';
+import { commandsOf, diagnoseCluster, pod } from '../../support/doctor-facts.ts';
+import { hostTree } from '../../support/host-trees.ts';
 
 const WIPED = { hasLeader: false, isRunning: false, own: {}, data: { wal: 'absent' } } as const;
 
@@ -29,4 +31,16 @@ test('cancels a downgrade before it replaces a member', async (t) => {
   const { causes } = await diagnoseCluster(t, (peer) => ({ ...peer, isDowngrading: true }), WIPED);
   assert.match(JSON.stringify(causes), /downgrade cancel/);
   assert.doesNotMatch(JSON.stringify(causes), /member remove/);
+});
+
+test('removes the member of another peer URL only under a condition', async (t) => {
+  const stepsAt = async (url: string): Promise<string> => {
+    const host = findHost({ root: hostTree(t, pod('--name=a', `--initial-advertise-peer-urls=${url}`)) });
+    const data = { wal: 'unused', memberId: 1n, clusterId: 7n } as const;
+    const { causes } = await diagnoseCluster(t, (peer) => peer, { ...WIPED, host, data });
+    assert.match(JSON.stringify(causes), /member remove 1/);
+    return commandsOf(causes[0]);
+  };
+  assert.match(await stepsAt('http://a:2380'), /member remove/);
+  assert.equal(await stepsAt('http://clone:2380'), '');
 });

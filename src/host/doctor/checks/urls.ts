@@ -134,7 +134,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
         'To register a new URL, set initial-advertise-peer-urls, and check again when the others have a leader. If most members have new addresses, follow docs/recovery/quorum-lost.md with the new URLs.',
       ),
     ],
-    avoid: 'Do not remove and add the member: its data is not the cause.',
+    avoid: 'Do not remove and add the member: it can keep its data.',
   };
 };
 
@@ -144,13 +144,17 @@ function updateSteps(facts: HostFacts, own: Member, url: string | undefined): Re
   const endpoints = cluster ? endpointsOfOthers(cluster) : [];
   if (url === undefined || (endpoints.length === 0 && !facts.own.metrics?.hasLeader)) return undefined;
   const condition = schemeCondition(facts, own, url);
+  const isMoved = own.peerUrls.every((one) => !isLocalUrl(one) && hostOfUrl(one) !== hostOfUrl(url));
   const register = (text: string, next: string): RemedyStep[] => {
     const update = `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(next)}`;
     return [...loginSteps(facts), condition ? conditionalStep(condition, update) : step(text, update)];
   };
   const members = cluster?.members ?? knownMembersOf(facts);
   const holder = members.find(({ id, peerUrls }) => id !== own.id && peerUrls.includes(url));
-  if (!holder) return register('Register the new URL', url);
+  const text = isMoved
+    ? `Unless this host is a clone, and its original at ${own.peerUrls[0]} will return, register`
+    : 'Register';
+  if (!holder) return register(`${text} the new URL`, url);
   // etcd gives no URL to two members. After a swap, each waits for that of the other.
   const release = own.peerUrls.some((one) => isTakenOver(facts, one))
     ? register('Release the old URL. The one with port 1 is temporary', url.replace(/:\d+$/, ':1'))
