@@ -33,6 +33,16 @@ const summaryOf = (host: Host): string[] => [
 const FOUND: ReadonlyArray<[title: string, files: Record<string, string>, expected: string[]]> = [
   ['a static pod, through its volume', { [MANIFEST]: POD }, ['kubeadm', 'cp1', '/mnt/restored/sub']],
   [
+    'a static pod in the staticPodPath of the kubelet',
+    { 'srv/pods/etcd.yaml': POD, 'var/lib/kubelet/config.yaml': 'staticPodPath: "/srv/pods/"\n' },
+    ['kubeadm', 'cp1', '/mnt/restored/sub'],
+  ],
+  [
+    'a configuration file with capitals in its keys',
+    { [UNIT]: UNIT_TEXT, 'etc/default/etcd': 'ETCD_CONFIG_FILE=/c', c: 'name: a\nName: b\nData-dir: /d\n' },
+    ['systemd', 'a', '/d'],
+  ],
+  [
     'a static pod among the separators of YAML',
     { [MANIFEST]: `# etcd\n---\n${POD}---\n` },
     ['kubeadm', 'cp1', '/mnt/restored/sub'],

@@ -90,11 +90,11 @@ export function readConfigFileLeniently(file: string): Omit<Reading, 'file'> {
   const reading: Reading = { file, settings: new Map(), unknown: [], mistyped: new Map(), valueless: [] };
   const root = parseFile(file);
   if (root === null || root === undefined) return reading;
-  for (const [key, value] of Object.entries(asGroup(root, 'the file', file))) {
+  for (const [key, value] of entriesOf(root, 'the file', file)) {
     const group = Object.hasOwn(GROUPS, key) ? GROUPS[key] : undefined;
     if (group === undefined) readKey(key, isGrouped(key) ? '' : (SPELLINGS[key] ?? key), value, reading);
     else if (value !== null) {
-      for (const [inner, item] of Object.entries(asGroup(value, key, file)))
+      for (const [inner, item] of entriesOf(value, key, file))
         readKey(`${key}.${inner}`, group[inner] ?? '', item, reading);
     }
   }
@@ -113,10 +113,14 @@ function parseFile(file: string): unknown {
   }
 }
 
-function asGroup(value: unknown, what: string, file: string): Record<string, unknown> {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value))
-    return value as Record<string, unknown>;
-  throw new UsageError('usage', `${what} must hold keys and values`, { where: { file } });
+/** Returns the keys in lower case. etcd ignores their case, and prefers the one that has no capital. */
+function entriesOf(group: unknown, what: string, file: string): Array<[string, unknown]> {
+  if (typeof group !== 'object' || group === null || Array.isArray(group))
+    throw new UsageError('usage', `${what} must hold keys and values`, { where: { file } });
+  const isLower = (key: string): number => Number(key === key.toLowerCase());
+  return Object.entries(group)
+    .sort(([a], [b]) => isLower(a) - isLower(b))
+    .map(([key, value]) => [key.toLowerCase(), value]);
 }
 
 function readKey(key: string, name: string, value: unknown, reading: Reading): void {

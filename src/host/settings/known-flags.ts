@@ -200,3 +200,11 @@ function oldNameOf(name: ServeFlag): ServeFlag | undefined {
     return treatment.kind === 'alias' && treatment.of === name;
   });
 }
+
+/** Returns the names in a value of `feature-gates`. */
+export function gateNamesIn(text: string): string[] {
+  return text
+    .split(',')
+    .map((part) => part.split('=')[0]!.trim())
+    .filter((name) => name !== '');
+}

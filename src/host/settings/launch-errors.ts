@@ -9,7 +9,7 @@ import { checkCipherSuites, checkHttp2CipherSuites } from '../../format/tls/ciph
 import { addressOf, parseUrls } from '../../format/urls.ts';
 import { SUPPORTED_VERSIONS, type Version } from '../../store/versions.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from './flags.ts';
-import { FLAG_RULES, isKeyIn, isKnownTo } from './known-flags.ts';
+import { FLAG_RULES, gateNamesIn, gatesOf, isKeyIn, isKnownTo } from './known-flags.ts';
 import { type EtcdSettings, isSwitchedOn, parseGoBoolean, settingList, settingText } from './launch.ts';
 
 /** Returns the reasons why each of the versions exits at these settings. */
@@ -45,14 +45,24 @@ function errorsIn(version: Version, given: EtcdSettings): string[] {
   ];
 }
 
+/** Flags whose parser already checks the value. */
+const PARSED_WITH_FORM: readonly ServeFlag[] = [
+  'initial-cluster-state',
+  'v2-deprecation',
+  'discovery-fallback',
+  'proxy',
+  'feature-gates',
+];
+
 /** etcd parses each flag, and validates only the values that take effect. */
-function errorsInReplaced({ replacedFlags = [] }: EtcdSettings, version: Version): string[] {
+function errorsInReplaced({ replacedFlags = [], file }: EtcdSettings, version: Version): string[] {
   return replacedFlags.flatMap(([name, text]) => {
     if (!isServeFlag(name) || !isKnownTo(version, name)) return [];
-    const [form] = name.endsWith('-urls') ? [URLS] : (BY_KIND[SERVE_FLAGS[name].kind] ?? []);
-    return form && !form[1](text, { version, file: undefined })
-      ? `--${name} must be ${form[0]}, even if a later flag or a file replaces it`
-      : [];
+    const ofKind = name.endsWith('-urls') ? [URLS] : (BY_KIND[SERVE_FLAGS[name].kind] ?? []);
+    const ofName = PARSED_WITH_FORM.includes(name) ? formsOf(name) : [];
+    const forms = [...ofKind, ...ofName, ...(name === 'feature-gates' && file ? [KNOWN_GATES] : [])];
+    const broken = forms.find(([, isMet]) => !isMet(text, { version, file: undefined }));
+    return broken ? `--${name} must be ${broken[0]}, even if a later flag or a file replaces it` : [];
   });
 }
 
@@ -121,6 +131,11 @@ const PUBLISH_BYTES_MIN = 40;
 const UNSIGNED: Form = ['0 or more', (text) => parseGoInteger(text) >= 0];
 const POSITIVE: Form = ['above 0', (text) => parseGoInteger(text) > 0];
 const V2_STAGES = oneOf('not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone');
+
+const KNOWN_GATES: Form = [
+  'a list of gates that this version knows',
+  (text, { version }) => gateNamesIn(text).every((gate) => gatesOf(version).includes(gate)),
+];
 
 const BY_KIND: Record<string, Form[]> = {
   boolean: [['true or false', (text) => parseGoBoolean(text) !== undefined]],

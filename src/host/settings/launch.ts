@@ -63,7 +63,10 @@ export function readLaunch({ args, environment }: Launch, resolve: (path: string
   const values = new Map<ServeFlag, Setting>();
   for (const name of SERVE_FLAG_NAMES.filter((one) => !OWN_FLAGS.includes(one))) {
     const variable = variableOf(name);
-    const [flag, text] = [flags.get(name), environment[variable]];
+    const uses = given.flatMap(([one, value]) => (one === name ? value : []));
+    // The last use of a flag wins, except that feature gates add up.
+    const flag = name === 'feature-gates' && uses.length > 0 ? uses.join(',') : uses.at(-1);
+    const text = environment[variable];
     if (flag !== undefined && text !== undefined) errors.push(`--${name} and ${variable} are both set`);
     if (flag !== undefined) values.set(name, { text: flag, origin: `--${name}` });
     else if (text && name !== 'version') values.set(name, { text, origin: variable });

@@ -6,7 +6,7 @@ import type { ErrorCode, Finding, Severity } from '../../errors.ts';
 import { isSupportedVersion, type Version } from '../../store/versions.ts';
 import { readConfigFileLeniently, type Setting } from './config-file.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag, variableOf } from './flags.ts';
-import { FLAG_RULES, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
+import { FLAG_RULES, gateNamesIn, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
 import { launchErrorsOf, parseGoInteger } from './launch-errors.ts';
 import { type EtcdSettings, parseGoBoolean } from './launch.ts';
 
@@ -115,7 +115,7 @@ const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'
 function refusalsOf(settings: Settings, to: Version): Refusal[] {
   const refusals: Refusal[] = [];
   const isSet = (name: ServeFlag): boolean => settings.has(name) && isKnownTo(to, name);
-  const gates = isKnownTo(to, 'feature-gates') ? gateNames(settings.get('feature-gates')) : [];
+  const gates = isKnownTo(to, 'feature-gates') ? gateNamesIn(settings.get('feature-gates')?.text ?? '') : [];
   for (const gate of gates) {
     if (gatesOf(to).includes(gate)) continue;
     const message = `etcd ${to} does not start with a feature gate that it does not know: ${gate}`;
@@ -159,14 +159,9 @@ function settingThatEnables(gate: string, settings: Settings, to: Version): Serv
     const { treatment } = SERVE_FLAGS[name];
     const value =
       name === 'feature-gates'
-        ? new RegExp(`(?:^|,) *${gate} *= *(\\w+)`).exec(text)?.[1]
+        ? new RegExp(`^(?:.*,)? *${gate} *= *(\\w+)`).exec(text)?.[1]
         : treatment.kind === 'gate' && treatment.of === gate && text;
     return isKnownTo(to, name) && parseGoBoolean(value || '') === true;
   };
   return [...settings].find(enables)?.[0];
-}
-
-function gateNames(setting: Setting | undefined): string[] {
-  const parts = setting?.text.split(',') ?? [];
-  return parts.map((part) => part.split('=')[0]!.trim()).filter((name) => name !== '');
 }
