@@ -126,7 +126,8 @@ export const CONTEST_COMMANDS: readonly CtlCommand[] = [
     examples: [['lock nightly -- ./backup.sh --full', 'run a script on one host at a time']],
     run(call) {
       const [name = '', ...command] = call.operands;
-      assertUtf8(command);
+      // The command gets the name in a variable.
+      if (command.length > 0) assertUtf8(call.operands);
       const ttl = call.flags.ttl > 0 ? call.flags.ttl : SESSION_TTL;
       return whileHolding(call, { name, value: '', ttl, expired: 'session expired' }, (own, contender) =>
         command.length > 0

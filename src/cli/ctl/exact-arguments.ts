@@ -5,14 +5,14 @@ import { decodeString, hasRawBytes } from '../../bytes/text/go-text.ts';
 import { CtlError } from './exit.ts';
 
 const COMMAND_LINE = '/proc/self/cmdline';
+const ENVIRONMENT = '/proc/self/environ';
+
+type Variables = Readonly<Record<string, string | undefined>>;
 
 /** Returns the arguments in the form of `decodeString`. Throws if this system does not show their bytes. */
 export function exactArguments(argv: readonly string[]): readonly string[] {
   if (!argv.some(isReplaced)) return argv;
-  const words = isFile(COMMAND_LINE) ? readFileSync(COMMAND_LINE, 'latin1').split('\0') : [];
-  const originals = words
-    .map((word) => Buffer.from(word, 'latin1'))
-    .filter((word) => isReplaced(word.toString()));
+  const originals = wordsIn(COMMAND_LINE).filter((word) => isReplaced(word.toString()));
   originals.splice(0, Math.max(0, originals.length - argv.filter(isReplaced).length));
   return argv.map((word) => {
     if (!isReplaced(word)) return word;
@@ -24,9 +24,28 @@ export function exactArguments(argv: readonly string[]): readonly string[] {
   });
 }
 
+/** Like {@link exactArguments}, for the variables of etcdctl. One whose bytes are not visible stays as it is. */
+export function exactVariables(environment: Variables): Variables {
+  const names = Object.keys(environment).filter(
+    (name) => name.startsWith('ETCDCTL_') && isReplaced(environment[name] ?? ''),
+  );
+  const entries = names.length > 0 ? wordsIn(ENVIRONMENT) : [];
+  const exact = names.flatMap((name) => {
+    const entry = entries.find((one) => one.toString() === `${name}=${environment[name]}`);
+    return entry ? [[name, decodeString(entry.subarray(name.length + 1))] as const] : [];
+  });
+  return { ...environment, ...Object.fromEntries(exact) };
+}
+
+function wordsIn(path: string): Buffer[] {
+  const words = isFile(path) ? readFileSync(path, 'latin1').split('\0') : [];
+  return words.map((word) => Buffer.from(word, 'latin1'));
+}
+
 const isReplaced = (word: string): boolean => word.includes('\ufffd');
 
 /** Rejects words that Node would change on their way to the operating system. */
 export function assertUtf8(words: readonly string[]): void {
-  if (words.some(hasRawBytes)) throw new CtlError('badArguments', 'a path or a command must be UTF-8');
+  if (words.some(hasRawBytes))
+    throw new CtlError('badArguments', 'a path, a command and the name of its lock must be UTF-8');
 }

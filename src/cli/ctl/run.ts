@@ -19,7 +19,7 @@ import { styleOf } from '../style.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
 import { openClient } from './connect.ts';
 import { Display } from './display.ts';
-import { exactArguments } from './exact-arguments.ts';
+import { exactArguments, exactVariables } from './exact-arguments.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { CTL_FLAGS, ctlVariable, OWN_CTL_FLAGS, variablesAsFlags } from './global-flags.ts';
 import { ctlHelpText, printCtlCompletions } from './help.ts';
@@ -41,9 +41,9 @@ function withJsonAsFormat(argv: readonly string[]): string[] {
 
 /** Runs the command and returns its exit code. Never throws. */
 export async function runCtl(invocation: Invocation, program: string): Promise<number> {
-  const { environment } = invocation;
   let isDebug = false;
   try {
+    const environment = exactVariables(invocation.environment);
     const argv = withJsonAsFormat(exactArguments(invocation.argv));
     const request = readCompletionRequest(argv);
     if (request) {

@@ -14,3 +14,11 @@ test('restores the bytes of the arguments', { skip: process.platform !== 'linux'
 test('rejects an argument whose bytes are unknown', () => {
   assert.throws(() => exactArguments(['a\ufffd']), { message: /must be UTF-8/ });
 });
+
+test('restores the bytes of a variable', { skip: process.platform !== 'linux' && 'needs Linux' }, () => {
+  const module = new URL('../../../src/cli/ctl/exact-arguments.js', import.meta.url).href;
+  const script = `import('${module}').then((m) => console.log(JSON.stringify(m.exactVariables(process.env).ETCDCTL_USER)))`;
+  const line = String.raw`ETCDCTL_USER="$(printf 'a\200')" "$0" -e "$1"`;
+  const output = execFileSync('sh', ['-c', line, process.execPath, script], { encoding: 'utf8' });
+  assert.equal(JSON.parse(output), 'a\udc80');
+});
