@@ -1,6 +1,7 @@
 /** Reads the certificates of a host, and chooses the files with which a client reaches its etcd. */
 import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { isFile } from '../bytes/disk/directory.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { ToolError } from '../errors.ts';
@@ -11,7 +12,7 @@ import { pemBlocks } from '../format/tls/pem.ts';
 import { readRevokedSerials, serialOf } from '../format/tls/revocation.ts';
 import { allowsUsage } from '../format/tls/trust.ts';
 import { addressOf } from '../format/urls.ts';
-import { type Host, settingPath } from './host.ts';
+import { dataDirOf, type Host, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { isSwitchedOn, settingList } from './settings/launch.ts';
 
@@ -32,6 +33,8 @@ export interface PairFile extends CertificateFile {
   /** The purpose of the pair. `peer client` is a separate pair for the calls to peers. */
   role: 'server' | 'peer' | 'peer client' | 'API server' | 'operator';
   keyPath: string;
+  /** Set for a pair that etcd has made itself. It is listed only if it does not load. */
+  isGenerated?: boolean;
   pem?: KeyPair;
   /** The first certificate of the file, also if the key is unusable. */
   leaf: X509Certificate | undefined;
@@ -48,7 +51,8 @@ export interface RevocationList {
   serials: ReadonlySet<string>;
 }
 
-function isHidden(path: string): boolean {
+/** Returns whether this process may not read a file. */
+export function isHidden(path: string): boolean {
   try {
     accessSync(path, constants.R_OK);
     return false;
@@ -125,6 +129,26 @@ const isSecure = (url: string): boolean => addressOf(url).isSecure;
 export const listensWithTls = ({ settings }: Host, side: 'peer' | 'client'): boolean =>
   settingList(settings, `listen-${side}-urls`).some(isSecure);
 
+/** Returns the directories in which `auto-tls` and `peer-auto-tls` keep their pairs, if they are in use. */
+export function generatedPairDirectories(host: Host): Array<{ role: 'server' | 'peer'; path: string }> {
+  const sides = [
+    ['server', 'client', 'auto-tls', 'cert-file'],
+    ['peer', 'peer', 'peer-auto-tls', 'peer-cert-file'],
+  ] as const;
+  return sides
+    .filter(([, , automatic, file]) => isSwitchedOn(host.settings, automatic) && !settingPath(host, file))
+    .map(([role, name]) => ({ role, path: join(dataDirOf(host), 'fixtures', name) }));
+}
+
+/** etcd makes a new pair only if a file is missing. */
+function readBrokenGeneratedPairs(host: Host): PairFile[] {
+  return generatedPairDirectories(host).flatMap(({ role, path }) => {
+    const files = [join(path, 'cert.pem'), join(path, 'key.pem')] as const;
+    const pair = files.every(isFile) ? readPairFile(role, files) : undefined;
+    return pair?.problem === undefined ? [] : { ...pair, isGenerated: true };
+  });
+}
+
 /** Returns the key pairs that etcd and its local clients use. */
 export function readPairFiles(host: Host): PairFile[] {
   const pairOf = (role: PairFile['role'], ...flags: ServeFlag[]): PairFile[] => {
@@ -138,8 +162,15 @@ export function readPairFiles(host: Host): PairFile[] {
   );
   // etcd calls itself with this pair, so it can stand in for that of an operator.
   const spare = clients.length > 0 ? [] : pairOf('operator', 'client-cert-file', 'client-key-file');
-  const ofClients = [...pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file'), ...clients, ...spare];
+  const generated = readBrokenGeneratedPairs(host);
+  const ofClients = [
+    ...pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file'),
+    ...generated.filter(({ role }) => role === 'server'),
+    ...clients,
+    ...spare,
+  ];
   const ofPeers = [
+    ...generated.filter(({ role }) => role === 'peer'),
     ...pairOf('peer', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'),
     ...pairOf('peer client', 'peer-client-cert-file', 'peer-client-key-file', 'peer-trusted-ca-file'),
   ];
@@ -200,6 +231,20 @@ export function clientPairsOf(pairs: readonly PairFile[], nowMs: number): PairFi
     .sort((a, b) => rankOf(a) - rankOf(b));
 }
 
+/**
+ * Returns the file with which a client on the host checks the members, or undefined without a server certificate. If no CA
+ * signs that certificate, it is trusted itself.
+ */
+export function serverTrustOf(pairs: readonly PairFile[], nowMs: number): CertificateFile | undefined {
+  const server = pairs.find(({ role }) => role === 'server');
+  if (!server) return undefined;
+  const signs = (file: CertificateFile | undefined): boolean =>
+    file !== undefined &&
+    (server.certificates.length === 0 ||
+      chainTo(server.certificates, file.certificates, nowMs) !== undefined);
+  return pairs.map(({ authorities }) => authorities).find(signs) ?? server;
+}
+
 /** Replaces the unspecified address in the URL of a listener. */
 export const withListenHost = (listenUrl: string, host: string): string =>
   listenUrl.replace(/\/\/(?:0\.0\.0\.0|\[::\]|):/, `//${host}:`);
@@ -240,11 +285,8 @@ export function hostConnectionOf(
   const endpoint = urls.find(fits) ?? urls[0]!;
   if (!pairs.some(({ role }) => role === 'server'))
     return { endpoint, skipsVerify: isSecure(endpoint) && isSwitchedOn(settings, 'auto-tls') };
-  const signs = (file: CertificateFile | undefined): boolean =>
-    file !== undefined && (!leaf || chainTo(server!.certificates, file.certificates, nowMs) !== undefined);
   const client =
     clientPairsOf(pairs, nowMs)[0] ?? pairs.find(({ role, isHidden: hidden }) => hidden && role !== 'peer');
-  // Without a CA that signs it, the certificate of the server is trusted itself.
-  const caFile = (pairs.map(({ authorities }) => authorities).find(signs) ?? server!).path;
+  const caFile = serverTrustOf(pairs, nowMs)!.path;
   return { endpoint, caFile, certFile: client?.path, keyFile: client?.keyPath };
 }

@@ -34,9 +34,9 @@ import {
   isReplaced,
   unexplainedErrorOf,
 } from '../host/doctor/diagnosis.ts';
-import { accessOf, gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
+import { gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
 import { readMachine } from '../host/doctor/machine.ts';
-import { askHashes, type HashSource } from '../host/doctor/peers.ts';
+import { accessOf, askHashes, type HashSource } from '../host/doctor/peers.ts';
 import { askCurrentRevision, type HashPoint, type ProbeAccess } from '../host/doctor/probes.ts';
 import {
   askPeerStep,

@@ -44,6 +44,8 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
   [pod(`--initial-cluster-token ${SECRET}`), /--initial-cluster-token needs =/],
   [pod('--listen-metrics-urls=http://127.0.0.1:2381,http://0.0.0.0:2381'), /overlaps/],
   [unit(`ETCD_INITIAL_CLUSTER_STATE=new${SECRET}`), /must be new or existing/],
+  [pod('--feature-gates=Nope=true', '--feature-gates=InitialCorruptCheck=true'), /Nope/],
+  [pod('--initial-cluster-state=old', '--initial-cluster-state=new'), /even if a later flag/],
   [pod('--log-level=warning'), /unknown log-level/],
   [{ [MANIFEST]: podManifest({ args: ['--datadir=/var/lib/etcd'] }) }, /has no flag --datadir/],
   [pod('--log-format=text'), /json or console/],
@@ -554,4 +556,12 @@ test('prints commands that select the same installation', async (t) => {
   const { causes } = await diagnoseHost({ root, installation: 'kubeadm' }, plainContext());
   const command = causes[0]!.steps.flatMap(({ commands }) => commands).at(-1)!;
   assert.equal(findHost({ root, installation: command.split('--installation ')[1] }).kind, 'kubeadm');
+});
+
+test('names a pair of peer-auto-tls that does not load', async (t) => {
+  const folder = 'var/lib/etcd/fixtures/peer';
+  const files = { ...pod('--peer-auto-tls'), [`${folder}/cert.pem`]: '', [`${folder}/key.pem`]: '' };
+  const [cause] = (await examine(t, files)).causes;
+  assert.equal(cause!.id, 'tls-file');
+  assert.match(JSON.stringify(cause!.steps), /mv \S+fixtures\/peer /);
 });

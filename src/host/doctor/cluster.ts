@@ -182,6 +182,13 @@ const DISTRUST: Readonly<Record<string, string>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is not for that address',
 };
 
+const describeDistrust = (code: string): string =>
+  DISTRUST[code] ?? 'its certificate is not from the CA of this member';
+
+/** Returns why a client on this host cannot use the client port of a peer, although that answers. */
+export const clientDistrustOf = ({ metrics }: Peer): string | undefined =>
+  metrics?.distrust && `clients reject ${metrics.clientUrl}: ${describeDistrust(metrics.distrust)}`;
+
 /** Returns the started members and the voters that have not answered for this cluster. */
 export function absenteesOf(facts: HostFacts): Absentee[] {
   const clusterId = facts.own.peer?.clusterId ?? facts.data.clusterId;
@@ -198,7 +205,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
     const { url = member.peerUrls[0], failure, distrust, clusterId: other } = answers[0] ?? {};
     const reason =
       distrust !== undefined
-        ? (DISTRUST[distrust] ?? 'its certificate is not from the CA of this member')
+        ? describeDistrust(distrust)
         : other === undefined
           ? (failure?.reason ?? 'it was not asked')
           : other === clusterId
@@ -275,6 +282,8 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
     if (!peer.metrics.hasLeader) return `${nameOfMember(voter)} has no leader`;
     if (peer.stall) return `${nameOfMember(voter)} ${STALLS[peer.stall]}`;
   }
+  const distrusted = cluster.peers.flatMap((peer) => clientDistrustOf(peer) ?? []);
+  if (distrusted.length > 0 && endpointsOfOthers(cluster).length === 0) return distrusted.join('; ');
   const learner = cluster.members.find((one) => one.isLearner && one !== cluster.own);
   // A second voter that fails to start ends the quorum, and by default a cluster admits only one learner.
   if (learner && voters.length === 1 && !cluster.own)
@@ -381,19 +390,22 @@ export function isJoining(facts: HostFacts): boolean {
   const { isRunning, data } = facts;
   const cluster = ownClusterOf(facts);
   const isEmpty = data.wal === 'unused' && data.isBootstrapped === true;
-  return isRunning && isEmpty && cluster !== undefined && endpointsOfOthers(cluster).length > 0;
+  return isRunning && isEmpty && cluster !== undefined && ledVotersOf(cluster).length > 0;
 }
 
+/** Returns the other voters that have answered with a leader. */
+export const ledVotersOf = ({ peers }: ClusterView): Peer[] =>
+  peers.filter(({ member, metrics }) => metrics?.hasLeader && !member!.isLearner);
+
 /**
- * Returns the client URLs at which the other voters have answered with a leader. That of the leader is first, because
+ * Returns the client URLs at which the other voters have answered with a leader and a trusted certificate. That of the leader is first, because
  * etcd 3.4 forwards a promotion without its user.
  */
-export function endpointsOfOthers({ peers }: ClusterView): string[] {
+export function endpointsOfOthers(cluster: ClusterView): string[] {
   const rankOf = ({ metrics }: Peer): number => (metrics?.isLeader ? 0 : 1);
-  const sorted = peers.toSorted((a, b) => rankOf(a) - rankOf(b));
-  return sorted.flatMap(({ member, metrics }) =>
-    metrics?.hasLeader && !member!.isLearner ? metrics.clientUrl : [],
-  );
+  return ledVotersOf(cluster)
+    .sort((a, b) => rankOf(a) - rankOf(b))
+    .flatMap(({ metrics }) => (metrics!.distrust ? [] : metrics!.clientUrl));
 }
 
 /** Returns whether an alarm is active. A running member knows better than its file. */

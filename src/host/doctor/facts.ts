@@ -29,7 +29,6 @@ import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { isSupportedVersion, knownVersion, type MinorVersion } from '../../store/versions.ts';
 import {
   chainTo,
-  clientPairsOf,
   dialUrlOf,
   type PairFile,
   readPairFiles,
@@ -47,7 +46,6 @@ import {
   settingList,
   settingText,
 } from '../settings/launch.ts';
-import { createLookup } from './lookup.ts';
 import {
   findOutdatedProcess,
   HEALTH_FLAGS,
@@ -58,7 +56,7 @@ import {
   urlsOnInterfaces,
   withLoadedPorts,
 } from './machine.ts';
-import { askPeers, findAnswering, findLedMembers, type Peer, urlsOf } from './peers.ts';
+import { accessOf, askPeers, findAnswering, findLedMembers, type Peer, urlsOf } from './peers.ts';
 import {
   type ProbeAccess,
   askChainFault,
@@ -214,23 +212,6 @@ export interface GatherOptions {
   /** Further peer URLs to ask. */
   peerUrls?: readonly string[] | undefined;
   signal: AbortSignal | undefined;
-}
-
-/** Returns the credentials for the peer ports and for the client ports. */
-export function accessOf(
-  pairs: readonly PairFile[],
-  options: GatherOptions,
-): Record<'peer' | 'client', ProbeAccess> {
-  const clients = clientPairsOf(pairs, Date.now());
-  const own = pairs.find(({ role }) => role === 'peer client') ?? pairs.find(({ role }) => role === 'peer');
-  const authorities = own?.authorities?.certificates.length ? own.authorities : undefined;
-  // With one CA for both sides, a client's pair opens the peer port too.
-  const forPeers = [...new Set([...(own?.pem ? [own] : []), ...clients.slice(0, 2)])];
-  const lookup = createLookup(options.timeoutMs);
-  return {
-    peer: { ...options, lookup, pairs: forPeers, authorities },
-    client: { ...options, lookup, pairs: clients.slice(0, 3) },
-  };
 }
 
 /** Returns the first value that is settled, or the last one at the end of the watch. */

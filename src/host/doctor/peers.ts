@@ -4,9 +4,10 @@ import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { MemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
-import { dialUrlOf } from '../certificates.ts';
+import { clientPairsOf, dialUrlOf, type PairFile, serverTrustOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
 import { initialMembersOf } from '../settings/launch.ts';
+import { createLookup } from './lookup.ts';
 import {
   askClientPort,
   askDowngrade,
@@ -44,6 +45,25 @@ export const urlsOf = (members: readonly Member[] = []): string[] =>
   members.flatMap(({ peerUrls }) => peerUrls);
 
 type Access = Record<'peer' | 'client', ProbeAccess>;
+
+/** Returns the credentials for the peer ports and for the client ports. */
+export function accessOf(
+  pairs: readonly PairFile[],
+  options: Pick<ProbeAccess, 'timeoutMs' | 'signal'>,
+): Access {
+  const clients = clientPairsOf(pairs, Date.now());
+  const own = pairs.find(({ role }) => role === 'peer client') ?? pairs.find(({ role }) => role === 'peer');
+  const [authorities, trust] = [own?.authorities, serverTrustOf(pairs, Date.now())].map((file) =>
+    file?.certificates.length ? file : undefined,
+  );
+  // With one CA for both sides, a client's pair opens the peer port too.
+  const forPeers = [...new Set([...(own?.pem ? [own] : []), ...clients.slice(0, 2)])];
+  const lookup = createLookup(options.timeoutMs);
+  return {
+    peer: { ...options, lookup, pairs: forPeers, authorities },
+    client: { ...options, lookup, pairs: clients.slice(0, 3), authorities: trust },
+  };
+}
 
 interface Known {
   host: Host;
@@ -159,7 +179,8 @@ async function askFurther(
         clientUrl,
       })),
   ]);
-  const metrics = all.find((one) => 'id' in one && one.id === member!.id) as Peer['metrics'];
+  const ofMember = all.flatMap((one) => ('id' in one && one.id === member!.id ? one : []));
+  const metrics = ofMember.find(({ distrust }) => distrust === undefined) ?? ofMember[0];
   const hasRejectedClient = all.some((one) => 'kind' in one && one.kind === 'rejected');
   const [service, isDowngrading] = metrics?.hasLeader
     ? await Promise.all([askService(metrics.clientUrl, access.client), askDowngrade(answer.url, access.peer)])

@@ -328,6 +328,8 @@ export interface MemberMetrics {
   isFromStatus?: boolean;
   /** The certificate of the port that has answered. */
   certificate?: X509Certificate | undefined;
+  /** Node's code for the reason why a client on this host rejects that certificate. */
+  distrust?: string | undefined;
   commitIndex: number;
   revision: number;
   /** 0 if the member has not compacted since its start. */
@@ -367,6 +369,7 @@ export async function askMetrics(url: string, access: ProbeAccess): Promise<Memb
     release: /^etcd_server_version\{server_version="([^"]+)"/m.exec(answer.body)?.[1],
     hasLeader: valueOf('server_has_leader') === 1,
     certificate: answer.certificate,
+    distrust: answer.distrust,
     isLeader: valueOf('server_is_leader') === 1,
     activePeerIds: [...active].flatMap(([, id]) => parseId(id!) ?? []),
     hasUsers: valueOf('debugging_auth_revision') > 1,

@@ -21,6 +21,7 @@ import {
   isLeaderDisputed,
   isOfOtherCluster,
   knownMembersOf,
+  ledVotersOf,
   mayBeFoundedEmpty,
   nameOfMember,
   obstacleToReplacing,
@@ -113,9 +114,9 @@ export function replaceSteps(
   if (obstacle !== undefined) {
     return [
       step(`Keep the files of this member: ${obstacle}. Run etcdkit doctor on the other hosts.`),
-      step('When all others answer with a leader, check again', doctorCommand(facts)),
+      step('When all others serve their clients, check again', doctorCommand(facts)),
       step(
-        cluster && endpointsOfOthers(cluster).length >= quorumOf(cluster.members)
+        cluster && ledVotersOf(cluster).length >= quorumOf(cluster.members)
           ? 'The cluster still has a quorum. If several members are lost for good, remove them all, and add them one at a time, as in docs/recovery/corrupt-member.md.'
           : 'If most members are damaged or lost for good, follow docs/recovery/quorum-lost.md.',
       ),

@@ -4,7 +4,13 @@ import { accessSync, constants, type Stats, type StatsFs, statfsSync, statSync }
 import { basename, dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
-import { listensWithTls, type PairFile, readRevocationList, type RevocationList } from '../certificates.ts';
+import {
+  generatedPairDirectories,
+  listensWithTls,
+  type PairFile,
+  readRevocationList,
+  type RevocationList,
+} from '../certificates.ts';
 import {
   dataDirOf,
   etcdDataDirOf,
@@ -71,6 +77,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     host.kind === 'rke2' || tops.includes(dirname(path)) || path === dirname(path)
       ? []
       : [...parentsOf(dirname(path)), dirname(path)];
+  const generated = generatedPairDirectories(host).map(({ path }) => path);
   const used = [dataDir, walDir, ...files];
   // A link leads through the directories above its target. The kubelet follows those of a volume.
   const targets = view.mounts.length > 0 ? [] : used.map((path) => view.root.follow(path));
@@ -84,6 +91,9 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
     ['data', ['r', 'w', 'x'], directories],
     ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
     ['data', ['w'], [SPARE_SEGMENT, '1.tmp'].map((name) => join(walDir, name))],
+    ['data', ['x'], generated.map((path) => dirname(path))],
+    ['data', ['w', 'x'], generated],
+    ['data', ['r'], generated.map((path) => join(path, 'key.pem'))],
     ['file', ['r'], files],
     // etcd tests a directory by writing this file.
     ['file', ['w'], [dataDir, join(dataDir, 'member')].map((path) => join(path, '.touch'))],

@@ -9,6 +9,7 @@ import { pathArgument } from '../../bytes/text/shell.ts';
 import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
+import { isHidden } from '../certificates.ts';
 import {
   type ClientFiles,
   dataDirOf,
@@ -26,7 +27,7 @@ import { checkPod, type Pod, type PodContainer } from './pod-spec.ts';
 const KUBERNETES = '/etc/kubernetes';
 const MANIFESTS = `${KUBERNETES}/manifests`;
 export const POD_MANIFEST_NAME = 'etcd.yaml';
-export const POD_MANIFEST = `${MANIFESTS}/${POD_MANIFEST_NAME}`;
+const KUBELET_CONFIG = '/var/lib/kubelet/config.yaml';
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
@@ -37,6 +38,16 @@ const STOP_FOLDER = /^(?!kubeadm-|patches$)/;
 const USUAL_NAME = /\/\.?etcd\.yaml(?:\.\d+)?$/;
 const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
 const MANIFEST_BYTES_MAX = 1 << 20;
+
+/** Returns the directory from which the kubelet loads its pods. A setting that names no directory is ignored. */
+function manifestDirectoryOf(root: Root): string {
+  const text = isHidden(root.resolve(KUBELET_CONFIG)) ? undefined : root.read(KUBELET_CONFIG);
+  const path = /^staticPodPath: *["']?(\/[^\s"']+)/m.exec(text ?? '')?.[1];
+  return path !== undefined && isDirectory(root.resolve(path)) ? posix.resolve(path) : MANIFESTS;
+}
+
+/** Returns the path that the manifest of a running etcd has on the host. */
+export const podManifestOf = (root: Root): string => posix.join(manifestDirectoryOf(root), POD_MANIFEST_NAME);
 
 /** The container of one program in a manifest. */
 export interface PodProgram extends Pick<
@@ -132,9 +143,14 @@ function manifestsIn(root: Root, directory: string, isWanted: (name: string) => 
 
 /** Returns the static pods that the kubelet runs or cannot read. */
 export function readStaticPods(root: Root): Host[] {
-  const loaded = manifestsIn(root, MANIFESTS, (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST);
-  if (loaded.length <= 1 || (!loaded.includes(POD_MANIFEST) && root.read(POD_MANIFEST) !== undefined)) {
-    const path = root.read(POD_MANIFEST) === undefined ? loaded[0] : POD_MANIFEST;
+  const usual = podManifestOf(root);
+  const loaded = manifestsIn(
+    root,
+    posix.dirname(usual),
+    (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST,
+  );
+  if (loaded.length <= 1 || (!loaded.includes(usual) && root.read(usual) !== undefined)) {
+    const path = root.read(usual) === undefined ? loaded[0] : usual;
     return path === undefined ? [] : [hostAt(root, path, undefined)];
   }
   // Pods that share neither their name, their peer port nor their data are separate installations.
@@ -151,7 +167,7 @@ export function readStaticPods(root: Root): Host[] {
     memberDatabaseOf(`${dataDirOf(hostAt(root, path, undefined))}/member`);
   const used = loaded.filter((path) => isLockedByOther(databaseOf(path)));
   const candidates = used.length > 0 ? used : loaded;
-  const path = candidates.includes(POD_MANIFEST) ? POD_MANIFEST : candidates[0]!;
+  const path = candidates.includes(usual) ? usual : candidates[0]!;
   const others = loaded.filter((one) => one !== path).map((one) => root.resolve(one));
   return [
     hostAt(root, path, {
@@ -202,7 +218,7 @@ export function readStoppedPod(root: Root, units: readonly Host[]): Host[] {
     .sort((a, b) => changedMs(b) - changedMs(a));
   const hosts = moved.map((path) => hostAt(root, path, { kind: 'moved', isCertain: USUAL_NAME.test(path) }));
   const isMissing = hosts.length === 0 && servers && isThere(root.resolve(`${PKI}/peer.crt`));
-  const pods = (isMissing ? [hostAt(root, POD_MANIFEST, { kind: 'missing' })] : hosts).filter(isUsed);
+  const pods = (isMissing ? [hostAt(root, podManifestOf(root), { kind: 'missing' })] : hosts).filter(isUsed);
   return pods.length === 0 ? [] : selectLastRun([...pods, ...units]);
 }
 
@@ -254,12 +270,11 @@ function serviceOf(host: Host): Service {
   // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
   const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
   const wait = isFile(database) ? [`flock -w 120 ${pathArgument(database)} true`] : [];
-  const create = isThere(root.resolve(MANIFESTS))
-    ? []
-    : [`mkdir -p ${pathArgument(root.resolve(MANIFESTS))}`];
+  const directory = root.resolve(manifestDirectoryOf(root));
+  const create = isThere(directory) ? [] : [`mkdir -p ${pathArgument(directory)}`];
   return {
     stop: isStopped ? [] : [move(source, stoppedPath), ...wait],
-    start: [...create, move(stoppedPath, isStopped ? root.resolve(POD_MANIFEST) : source)],
+    start: [...create, move(stoppedPath, isStopped ? join(directory, POD_MANIFEST_NAME) : source)],
     files: [{ path: source, stoppedPath, form: 'manifest' }],
   };
 }
@@ -274,7 +289,8 @@ export function freePathFor(root: Root, name: string): string {
 
 /** Returns how the API server of this host reaches etcd, or undefined if there is none. */
 export function apiServerOf(root: Root): { servers: string[]; clients: ClientFiles[] } | undefined {
-  const program = readPodProgram(root.read(`${MANIFESTS}/kube-apiserver.yaml`) ?? '', 'kube-apiserver', root);
+  const text = root.read(`${manifestDirectoryOf(root)}/kube-apiserver.yaml`);
+  const program = readPodProgram(text ?? '', 'kube-apiserver', root);
   if (typeof program === 'string') return undefined;
   const flag = (name: string): string | undefined =>
     program.launch.args.findLast((word) => word.startsWith(`--${name}=`))?.slice(name.length + 3);

@@ -15,7 +15,7 @@ import {
   type RancherKind,
   rancherServerDirectory,
 } from '../../host/readers/rancher.ts';
-import { POD_MANIFEST } from '../../host/readers/static-pod.ts';
+import { podManifestOf } from '../../host/readers/static-pod.ts';
 import type { Root } from '../../host/root.ts';
 import { isSwitchedOn, settingList } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
@@ -147,7 +147,7 @@ function stopCommandsOf(host: Host): string[] {
   if (kind !== 'kubeadm') return [...service!.stop, ...waits];
   const isMoved = manifestFault?.kind === 'moved';
   const { stoppedPath } = service!.files[0]!;
-  const manifest = pathArgument(isMoved ? root.resolve(POD_MANIFEST) : source);
+  const manifest = pathArgument(isMoved ? root.resolve(podManifestOf(root)) : source);
   return [
     ...(isMoved ? [`mkdir -p ${pathArgument(dirname(stoppedPath))}`] : []),
     `test ! -e ${manifest} || mv -b ${manifest} ${pathArgument(stoppedPath)}`,

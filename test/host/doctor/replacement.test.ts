@@ -44,3 +44,16 @@ test('removes the member of another peer URL only under a condition', async (t) 
   assert.match(await stepsAt('http://a:2380'), /member remove/);
   assert.equal(await stepsAt('http://clone:2380'), '');
 });
+
+test('prints no command for a client port whose certificate this host rejects', async (t) => {
+  const host = findHost({ root: hostTree(t, pod('--name=a')) });
+  const commandsWith = async (names: readonly string[]): Promise<string> => {
+    const answer = (peer: Peer): Peer =>
+      names.includes(peer.member!.name)
+        ? { ...peer, metrics: { ...peer.metrics!, distrust: 'CERT_HAS_EXPIRED' } }
+        : peer;
+    return commandsOf((await diagnoseCluster(t, answer, { ...WIPED, host })).causes[0]);
+  };
+  assert.match(await commandsWith(['b']), /--endpoints http:\/\/c:2379 member remove/);
+  assert.doesNotMatch(await commandsWith(['b', 'c']), /member remove/);
+});

@@ -273,8 +273,10 @@ export const checkStartObstacle: HostCheck = (facts) => {
 };
 
 /** Returns the names of the members that have answered only on their peer ports, or an empty text. */
-function namesWithoutClientPort(facts: HostFacts): string {
-  const silent = (ownClusterOf(facts)?.peers ?? []).filter(({ metrics }) => !metrics);
+function namesWithoutClientPort(facts: HostFacts, { needsTrust = false } = {}): string {
+  const silent = (ownClusterOf(facts)?.peers ?? []).filter(
+    ({ metrics }) => !metrics || (needsTrust && metrics.distrust),
+  );
   return joinWithAnd(silent.map(({ member }) => nameOfMember(member!)));
 }
 
@@ -414,7 +416,7 @@ function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
   if (!metrics?.hasLeader)
     return [step('When etcd runs and has a leader, show the commands that free space', doctorCommand(facts))];
   const ctl = `${voterCommand(facts)} --command-timeout 10m`;
-  const silent = namesWithoutClientPort(facts);
+  const silent = namesWithoutClientPort(facts, { needsTrust: true });
   const learners = knownMembersOf(facts).filter((one) => one.isLearner && hasStarted(one));
   // A member that is down would block the command, and a learner rejects it.
   const cluster = ownClusterOf(facts);
@@ -436,7 +438,7 @@ function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
       ),
     ),
     ...(silent
-      ? [step(`The client port of ${silent} does not answer here, so run etcdkit doctor on that host.`)]
+      ? [step(`The client port of ${silent} is not usable from here, so run etcdkit doctor on that host.`)]
       : []),
     then,
     ...(absent

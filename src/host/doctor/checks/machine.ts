@@ -93,7 +93,7 @@ export const checkPermissions: HostCheck = (facts) => {
   const denied = denials.filter(({ part }) => part === 'data').map(({ path }) => `${path}/`);
   const top = denied.includes(`${dataDir}/`) ? pathArgument(dataDir) : '';
   // The slash follows a link to the tree. chown -H would also change the targets of the links inside it.
-  const trees = [join(dataDir, MEMBER_DIRECTORY), hostWalDirOf(host)]
+  const trees = [join(dataDir, MEMBER_DIRECTORY), hostWalDirOf(host), join(dataDir, 'fixtures')]
     .filter((tree) => denied.some((path) => path.startsWith(`${tree}/`)))
     .map((tree) => pathArgument(`${tree}/`))
     .join(' ');

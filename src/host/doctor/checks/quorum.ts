@@ -4,11 +4,13 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
+import { serverTrustOf } from '../../certificates.ts';
 import { dataDirOf, isRancher, settingPath } from '../../host.ts';
 import { initialMembersOf } from '../../settings/launch.ts';
 import {
   type Absentee,
   absenteesOf,
+  clientDistrustOf,
   hasAnsweringLeader,
   hasNeverHadKeys,
   hasStarted,
@@ -278,10 +280,14 @@ export const checkPeers: HostCheck = (facts) => {
   // A peer with older data lists itself as started, even if it has never taken part in this cluster.
   const hasNeverJoined = ({ id }: Member): boolean =>
     knownMembersOf(facts).some((one) => one.id === id && one.name !== '' && !hasStarted(one));
-  const faultOf = ({ member, metrics, stall }: Peer): string | false => {
+  // Without a CA, this host can check no certificate but its own.
+  const hasCa = !facts.pairs.some((pair) => pair === serverTrustOf(facts.pairs, facts.nowMs));
+  const faultOf = (peer: Peer): string | false => {
+    const { member, metrics, stall } = peer;
     if (!metrics) return areClientPortsOpen && hasStarted(member!) && 'not on its client port';
     if (!metrics.hasLeader) return 'has no leader';
-    return stall !== undefined && STALLS[stall];
+    if (stall !== undefined) return STALLS[stall];
+    return (hasCa && member!.clientUrls.includes(metrics.clientUrl) && clientDistrustOf(peer)) || false;
   };
   const idle = peers.filter(faultOf).map((peer) => ({
     member: peer.member!,

@@ -1,5 +1,6 @@
 /** Checks that the certificates and keys load, and their dates against the clocks. */
 import type { X509Certificate } from 'node:crypto';
+import { dirname } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { formatMinor, knownVersion } from '../../../store/versions.ts';
@@ -9,7 +10,7 @@ import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts
 import { hasPeers } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { copySourceOf, issueSteps } from '../reissue.ts';
-import { type RemedyStep, restartSteps, settingsPlace, step } from '../remedies.ts';
+import { type RemedyStep, restartSteps, settingsPlace, step, suffixOf } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
 const DAY_MS = 24 * 3_600_000;
@@ -115,6 +116,17 @@ export const checkTlsFiles: HostCheck = (facts) => {
       unusableList(facts) ??
       (hidden && notChecked(`${hidden.path} or its key is not readable; run this as root`))
     );
+  const generated = broken.filter(({ isGenerated }) => isGenerated).map(({ path }) => dirname(path));
+  const renewal =
+    generated.length > 0
+      ? [
+          step(
+            'Move it aside, so that etcd makes a new one',
+            ...generated.map((path) => `mv ${pathArgument(path)} ${pathArgument(path + suffixOf(facts))}`),
+          ),
+          ...restartSteps(facts),
+        ]
+      : undefined;
   const paths = [...new Set(authorities.map(({ path }) => path))];
   // etcd reads a CA file only at its start, and a key pair at each connection.
   const isUnloaded = paths.every((path) => facts.loaded?.changedCaFiles.includes(path) ?? true);
@@ -134,7 +146,7 @@ export const checkTlsFiles: HostCheck = (facts) => {
     steps:
       paths.length > 0
         ? [putBackStep(facts, paths.join(' and ')), ...(isUnaffected ? [] : restartSteps(facts))]
-        : issueSteps(facts, broken, 'create'),
+        : (renewal ?? issueSteps(facts, broken, 'create')),
     avoid: NO_NEW_CA,
     isWarning:
       broken.every(({ role }) => role === 'operator') &&
