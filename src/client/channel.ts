@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { type ClientHttp2Session, connect, constants } from 'node:http2';
-import { connect as connectSocket, type Socket } from 'node:net';
+import { connect as connectSocket, type LookupFunction, type Socket } from 'node:net';
 import { basename } from 'node:path';
 import { connect as connectTls, DEFAULT_CIPHERS, TLSSocket } from 'node:tls';
 import { isFile } from '../bytes/disk/directory.ts';
@@ -15,6 +15,7 @@ import { certificatesIn, isIssuedForServer, mayGoTrust } from '../format/tls/tru
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { formatTimeout } from '../rpc/timeout.ts';
 import { type CallOptions, ClientStream, UnsentError } from './client-stream.ts';
+import { createLookup } from './lookup.ts';
 
 const STREAM_WINDOW = 1024 * 1024;
 const CONNECTION_WINDOW = 16 * 1024 * 1024;
@@ -106,7 +107,9 @@ export class Channel {
     const target = parseEndpoint(endpoint);
     const { timeoutMs = CONNECT_TIMEOUT_MS, signal } = options;
     signal?.throwIfAborted();
-    const socket = openSocket(target, rejection ? { ...options.tls, isInsecure: true } : options.tls);
+    const resolving = new AbortController();
+    const lookup = createLookup(timeoutMs, resolving.signal);
+    const socket = openSocket(target, lookup, rejection ? { ...options.tls, isInsecure: true } : options.tls);
     const session = connect(target.authority, {
       maxSessionMemory: SESSION_MEMORY_MB,
       settings: { initialWindowSize: STREAM_WINDOW, enablePush: false },
@@ -154,6 +157,7 @@ export class Channel {
       socket.destroy();
       throw error;
     } finally {
+      resolving.abort();
       clearTimeout(timer);
       if (abort) signal?.removeEventListener('abort', abort);
     }
@@ -269,8 +273,10 @@ function defaultAuthorities(): string[] {
   return [...systemAuthorities(), ...(isFile(extra) ? [readFileSync(extra, 'utf8')] : [])];
 }
 
-function openSocket(target: Target, tls: ChannelTls = {}): Socket {
-  const { to, isSecure } = target;
+function openSocket(target: Target, lookup: LookupFunction, tls: ChannelTls = {}): Socket {
+  const { isSecure } = target;
+  // This name needs no DNS server, and so no process for its lookup.
+  const to = serverNameOf(target) === 'localhost' ? target.to : { ...target.to, lookup };
   if (!isSecure) return connectSocket({ ...to, noDelay: true });
   const { ca, cert, key, isInsecure } = tls;
   const host = serverNameOf(target);

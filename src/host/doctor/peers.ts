@@ -1,4 +1,5 @@
 /** Finds the other members, and asks them. Only an answer leads to further requests. */
+import { createLookup } from '../../client/lookup.ts';
 import { isExpiry } from '../../client/retry.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
@@ -7,7 +8,6 @@ import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, serverTrustOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
 import { initialMembersOf } from '../settings/launch.ts';
-import { createLookup } from './lookup.ts';
 import {
   askClientPort,
   askDowngrade,

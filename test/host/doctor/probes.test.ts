@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { createLookup } from '../../../src/host/doctor/lookup.ts';
+import { createLookup } from '../../../src/client/lookup.ts';
 import { askMetrics, askPeer } from '../../../src/host/doctor/probes.ts';
 import { fullOnly } from '../../support/tier.ts';
 

@@ -9,11 +9,21 @@ import { isIP, type LookupFunction } from 'node:net';
 /** Exit status of getent for an unknown name. */
 const NOT_FOUND = 2;
 
+/** A failure with the code and the message of `dns.lookup`. */
+class LookupError extends Error {
+  readonly code: string;
+
+  constructor(code: string, name: string) {
+    super(`getaddrinfo ${code} ${name}`);
+    this.code = code;
+  }
+}
+
 /** Returns a `lookup` for sockets, which resolves each name once. It fails with the codes of `dns.lookup`. */
-export function createLookup(timeoutMs: number): LookupFunction {
+export function createLookup(timeoutMs: number, signal?: AbortSignal): LookupFunction {
   const known = new Map<string, Promise<string[]>>();
   return (name, { all }, done) => {
-    const pending = known.get(name) ?? resolveName(name, timeoutMs);
+    const pending = known.get(name) ?? resolveName(name, timeoutMs, signal);
     known.set(name, pending);
     pending.then(
       (addresses) => {
@@ -25,17 +35,18 @@ export function createLookup(timeoutMs: number): LookupFunction {
   };
 }
 
-function resolveName(name: string, timeoutMs: number): Promise<string[]> {
+function resolveName(name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<string[]> {
   return new Promise((resolve, reject) => {
+    const fail = (code: string): void => reject(new LookupError(code, name));
     execFile(
       'getent',
       ['ahosts', '--', name],
-      { timeout: timeoutMs, killSignal: 'SIGKILL' },
+      { timeout: timeoutMs, killSignal: 'SIGKILL', signal },
       (error, stdout) => {
         const addresses = stdout.match(/^[\da-f.:]+(?= +STREAM)/gm);
         if (addresses) resolve([...addresses]);
-        else if (error?.killed || error?.code === NOT_FOUND)
-          reject(Object.assign(error, { code: error.killed ? 'EAI_AGAIN' : 'ENOTFOUND' }));
+        else if (error?.killed || signal?.aborted) fail('EAI_AGAIN');
+        else if (error?.code === NOT_FOUND) fail('ENOTFOUND');
         // The host has no getent of glibc.
         else resolve(lookup(name, { all: true }).then((found) => found.map(({ address }) => address)));
       },
