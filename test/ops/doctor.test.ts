@@ -283,7 +283,10 @@ test('replaces a learner without giving it a vote', async (t) => {
 });
 
 test('does not ask a learner to defragment', async (t) => {
-  const own = { metrics: METRICS, health: { isHealthy: false, alarm: 'nospace', reason: '' } };
+  const own = {
+    metrics: { ...METRICS, sizeBytes: METRICS.quotaBytes },
+    health: { isHealthy: false, alarm: 'nospace', reason: '' },
+  };
   const { causes } = await diagnoseCluster(t, withLearner(3n), { hasLeader: true, own });
   assert.match(JSON.stringify(causes[0]!.steps), /b:2379 --command-timeout 10m defrag".*The learner c/);
 });

@@ -549,3 +549,14 @@ test('does not open an empty data directory to etcd without a condition', async 
   const siblingMembers = [{ dataDir: '/old', id: 1n, names: ['default'] }];
   assert.deepEqual(idsOf(diagnose(await factsOf(t, { ...empty, siblingMembers })).causes), ['data-wiped']);
 });
+
+test('only clears NOSPACE if every member has room again', async (t) => {
+  const own = { metrics: METRICS, health: { isHealthy: false, alarm: 'nospace', reason: '' } };
+  const host = findHost({ root: hostTree(t, pod()) });
+  const commandsAt = async (sizeBytes: number): Promise<string> => {
+    const answer = (peer: Peer): Peer => ({ ...peer, metrics: { ...peer.metrics!, sizeBytes } });
+    return commandsOf((await diagnoseCluster(t, answer, { hasLeader: true, host, own })).causes[0]);
+  };
+  assert.match(await commandsAt(1), /^etcdkit ctl .* alarm disarm$/);
+  assert.match(await commandsAt(9), /compaction[^]*defrag/);
+});

@@ -422,9 +422,11 @@ function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
   const cluster = ownClusterOf(facts);
   const own = cluster?.own?.isLearner ? [] : [hostConnectionOf(facts.host).endpoint];
   const defrag = `${ctlCommand(facts, cluster && [...own, ...endpointsOfOthers(cluster)])} --command-timeout 10m defrag`;
+  const compact = `${ctl} compaction --physical ${metrics.revision}`;
+  // The call Status does not show whether that is already done.
   const compaction =
     metrics.compactRevision < metrics.revision
-      ? [step('Drop the history of the keys', `${ctl} compaction --physical ${metrics.revision}`)]
+      ? [step('Drop the history of the keys', metrics.isFromStatus ? `${compact} || true` : compact)]
       : [];
   const absent = joinWithAnd(absenteesOf(facts).map(({ member }) => nameOfMember(member)));
   const steps = [
@@ -477,13 +479,20 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
     'Clear the alarm. If it returns, delete keys or raise quota-backend-bytes, as in docs/recovery/nospace.md',
     `${voterCommand(facts)} alarm disarm`,
   );
+  const areAllKnown =
+    facts.own.metrics?.hasLeader === true &&
+    absenteesOf(facts).length === 0 &&
+    (ownClusterOf(facts)?.peers ?? []).every(({ metrics }) => metrics?.quotaBytes);
+  const hasRoom = areAllKnown && sizeBytes < QUOTA_SHARE_MAX * quotaBytes;
   return {
     summary: facts.isRunning
       ? 'the alarm NOSPACE is active, so the cluster rejects writes'
       : 'the alarm NOSPACE was active when this member stopped',
-    proof: ['a member has reached its quota', line],
-    steps: shrinkSteps(facts, disarm),
-    avoid: 'Do not only clear the alarm: the next write raises it again.',
+    proof: [hasRoom ? 'all members are below their quotas again' : 'a member has reached its quota', line],
+    steps: hasRoom ? [...loginSteps(facts), disarm] : shrinkSteps(facts, disarm),
+    avoid: hasRoom
+      ? 'Do not restart or restore etcd: the alarm outlasts both.'
+      : 'Do not only clear the alarm: the next write raises it again.',
     isWarning: !facts.isRunning,
   };
 };
