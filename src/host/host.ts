@@ -42,6 +42,8 @@ export type ManifestFault =
 export interface Service {
   stop: string[];
   start: string[];
+  /** A directive of the service that can undo or override a change of the settings at each start. */
+  override?: string | undefined;
   /** The files that hold flags or variables, each with the path that it has after `stop`. */
   files: Array<{ path: string; stoppedPath: string; form: 'manifest' | 'unit' | 'variables' }>;
 }

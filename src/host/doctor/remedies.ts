@@ -234,11 +234,15 @@ export function changeSteps(
 ): RemedyStep[] {
   const { host } = facts;
   const commands = editCommands(host, changes);
-  if (commands)
-    return [...stopSteps(facts), ...(commands.length > 0 ? [step(text, ...commands)] : []), ...then];
   const wanted = [...changes].map(([name, value]) =>
     value === undefined ? `remove ${name}` : `set ${name} to ${value}`,
   );
+  if (commands) {
+    const steps = [...stopSteps(facts), ...(commands.length > 0 ? [step(text, ...commands)] : []), ...then];
+    const override = host.service!.override;
+    const condition = `The unit has ${override}, which can undo a change of the settings at each start. Go on only if it does not. Otherwise make this change at its source first: ${wanted.join(', and ')}.`;
+    return override === undefined ? steps : underCondition(condition, steps);
+  }
   const place =
     host.service?.files[0]?.form === 'manifest' && !host.settings.file
       ? host.service.files[0].stoppedPath

@@ -15,6 +15,10 @@ const DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
 );
 const MAIN_UNIT = 'etcd.service';
 /** Programs that run their arguments with another priority or on other cores. */
+/** The commands that run between an edit and the next start of etcd. */
+const HOOKS = ['ExecCondition', 'ExecStartPre'];
+/** Programs that write the content of no file. */
+const INERT_PROGRAMS = ['mkdir', 'chown', 'chgrp', 'chmod', 'sleep', 'test', 'mountpoint'];
 const WRAPPERS = ['nice', 'ionice', 'chrt', 'taskset', 'numactl'];
 /** The start and the end of a line for a shell that have no effect on the settings. */
 const SHELL_START = /^\s*(?:GO[A-Z]+=\S+\s+)*(?:exec\s+)?/;
@@ -209,9 +213,23 @@ function readUnit(root: Root, name: string): Host | undefined {
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),
       ...(apiServerOf(root)?.clients ?? []),
     ],
-    service: { stop: [`systemctl stop ${unit}`], start: startCommands(unit), files },
+    service: {
+      stop: [`systemctl stop ${unit}`],
+      start: startCommands(unit),
+      files,
+      override: overrideOf(directives),
+    },
     log: { unit: name.replace(/\.service$/, '') },
   };
+}
+
+/** Returns a directive that can change the settings after they were read here. It quotes no argument, which may be a secret. */
+function overrideOf(directives: ReadonlyMap<string, string[]>): string | undefined {
+  if (directives.get('UnsetEnvironment')?.some((line) => line.includes('ETCD_'))) return 'UnsetEnvironment';
+  const programOf = (line: string): string => basename(wordsOf(line.replace(/^[-@:+!]+/, ''))[0] ?? '');
+  return HOOKS.find((hook) =>
+    directives.get(hook)?.some((line) => !INERT_PROGRAMS.includes(programOf(line))),
+  );
 }
 
 /** systemd would otherwise use the unit as it was before an edit, and refuse to start one that has failed too often. */

@@ -4,7 +4,7 @@ import type { CauseId } from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { parseVersion } from '../../../src/store/versions.ts';
-import { commandsOf, diagnoseCluster, pod } from '../../support/doctor-facts.ts';
+import { commandsOf, diagnoseCluster, pod, unit } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
 const WIPED = { hasLeader: false, isRunning: false, own: {}, data: { wal: 'absent' } } as const;
@@ -57,3 +57,19 @@ test('prints no command for a client port whose certificate this host rejects', 
   assert.match(await commandsWith(['b']), /--endpoints http:\/\/c:2379 member remove/);
   assert.doesNotMatch(await commandsWith(['b', 'c']), /member remove/);
 });
+
+for (const [directive, isCertain] of [
+  ['ExecStartPre=+/bin/mkdir -p /var/lib/etcd', true],
+  ['ExecStartPre=+/opt/write-settings', false],
+  ['UnsetEnvironment=ETCD_INITIAL_CLUSTER_STATE', false],
+] as const)
+  test(`joins ${isCertain ? 'without' : 'under'} a condition with ${directive}`, async (t) => {
+    const files = {
+      ...unit('ETCD_NAME=a'),
+      'etc/systemd/system/etcd.service.d/a.conf': `[Service]\n${directive}\n`,
+    };
+    const host = findHost({ root: hostTree(t, files) });
+    const { causes } = await diagnoseCluster(t, (peer) => peer, { ...WIPED, host });
+    assert.match(JSON.stringify(causes), /systemctl start/);
+    assert.equal(commandsOf(causes[0]).includes('systemctl start'), isCertain);
+  });
