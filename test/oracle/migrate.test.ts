@@ -78,6 +78,8 @@ async function makeSource(
     unsafeNoFsync: true,
     ...(snapshotCount ? { snapshotCount } : {}),
   });
+  // A busy member can serve before it has recorded its version.
+  await untilClusterVersion(server, version);
   await runLoad(server, { kind: 'mixed', operations: 150, seed: 11 });
   const state = await keyState(server);
   await (options.isKilled ? server.kill() : server.stop());
