@@ -71,7 +71,7 @@ export async function runCtl(invocation: Invocation, program: string): Promise<n
     isDebug = args.flags.debug;
     if (isDebug) printSettings(args);
     checkCtlOperands(command.operands, args.operands);
-    return (await runWithClient(command, args, invocation, program)) ?? CTL_EXIT.good;
+    return (await runWithClient(command, args, { ...invocation, environment }, program)) ?? CTL_EXIT.good;
   } catch (error) {
     writeError(describeError(reworded(error), styleOf(undefined), { isVerbose: isDebug, isWrapped: false }));
     if (error instanceof UsageError && !error.hint)
