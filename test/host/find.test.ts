@@ -265,6 +265,16 @@ test('takes pods that share nothing for separate installations', (t) => {
   assert.throws(() => hostIn(t, files), { code: 'host.several' });
 });
 
+test('does not take a pod with a shell and another name for a second manifest', (t) => {
+  const helper =
+    'apiVersion: v1\nkind: Pod\nmetadata: { name: backup }\nspec: { containers: [{ name: etcd, command: [sh] }] }\n';
+  const files = { [MANIFEST]: POD, 'etc/kubernetes/manifests/backup.yaml': helper };
+  assert.equal(
+    hostIn(t, { ...files, 'etc/kubernetes/manifests/tools.yaml': helper }).manifestFault,
+    undefined,
+  );
+});
+
 test('names a stopped unit that starts a container', (t) => {
   const files = { [UNIT]: '[Service]\nExecStart=/usr/bin/docker run quay.io/coreos/etcd etcd\n' };
   assert.throws(() => hostIn(t, files), { code: 'host.unresolved', message: /etcd.service starts docker/ });

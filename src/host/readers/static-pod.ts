@@ -141,13 +141,21 @@ function manifestsIn(root: Root, directory: string, isWanted: (name: string) => 
     .filter((path) => typeof readPodProgram(root.read(path) ?? '', 'etcd', root) !== 'string');
 }
 
+/** Drops the pods with unknown settings beside an etcd with another pod name. They may be helpers, or serve other data. */
+function withoutHelpers(root: Root, paths: readonly string[]): string[] {
+  const programs = paths.map((path) => readPodProgram(root.read(path)!, 'etcd', root) as PodProgram);
+  const names = programs.filter(({ unresolved }) => !unresolved).map(({ podName }) => podName);
+  return paths.filter(
+    (path, at) => names.length === 0 || path === podManifestOf(root) || names.includes(programs[at]!.podName),
+  );
+}
+
 /** Returns the static pods that the kubelet runs or cannot read. */
 export function readStaticPods(root: Root): Host[] {
   const usual = podManifestOf(root);
-  const loaded = manifestsIn(
+  const loaded = withoutHelpers(
     root,
-    posix.dirname(usual),
-    (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST,
+    manifestsIn(root, posix.dirname(usual), (name) => !name.startsWith('.') && name !== OPENSHIFT_MANIFEST),
   );
   if (loaded.length <= 1 || (!loaded.includes(usual) && root.read(usual) !== undefined)) {
     const path = root.read(usual) === undefined ? loaded[0] : usual;
