@@ -225,6 +225,11 @@ export const checkSplit: HostCheck = (facts) => {
   // kubeadm creates a CA for each cluster.
   const hasOwnCa =
     host.kind === 'kubeadm' && pairs.some(({ role, authorities }) => role === 'peer' && authorities);
+  // The host of a removed member can run an unrelated etcd.
+  const isReused = ({ url, members: others = [] }: Peer): boolean =>
+    (facts.data.schema?.removedMembers.length ?? 0) > 0 &&
+    !givenUrls.includes(url) &&
+    others.every(({ name }) => !initialMembersOf(host.settings).has(name));
   const separate = [...peers, ...guessed]
     .filter(({ url, distrust }) => named.includes(url) || (hasOwnCa && distrust === undefined))
     .filter(({ url }) => !urlsOf(members).includes(url))
@@ -264,8 +269,11 @@ export const checkSplit: HostCheck = (facts) => {
     ],
     avoid: 'Do not let clients use several of them: they do not share their writes.',
     isWarning:
-      !larger &&
-      !separate.some(({ url, members: others }) => named.includes(url) && others!.length >= members.length),
+      separate.every(isReused) ||
+      (!larger &&
+        !separate.some(
+          ({ url, members: others }) => named.includes(url) && others!.length >= members.length,
+        )),
   };
 };
 
