@@ -1,5 +1,5 @@
 /** Reads connection options from flags and from etcdctl's environment variables. */
-import { userOf } from '../client/user.ts';
+import { assertExactLogin, userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
 import { flagText, type FlagValues } from './flags.ts';
@@ -38,6 +38,8 @@ export function askedCluster(
     throw new UsageError('usage.arguments', 'an endpoint cannot hold a user', {
       hint: 'set ETCDCTL_USER and ETCDCTL_PASSWORD',
     });
+  const user = userOf(flags.user ?? variable('USER'), flags.password ?? variable('PASSWORD'));
+  if (user) assertExactLogin(user.name + user.password);
   return {
     endpoint,
     ...(fallbacks.length > 0 ? { fallbacks } : {}),
@@ -45,7 +47,7 @@ export function askedCluster(
     caFile: flags.cacert ?? variable('CACERT'),
     certFile: flags.cert ?? variable('CERT'),
     keyFile: flags.key ?? variable('KEY'),
-    user: userOf(flags.user ?? variable('USER'), flags.password ?? variable('PASSWORD')),
+    user,
     skipsVerify: flags['insecure-skip-tls-verify'] || variable('INSECURE_SKIP_TLS_VERIFY') === 'true',
   };
 }

@@ -12,3 +12,11 @@ export function userOf(user: string | undefined, password: string | undefined): 
     hint: 'set ETCDCTL_PASSWORD, or give it with --password',
   });
 }
+
+/** Throws `usage.arguments` if a name or a password has U+FFFD, with which Node replaces bytes that are not UTF-8. */
+export function assertExactLogin(text: string): void {
+  if (text.includes('\ufffd'))
+    throw new UsageError('usage.arguments', 'a user and a password must be UTF-8, without U+FFFD', {
+      hint: 'only etcdkit ctl takes other bytes, from an argument, a variable or a pipe',
+    });
+}

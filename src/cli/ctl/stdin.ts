@@ -4,6 +4,7 @@
  */
 import type { Readable } from 'node:stream';
 import { decodeString } from '../../bytes/text/go-text.ts';
+import { assertExactLogin } from '../../client/user.ts';
 
 const NEWLINE = 0x0a;
 
@@ -41,8 +42,11 @@ export class CtlInput {
 
   /** Returns a password. On a terminal it prompts on stderr, and does not echo. */
   async password(prompt: string): Promise<string> {
-    if (!this.#stream && process.stdin.isTTY) return (await import('../password.ts')).readPassword(prompt);
-    return ((await this.line()) ?? decodeString(await this.rest())).replace(/\r$/, '');
+    if (this.#stream || !process.stdin.isTTY)
+      return ((await this.line()) ?? decodeString(await this.rest())).replace(/\r$/, '');
+    const typed = await (await import('../password.ts')).readPassword(prompt);
+    assertExactLogin(typed);
+    return typed;
   }
 
   /** Releases the input, which would keep the process alive. */
