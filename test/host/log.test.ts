@@ -8,6 +8,10 @@ import { hostTree } from '../support/host-trees.ts';
 const FATAL_LINES: ReadonlyArray<[line: string, shown?: string]> = [
   ["etcd.service: Failed with result 'oom-kill'."],
   ['etcd.service: Main process exited, code=killed, status=9/KILL'],
+  [
+    '{"level":"panic","msg":"failed to open","error":"timeout"}\npanic: failed to open',
+    'failed to open: timeout',
+  ],
   ['panic: cannot use https://user:hunter2@proxy:3128', 'panic: cannot use https://***@proxy:3128'],
 ];
 
