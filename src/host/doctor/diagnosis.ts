@@ -56,6 +56,7 @@ const JOIN_OBSTACLES: readonly string[] = [
   'bad-setting',
   'address-changed',
   'port-in-use',
+  'stray-entry',
   ...TLS_FILES,
 ];
 
@@ -84,6 +85,7 @@ const CHECKS = [
   ['force-new-cluster', 'cause', settings.checkForcedCluster],
   ['tls-file', 'cause', tlsFiles.checkTlsFiles, 'bad-setting'],
   ['permissions', 'start', machine.checkPermissions, 'disk-unmounted', 'bad-setting'],
+  ['stray-entry', 'start', data.checkStrayEntry, 'disk-unmounted'],
   ['address-changed', 'start', machine.checkAddresses, 'bad-setting'],
   ['database-locked', 'start', machine.checkLock],
   ['port-in-use', 'start', machine.checkPorts, 'database-locked'],
@@ -116,7 +118,6 @@ const CHECKS = [
   ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
   ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
   ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
-  ['stray-entry', 'start', data.checkStrayEntry],
   ['database-damaged', 'start', data.checkDatabase, 'data-detached', 'wal-misplaced'],
   [
     'wal-damaged',

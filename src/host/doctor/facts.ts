@@ -304,8 +304,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     disks: readDiskSpace(host),
     nested: findNested(host, data),
     strandedWalDir: findStrandedWal(paths, asStored),
-    strayEntry:
-      data.wal === 'absent' || data.accessError !== undefined ? undefined : findStrayIfVisible(paths),
+    strayEntry: data.accessError !== undefined || isProxy(host, data) ? undefined : findStrayIfVisible(paths),
     times,
     ...nearby,
     copiedFrom,
@@ -519,6 +518,10 @@ function mayHealthWrite({ release = '' }: MemberMetrics, settings: EtcdSettings)
   if (!version || !isSupportedVersion(version)) return true;
   return isKnownTo(version, 'enable-v2') && isSwitchedOn(settings, 'enable-v2');
 }
+
+/** Returns whether etcd is meant to run as a v2 proxy, which owns `proxy/`. */
+const isProxy = ({ settings }: Host, { wal }: MemberSummary): boolean =>
+  wal === 'absent' && ['on', 'readonly'].includes(settingText(settings, 'proxy'));
 
 function findStrayIfVisible({
   memberDir,
