@@ -1,8 +1,8 @@
 /** Reads the certificates of a host, and chooses the files with which a client reaches its etcd. */
 import { X509Certificate } from 'node:crypto';
-import { accessSync, constants, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isFile } from '../bytes/disk/directory.ts';
+import { isFile, isReadDenied } from '../bytes/disk/directory.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { ToolError } from '../errors.ts';
 import { DER_TAG } from '../format/tls/der.ts';
@@ -30,8 +30,8 @@ export interface CertificateFile {
 }
 
 export interface PairFile extends CertificateFile {
-  /** The purpose of the pair. `peer client` is a separate pair for the calls to peers. */
-  role: 'server' | 'peer' | 'peer client' | 'API server' | 'operator';
+  /** The purpose of the pair. etcd calls its peers with `peer client`, and itself with `gateway`, if they are set. */
+  role: 'server' | 'gateway' | 'peer' | 'peer client' | 'API server' | 'operator';
   keyPath: string;
   /** Set for a pair that etcd has made itself. It is listed only if it does not load. */
   isGenerated?: boolean;
@@ -51,21 +51,11 @@ export interface RevocationList {
   serials: ReadonlySet<string>;
 }
 
-/** Returns whether this process may not read a file. */
-export function isHidden(path: string): boolean {
-  try {
-    accessSync(path, constants.R_OK);
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EACCES';
-  }
-}
-
 function readWith<T extends object>(
   paths: readonly string[],
   read: () => T,
 ): (T | object) & Omit<CertificateFile, 'path'> {
-  if (paths.some(isHidden)) return { certificates: [], isHidden: true };
+  if (paths.some(isReadDenied)) return { certificates: [], isHidden: true };
   try {
     return { certificates: [], ...read() };
   } catch (error) {
@@ -104,7 +94,7 @@ function serialsIn(der: Uint8Array): Set<string> {
 
 /** Returns undefined if there is no such file, or this process may not read it. */
 export function readRevocationList(path: string | undefined): RevocationList | undefined {
-  if (path === undefined || isHidden(path) || !isFile(path)) return undefined;
+  if (path === undefined || isReadDenied(path) || !isFile(path)) return undefined;
   const bytes = readFileSync(path);
   if (bytes[0] === DER_TAG.sequence) return { path, format: 'DER', serials: serialsIn(bytes) };
   const body = /-----BEGIN X509 CRL-*([^-]*)/.exec(bytes.toString('latin1'))?.[1];
@@ -160,14 +150,13 @@ export function readPairFiles(host: Host): PairFile[] {
   const clients = host.clients.map(({ isApiServer, certFile, keyFile, caFile }) =>
     readPairFile(isApiServer ? 'API server' : 'operator', [certFile, keyFile, caFile]),
   );
-  // etcd calls itself with this pair, so it can stand in for that of an operator.
-  const spare = clients.length > 0 ? [] : pairOf('operator', 'client-cert-file', 'client-key-file');
+  const server = pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file');
   const generated = readBrokenGeneratedPairs(host);
   const ofClients = [
-    ...pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file'),
+    ...server,
     ...generated.filter(({ role }) => role === 'server'),
     ...clients,
-    ...spare,
+    ...(server.length > 0 ? pairOf('gateway', 'client-cert-file', 'client-key-file') : []),
   ];
   const ofPeers = [
     ...generated.filter(({ role }) => role === 'peer'),
@@ -225,7 +214,7 @@ export function clientPairsOf(pairs: readonly PairFile[], nowMs: number): PairFi
     return chain?.every((one) => isValidAt(one, nowMs)) === true && !isRevokedIn(revocations, pair);
   };
   const rankOf = (pair: PairFile): number =>
-    2 * Number(!isAccepted(pair)) + Number(!['operator', 'API server'].includes(pair.role));
+    2 * Number(!isAccepted(pair)) + Number(!['operator', 'API server', 'gateway'].includes(pair.role));
   return pairs
     .filter(({ pem, certificates }) => pem && isForClients(certificates[0]!))
     .sort((a, b) => rankOf(a) - rankOf(b));
@@ -286,7 +275,7 @@ export function hostConnectionOf(
   if (!pairs.some(({ role }) => role === 'server'))
     return { endpoint, skipsVerify: isSecure(endpoint) && isSwitchedOn(settings, 'auto-tls') };
   const client =
-    clientPairsOf(pairs, nowMs)[0] ?? pairs.find(({ role, isHidden: hidden }) => hidden && role !== 'peer');
+    clientPairsOf(pairs, nowMs)[0] ?? pairs.find(({ role, isHidden }) => isHidden && role !== 'peer');
   const caFile = serverTrustOf(pairs, nowMs)!.path;
   return { endpoint, caFile, certFile: client?.path, keyFile: client?.keyPath };
 }

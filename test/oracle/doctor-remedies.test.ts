@@ -280,3 +280,33 @@ for (const isWiped of [false, true])
     await runAsPrinted(a, await printedOn(a));
     await site.assertHealthy();
   });
+
+test('moves the directory of a proxy away before a wiped member joins', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  await a.stop();
+  wipe(a);
+  a.configure({ 'initial-cluster': site.initialCluster });
+  mkdirSync(join(a.dataDir, 'proxy'), { recursive: true });
+  await a.failToStart(/proxy/);
+  assert.deepEqual((await examine(a)).causes, ['stray-entry', 'data-wiped']);
+  // The first remedy ends with a run of doctor, which finds the second cause.
+  await runAsPrinted(a, (await printedOn(a)).replace(/^ +etcdkit doctor.*/m, ''));
+  assert.equal(a.isRunning, false);
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+});
+
+test('names a lost client-cert-file, which etcd needs only to start', { skip }, async (t) => {
+  const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  await a.issue('own');
+  await a.restartAfter(() =>
+    a.configure({ 'client-cert-file': `${PKI}/own.crt`, 'client-key-file': `${PKI}/own.key` }),
+  );
+  await assertNoAlarm(a);
+  rmSync(a.path(`${PKI}/own.crt`));
+  await assertNoAlarm(a, ['tls-file']);
+  await a.stop();
+  await a.failToStart(/own.crt: no such file/);
+  assert.deepEqual((await examine(a)).causes, ['tls-file']);
+});

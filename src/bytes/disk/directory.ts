@@ -1,5 +1,14 @@
 /** Helpers to list directories and test paths. */
-import { existsSync, lstatSync, readdirSync, realpathSync, type Stats, statSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  lstatSync,
+  readdirSync,
+  realpathSync,
+  type Stats,
+  statSync,
+} from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { ioError } from './io-error.ts';
 
@@ -80,5 +89,15 @@ export function realPathOf(path: string): string {
     return join(realpathSync(existing), relative(existing, resolve(path)));
   } catch {
     return resolve(path);
+  }
+}
+
+/** Returns whether this process may not read a file. */
+export function isReadDenied(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES';
   }
 }

@@ -31,6 +31,7 @@ const SKIP_FLAGS = [
 /** The name of each pair's files in kubeadm, and its name in kubeadm's commands. */
 const KUBEADM_PAIRS: Readonly<Record<PairFile['role'], readonly [file: string, name: string]>> = {
   server: ['server', 'etcd-server'],
+  gateway: ['healthcheck-client', 'etcd-healthcheck-client'],
   peer: ['peer', 'etcd-peer'],
   'peer client': ['peer', 'etcd-peer'],
   operator: ['healthcheck-client', 'etcd-healthcheck-client'],

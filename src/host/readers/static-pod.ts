@@ -3,13 +3,12 @@ import { statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
-import { entryAt, isDirectory, isFile, isThere } from '../../bytes/disk/directory.ts';
+import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
 import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
-import { isHidden } from '../certificates.ts';
 import {
   type ClientFiles,
   dataDirOf,
@@ -41,7 +40,7 @@ const MANIFEST_BYTES_MAX = 1 << 20;
 
 /** Returns the directory from which the kubelet loads its pods. A setting that names no directory is ignored. */
 function manifestDirectoryOf(root: Root): string {
-  const text = isHidden(root.resolve(KUBELET_CONFIG)) ? undefined : root.read(KUBELET_CONFIG);
+  const text = isReadDenied(root.resolve(KUBELET_CONFIG)) ? undefined : root.read(KUBELET_CONFIG);
   const path = /^staticPodPath: *["']?(\/[^\s"']+)/m.exec(text ?? '')?.[1];
   return path !== undefined && isDirectory(root.resolve(path)) ? posix.resolve(path) : MANIFESTS;
 }

@@ -20,9 +20,9 @@ const SKEW_MS_MAX = 1000;
 
 export const isOfPeers = ({ role }: PairFile): boolean => role === 'peer' || role === 'peer client';
 
-/** Returns whether no running program depends on the pair. */
+/** Returns whether the members and their gRPC clients work even if the pair is rejected. */
 const isIdle = (pair: PairFile, facts: HostFacts): boolean =>
-  pair.role === 'operator' || (isOfPeers(pair) && !hasPeers(facts));
+  pair.role === 'operator' || pair.role === 'gateway' || (isOfPeers(pair) && !hasPeers(facts));
 
 const putBackStep = (facts: HostFacts, files: string): RemedyStep =>
   step(
@@ -149,7 +149,7 @@ export const checkTlsFiles: HostCheck = (facts) => {
         : (renewal ?? issueSteps(facts, broken, 'create')),
     avoid: NO_NEW_CA,
     isWarning:
-      broken.every(({ role }) => role === 'operator') &&
+      broken.every(({ role }) => role === 'operator' || (role === 'gateway' && servesAll)) &&
       (paths.length === 0 || isUnaffected) &&
       !isOfApiServer,
   };
