@@ -40,6 +40,7 @@ export function readFileParts(source: Source, metas: Metas): FileParts {
   }
 
   const parts = readBackup(source);
+  if (parts.digest && isWrittenByMember(file, metas)) return { databaseSize: size };
   const rest = size % metas.pageSize;
   if (parts.digest || rest === 0) return parts;
   const damage: Finding = {
@@ -50,6 +51,19 @@ export function readFileParts(source: Source, metas: Metas): FileParts {
     hint: 'fetch the file again from its source',
   };
   return { ...parts, damage };
+}
+
+/**
+ * Returns whether etcd has committed to this database of a member. If that began as a copy of a backup, its old SHA-256
+ * stays until the file grows. Both meta pages of an unchanged backup have the same root page.
+ */
+function isWrittenByMember(path: string, { slots: [{ meta: first }, { meta: second }] }: Metas): boolean {
+  return (
+    /(?:^|\/)snap\/db$/.test(path) &&
+    first !== undefined &&
+    second !== undefined &&
+    first.root !== second.root
+  );
 }
 
 /**
