@@ -7,6 +7,7 @@ import { addressesOf, dnsNamesOf, isForHost } from '../../format/tls/names.ts';
 import type { CertificateFile, PairFile } from '../certificates.ts';
 import { isRancher } from '../host.ts';
 import { hostOfUrl, PKI } from '../readers/static-pod.ts';
+import type { ServeFlag } from '../settings/flags.ts';
 import { isSwitchedOn, settingList } from '../settings/launch.ts';
 import { hasPeers, knownMembersOf, ownIdOf, ownNameOf } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
@@ -58,11 +59,24 @@ function currentPeerUrls(facts: HostFacts): string[] {
   return known.some((url) => local.includes(url)) ? known : advertised;
 }
 
+/** Returns the advertised client URLs that name the host of another member, as after a copy of its settings. */
+export function findMisdirectedUrls(facts: HostFacts): string[] {
+  const listOf = (flag: ServeFlag): string[] => settingList(facts.host.settings, flag);
+  const own = [...currentPeerUrls(facts), ...listOf('listen-client-urls')].map(hostOfUrl);
+  const others = urlsOf(knownMembersOf(facts).filter(({ id }) => id !== ownIdOf(facts)))
+    .map(hostOfUrl)
+    .filter((host) => !own.includes(host) && !LOOPBACK_NAMES.includes(host));
+  return listOf('advertise-client-urls').filter((url) => others.includes(hostOfUrl(url)));
+}
+
 /** Returns the hosts for which the certificate of a pair must be valid. */
 export function calledHostsOf(facts: HostFacts, { role }: PairFile): string[] {
+  const misdirected = findMisdirectedUrls(facts);
   const urlsByRole = {
     server: [
-      ...settingList(facts.host.settings, 'advertise-client-urls'),
+      ...settingList(facts.host.settings, 'advertise-client-urls').filter(
+        (url) => !misdirected.includes(url),
+      ),
       ...(facts.machine?.clientUrls ?? []),
     ],
     peer: hasPeers(facts) ? currentPeerUrls(facts) : [],

@@ -11,6 +11,7 @@ import { settingList, settingText } from '../../settings/launch.ts';
 import { endpointsOfOthers, knownMembersOf, nameOfMember, ownClusterOf, ownIdOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import { HEALTH_FLAGS, isUnspecified } from '../machine.ts';
+import { findMisdirectedUrls } from '../reissue.ts';
 import {
   conditionalStep,
   ctlCommand,
@@ -196,7 +197,8 @@ export const checkPeerCalls: HostCheck = (facts) => {
   };
 };
 
-export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
+export const checkClientUrls: HostCheck = (facts) => {
+  const { own, host, pairs, machine } = facts;
   if (!own.health?.isHealthy) return undefined;
   const { urls = [], areAll } = machine?.deadClientUrls ?? {};
   const unused = urls.length > 0 &&
@@ -215,10 +217,14 @@ export const checkClientUrls: HostCheck = ({ own, host, pairs, machine }) => {
   const withoutGrpc = settingList(host.settings, 'advertise-client-urls').filter(
     (url) => isServedAt(url, 'listen-client-http-urls') && !isServedAt(url, 'listen-client-urls'),
   );
-  if (withoutGrpc.length > 0)
+  const wrong = [
+    ...withoutGrpc.map((url) => `${url} is in listen-client-http-urls, and not in listen-client-urls`),
+    ...findMisdirectedUrls(facts).map((url) => `${url} names the host of another member`),
+  ];
+  if (wrong.length > 0)
     return {
-      summary: 'an advertised URL of this member serves no gRPC',
-      proof: withoutGrpc.map((url) => `${url} is in listen-client-http-urls, and not in listen-client-urls`),
+      summary: 'an advertised URL does not lead to the gRPC port of this member',
+      proof: wrong,
       steps: [step(`Correct advertise-client-urls in ${settingsPlace(host)}.`)],
       isWarning: true,
     };

@@ -87,3 +87,12 @@ test('registers https among peers without TLS only under a condition', async (t)
   assert.equal(commandsOf(cause), '');
   assert.match(cause!.steps[0]!.conditionalCommands!.join(), /member update/);
 });
+
+test('warns of an advertised URL that names the host of another member', async (t) => {
+  const warnsOf = async (url: string): Promise<boolean> => {
+    const host = findHost({ root: hostTree(t, pod(`--advertise-client-urls=${url}`)) });
+    const { warnings } = await diagnoseCluster(t, (peer) => peer, { host, hasLeader: true });
+    return idsOf(warnings).includes('client-url');
+  };
+  assert.deepEqual([await warnsOf('http://a:2379'), await warnsOf('http://b:2379')], [false, true]);
+});
