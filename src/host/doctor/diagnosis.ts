@@ -214,6 +214,15 @@ const CHECKS = [
   ],
   ['certificate-expiring', 'warning', tlsFiles.checkComingExpiry, 'clock-skew', 'certificate-expired'],
   ['near-quota', 'warning', data.checkQuota, 'nospace'],
+  [
+    'no-next-segment',
+    'warning',
+    machine.checkNextSegment,
+    ...SETUP,
+    'permissions',
+    'disk-read-only',
+    'disk-full',
+  ],
   ['low-disk', 'warning', machine.checkLowDisk, 'disk-full'],
   ['learner', 'warning', membership.checkLearner, ...REPLACED],
 ] as const satisfies ReadonlyArray<readonly [string, Effect, HostCheck, ...string[]]>;

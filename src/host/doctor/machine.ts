@@ -69,6 +69,8 @@ export interface MachineFacts {
   /** The process of this etcd, if it is visible. */
   pid: number | undefined;
   isSuspended?: boolean;
+  /** Whether that process has a WAL open, but no file for its next segment. */
+  lacksNextSegment?: boolean;
   /** False if that process has a network namespace of its own. */
   sharesNetwork?: boolean;
   /** The number of descriptors that it has open, and its limit. */
@@ -164,6 +166,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   return {
     pid,
     isSuspended: pid !== undefined && isSuspended(pid),
+    lacksNextSegment: pid !== undefined && lacksNextSegment(pid),
     sharesNetwork,
     ...(pid !== undefined && { openFiles: { count: listOpenFiles(pid).length, countMax: fileLimitOf(pid) } }),
     portHolders: sharesNetwork ? urls.flatMap((url) => findPortHolders(url, sockets, pid)) : [],
@@ -256,6 +259,12 @@ function findDetached(pid: number, host: Host, kind: HostKind): DetachedFile[] {
     const { link, name, isDeleted } = last;
     return { part, link, isDeleted, path: isSameFile(link, name) ? name : undefined };
   });
+}
+
+/** etcd keeps its next segment open as `0.tmp` or `1.tmp`. Source: etcd v3.6 server/storage/wal/file_pipeline.go. */
+function lacksNextSegment(pid: number): boolean {
+  const paths = listOpenFiles(pid).map(({ target }) => target);
+  return paths.some((path) => path.endsWith('.wal')) && !paths.some((path) => /\/[01]\.tmp$/.test(path));
 }
 
 /** A container keeps the directory that a volume was at its start, even if that is moved or deleted. */

@@ -21,6 +21,7 @@ import {
   conditionalStep,
   createSteps,
   doctorCommand,
+  remainingStep,
   type RemedyStep,
   restartSteps,
   settingsPlace,
@@ -113,10 +114,7 @@ export const checkPermissions: HostCheck = (facts) => {
     ...(top ? [`chown ${uid}:${gids[0]} ${top}`, `chmod u+rwx ${top}`] : []),
     ...(trees ? [`chown -R ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`] : []),
   ];
-  const steps = [
-    step('Give the files to that user', ...commands),
-    ...(facts.isRunning ? [] : restartSteps(facts)),
-  ];
+  const steps = [step('Give the files to that user', ...commands), ...resumeSteps(facts)];
   return {
     summary: 'the user of etcd may not use its files',
     proof: denials
@@ -367,13 +365,32 @@ export const checkFullDisk: HostCheck = (facts) => {
       step(
         `${full.lacksInodes ? 'Remove files' : `Free at least ${humanizeBytes(RESERVE_BYTES + (awaitedBytes || (facts.data.sizeBytes ?? 0)))}`} outside of member/, such as logs or images, or enlarge the volume. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,
       ),
-      ...(facts.isRunning ? [] : restartSteps(facts)),
+      ...resumeSteps(facts),
     ],
     avoid: NO_WAL_REMOVAL,
     // etcd exits at the next write that enlarges its database.
     isCurrent:
       tooSmall !== undefined ||
       facts.disks.some((one) => !one.holdsWal && !one.lacksInodes && one.freeBytes < GROWTH_BYTES),
+  };
+};
+
+/** Returns the steps after a repair of the storage. A running etcd does not try again to create its next segment. */
+function resumeSteps(facts: HostFacts): RemedyStep[] {
+  if (!facts.isRunning) return restartSteps(facts);
+  return facts.machine?.lacksNextSegment ? [remainingStep(facts)] : [];
+}
+
+export const checkNextSegment: HostCheck = (facts) => {
+  const { machine, own, host } = facts;
+  if (!machine?.lacksNextSegment || !own.metrics?.hasLeader) return undefined;
+  return {
+    summary: 'etcd has no next WAL segment, and will exit when the current one is full',
+    proof: [
+      `process ${machine.pid} has no .tmp file of ${hostWalDirOf(host)} open, as after a full disk or a deletion`,
+    ],
+    steps: restartSteps(facts),
+    avoid: 'Do not restart several members at once: the cluster needs its quorum.',
   };
 };
 
