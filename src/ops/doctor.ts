@@ -20,6 +20,7 @@ import {
   isHashUnsafe,
   isJoining,
   knownMembersOf,
+  ledVotersOf,
   nameOfMember,
   obstacleToReplacing,
   ownClusterOf,
@@ -34,10 +35,10 @@ import {
   isReplaced,
   unexplainedErrorOf,
 } from '../host/doctor/diagnosis.ts';
-import { gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
+import { gatherFacts, type GatherOptions, type HostFacts, metricsUrlOf } from '../host/doctor/facts.ts';
 import { readMachine } from '../host/doctor/machine.ts';
 import { accessOf, askHashes, type HashSource } from '../host/doctor/peers.ts';
-import { askCurrentRevision, type HashPoint, type ProbeAccess } from '../host/doctor/probes.ts';
+import { askCurrentRevision, askMetrics, type HashPoint, type ProbeAccess } from '../host/doctor/probes.ts';
 import {
   askPeerStep,
   doctorCommand,
@@ -60,6 +61,7 @@ import { settingList, settingText } from '../host/settings/launch.ts';
 import type { Context } from '../input/context.ts';
 import { openInput } from '../input/input.ts';
 import type { RevisionHash } from '../store/mvcc/hash.ts';
+import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { formatMinor } from '../store/versions.ts';
 import { hashOpened } from './inspect/hashkv.ts';
 
@@ -100,6 +102,8 @@ export interface DoctorReport extends Diagnosis {
   clusterId: string | undefined;
   /** Number of members, or 0 if it is unknown. */
   memberCount: number;
+  /** Whether this member has reached the revision of the others, and their hashes do not contradict it. Undefined without their answers. */
+  hasCaughtUp?: boolean | undefined;
   /** The error at which etcd has exited, if none of the causes would end it. */
   unexplainedError?: string | undefined;
   /** Set for the verdict `UNDECIDED`: what is known, the last error of the log, and what to do next. */
@@ -132,9 +136,10 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
   if (diagnose(facts).causes.some(({ id }) => isReplaced(id))) await addHashesOfOthers(facts, gathering);
+  const hasCaughtUp = await askCaughtUp(facts, gathering);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
-  return withoutKeys(reportOf(facts, diagnose(facts)));
+  return withoutKeys({ ...reportOf(facts, diagnose(facts)), hasCaughtUp });
 }
 
 /** Gathers the facts, and checks the files in full if etcd is down and nothing else explains that. */
@@ -202,6 +207,21 @@ async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise
   );
   const behind = current.filter(({ revision }) => revision < ahead.revision);
   if (behind.length > 0) facts.revisionGap = { ahead, behind };
+}
+
+/** Asks this member again if it was behind, because the others can have answered later. */
+async function askCaughtUp(facts: HostFacts, options: GatherOptions): Promise<boolean | undefined> {
+  const cluster = ownClusterOf(facts);
+  const revisions = cluster ? ledVotersOf(cluster).map(({ metrics }) => metrics!.revision) : [];
+  if (!facts.own.metrics || revisions.length === 0) return undefined;
+  if (facts.hashes && isOutvoted(facts.hashes, ownIdOf(facts)!)) return false;
+  const [{ revision }, wanted] = [facts.own.metrics, Math.max(...revisions)];
+  if (revision >= wanted) return true;
+  // The hashes at this revision have covered no key.
+  if (revision <= EMPTY_STORE_REVISION) return false;
+  const { settings } = facts.loaded?.host ?? facts.host;
+  const current = await askMetrics(metricsUrlOf(settings), accessOf(facts.pairs, options).client);
+  return 'revision' in current && current.revision >= wanted;
 }
 
 const hashSourcesOf = ({ peers }: ClusterView, access: ProbeAccess): HashSource[] =>

@@ -310,3 +310,64 @@ test('names a lost client-cert-file, which etcd needs only to start', { skip }, 
   await a.failToStart(/own.crt: no such file/);
   assert.deepEqual((await examine(a)).causes, ['tls-file']);
 });
+
+test(
+  'gives no vote to a member without keys after all WALs were deleted',
+  { skip: skip || skipReason('3.5') },
+  async (t) => {
+    const { nodes } = await Site.start(t, 'systemd', '3.5');
+    const [a, b] = nodes;
+    await Promise.all(nodes.map((node) => node.etcdctl('defrag')));
+    await Promise.all(nodes.map((node) => node.stop()));
+    a.configure({ 'initial-cluster': a.site.initialCluster });
+    for (const node of nodes) {
+      rmSync(join(node.dataDir, 'member/wal'), { recursive: true });
+      node.start();
+    }
+    await Promise.all(nodes.map((node) => node.untilServing()));
+    assert.match(await printedOn(a), /lost\s+their\s+WALs\s+too/);
+
+    // Once the new entries have passed the databases, nothing on a wiped host shows the loss.
+    await until(async () => (await b.etcdctl('put', 'late', 'x', '--command-timeout=300ms')).code === 0);
+    await a.stop();
+    wipe(a);
+    const [joining, promotion] = (await printedOn(a)).split('Give it a vote');
+    assert.match(promotion!, /until .*"caughtUp":true.*\n.*member promote/);
+    await runAsPrinted(a, joining!);
+    await a.untilLogged(/ready to serve client requests/);
+    assert.match((await examine(a)).text, /"caughtUp":false/);
+  },
+);
+
+test('ignores the old SHA-256 in a database that began as a copy of a backup', { skip }, async (t) => {
+  const [a] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  // With free pages, the file does not grow over its trailer.
+  await succeeded(a.etcdctl('put', 'large', 'x'.repeat(100_000)));
+  await succeeded(a.etcdctl('snapshot', 'save', a.path('/b.db')));
+  await succeeded(a.etcdctl('del', 'large'));
+  await succeeded(a.etcdctl('compaction', '--physical', '23'));
+  await succeeded(a.etcdctl('snapshot', 'save', a.path('/b.db')));
+  await a.restartAfter(() => copyFileSync(a.path('/b.db'), databaseOf(a)));
+  await a.stop('SIGTERM');
+  assert.equal(readFileSync(databaseOf(a)).length % 512, 32);
+  assert.deepEqual((await examine(a)).causes, []);
+  const { code, output } = await a.shell(
+    `etcdkit verify ${a.dataDir}; etcdkit defrag --data-dir ${a.dataDir}`,
+  );
+  assert.equal(code, 0, output);
+});
+
+test('restarts an etcd that could not create its next WAL segment', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  const obstacle = join(a.dataDir, 'member/wal/0.tmp');
+  await a.restartAfter(() => {
+    rmSync(obstacle, { force: true });
+    mkdirSync(obstacle);
+  });
+  rmSync(obstacle, { recursive: true });
+  await assertNoAlarm(a, ['no-next-segment']);
+  await runAsPrinted(a, (await a.shell(doctorOf(a))).stdout);
+  await site.assertHealthy();
+  await assertNoAlarm(a);
+});

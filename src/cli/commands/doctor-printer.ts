@@ -101,6 +101,7 @@ export function doctorEntry(report: DoctorReport): ReportEntry {
       value: Object.fromEntries(Object.entries(host).map(([name, value]) => [name, value ?? null])),
     },
     { json: 'running', field: 'Running', value: report.isRunning ?? null },
+    { json: 'caughtUp', value: report.hasCaughtUp ?? null },
     { json: 'memberId', field: 'Member', value: report.memberId ?? null },
     { json: 'clusterId', field: 'Cluster', value: report.clusterId ?? null },
     {

@@ -460,7 +460,7 @@ async function askOwn(
   { data, pairs, loaded }: Pick<HostFacts, 'data' | 'pairs' | 'loaded'>,
   access: ProbeAccess,
 ): Promise<HostFacts['own']> {
-  const url = dialUrlOf(HEALTH_FLAGS.flatMap((flag) => settingList(settings, flag))[0] ?? '');
+  const url = metricsUrlOf(settings);
   const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
   const [listened = ''] = settingList(settings, 'listen-client-urls').map(dialUrlOf);
   // The other pairs of the host must not hide that the one client which matters is rejected.
@@ -499,6 +499,10 @@ async function askOwn(
   const hasNewSlowSync = wasSlow && (await awaitSlowSync(url, metrics, { ...access, startMs }));
   return { metrics, health, clientFailures, chainFault, hasNewSlowSync };
 }
+
+/** Returns the URL at which this machine reaches `/metrics` and `/health` of its member. */
+export const metricsUrlOf = (settings: Host['settings']): string =>
+  dialUrlOf(HEALTH_FLAGS.flatMap((flag) => settingList(settings, flag))[0] ?? '');
 
 /** Returns whether a file that has been slow is slow again. A sync is in the metrics only once it has ended. */
 async function awaitSlowSync(

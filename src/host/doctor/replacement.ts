@@ -56,17 +56,46 @@ import {
 } from './remedies.ts';
 import type { DiskSpace } from './storage.ts';
 
-/** Returns the step that promotes the learner at a URL once it has caught up. A standby is meant to have no vote. */
+const LACKING_KEYS = '"If the new member lacks keys" in docs/recovery/corrupt-member.md';
+
+/**
+ * Returns the step that promotes the learner at a URL once it has the data of the others. etcd itself waits only for
+ * the entries of the leader, which lack the older keys if its WAL was ever deleted. A standby is meant to have no vote.
+ */
 export function promoteStep(
-  ctl: string,
-  url: string,
-  { mayBeStandby }: { mayBeStandby: boolean },
+  facts: HostFacts,
+  cluster: ClusterView,
+  { url, mayBeStandby }: { url: string; mayBeStandby: boolean },
 ): RemedyStep {
+  const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   const row = `${ctl} member list | grep -F ${argument(url)}`;
-  const command = `until ${row} | grep -q 'false$'; do ${ctl} member promote "$(${row} | cut -d, -f1)" || sleep 2; done`;
+  const commands = [
+    // With pipefail, a direct pipe would fail at any other cause, such as an alarm.
+    `until echo "$(${doctorCommand(facts)} --json)" | grep -q '"caughtUp":true'; do sleep 2; done`,
+    `until ${row} | grep -q 'false$'; do ${ctl} member promote "$(${row} | cut -d, -f1)" || sleep 2; done`,
+  ];
   return mayBeStandby
-    ? conditionalStep('Only if this learner is to vote, promote it', command)
-    : step('Give it a vote once it has caught up. If this does not end, run etcdkit doctor again', command);
+    ? conditionalStep('Only if this learner is to vote, promote it', ...commands)
+    : step(
+        `Give it a vote once it has caught up. If this does not end, run etcdkit doctor again, and see ${LACKING_KEYS}`,
+        ...commands,
+      );
+}
+
+/** Returns the steps for a cluster in which every WAL ends before the database of this member. */
+function lostWalSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | undefined {
+  const { data, own, walCommitIndex } = facts;
+  const theirs = cluster.peers.flatMap(({ metrics }) => metrics?.commitIndex || []);
+  const reached = Math.max(own.metrics?.commitIndex ?? walCommitIndex ?? Infinity, ...theirs);
+  const applied = data.schema?.consistentIndex ?? 0;
+  if (!data.isBootstrapped || theirs.length === 0 || reached >= applied || isOfOtherCluster(facts, cluster))
+    return undefined;
+  return [
+    step(
+      `Keep the files of this member. It has applied entry ${applied}, and no member that answers is past ${reached}. The others may have lost their WALs too, and a new member would then get none of the keys.`,
+    ),
+    step(`Restore all members, as under ${LACKING_KEYS}.`),
+  ];
 }
 
 /** Returns how to continue with the data of this member instead, and what that loses. */
@@ -94,6 +123,12 @@ export function replaceSteps(
     ];
   const namesake = cluster && urlOfNamesake(facts, cluster);
   if (namesake !== undefined) return [step(`Leave that member in the cluster: it runs at ${namesake}.`)];
+  if (cluster?.own?.isLearner && facts.isConfirmedByWal)
+    return [
+      step(
+        `Do not promote this learner. It has applied its entries correctly, so the others have keys from elsewhere. See ${LACKING_KEYS}.`,
+      ),
+    ];
   const later = cluster && evidenceOfLaterWrites(facts, cluster);
   // The revision of a member that was restored without the others can be a mere bump.
   const mayBeBump =
@@ -108,7 +143,7 @@ export function replaceSteps(
       ),
     ];
   }
-  const conflict = cluster && conflictSteps(facts, cluster);
+  const conflict = cluster && (lostWalSteps(facts, cluster) ?? conflictSteps(facts, cluster));
   if (conflict) return conflict;
   const obstacle = isAwaited(facts, cluster) ? undefined : obstacleToReplacing(cluster);
   if (obstacle !== undefined) {
@@ -357,7 +392,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
         : []),
       ...moveAsideSteps(facts),
       plainStartStep(facts),
-      ...(isLearner ? [promoteStep(ctl, urls[0]!, { mayBeStandby })] : []),
+      ...(isLearner ? [promoteStep(facts, cluster, { url: urls[0]!, mayBeStandby })] : []),
       ...disarmSteps(facts, cluster),
       step('Run etcdkit doctor again to confirm that the cluster is healthy.'),
     ]),

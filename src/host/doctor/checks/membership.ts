@@ -33,7 +33,6 @@ import { urlsOf } from '../peers.ts';
 import {
   askPeerStep,
   conditionalStep,
-  ctlCommand,
   doctorCommand,
   remainingStep,
   isUnusedRestore,
@@ -544,13 +543,12 @@ export const checkLearner: HostCheck = (facts) => {
   // A member that is catching up has an old list, which can lack its own entry.
   const own = [...(cluster?.members ?? []), ...knownMembersOf(facts)].find(({ id }) => id === ownIdOf(facts));
   if (!own?.isLearner || !isRunning) return undefined;
-  const voters = cluster ? endpointsOfOthers(cluster) : [];
   const isNeeded = machine?.isOnlyEndpoint === true || isRancher(host);
   const promote =
-    voters.length > 0
+    cluster && endpointsOfOthers(cluster).length > 0
       ? [
           ...loginSteps(facts),
-          promoteStep(ctlCommand(facts, voters), own.peerUrls[0]!, { mayBeStandby: !isNeeded }),
+          promoteStep(facts, cluster, { url: own.peerUrls[0]!, mayBeStandby: !isNeeded }),
         ]
       : [
           step(
