@@ -69,7 +69,7 @@ export async function judgeStart(
         : fatalAlarm(version, Math.max(start, state.consistentIndex ?? 0), scan));
     if (obstacle !== undefined) return { version, obstacle };
     return { version, from: start === 0 ? 'the beginning of the WAL' : `the snapshot at ${start}` };
-  });
+  }).filter(({ version, obstacle }) => obstacle !== undefined || !dependsOnPeers(version, state));
   const own = starts.find(({ version }) => version === writer) ?? starts.at(-1)!;
   const [receivedIndex, installed] =
     [...received].find(([at]) => at === startIndex(own.version, member)) ?? [];
@@ -91,6 +91,11 @@ export async function judgeStart(
       `etcd ${own.version} cannot start: ${own.obstacle} (${able.join(', ')} could)`,
     );
   return outcome;
+}
+
+/** Returns whether the files cannot prove a start. etcd 3.4 panics as soon as a member with 3.6 or later publishes itself. */
+function dependsOnPeers(version: Version, { members, storageVersion }: SchemaState): boolean {
+  return !isSupportedVersion(version) && members.length > 1 && storageVersion !== undefined;
 }
 
 /** Returns the outcome for an obstacle that stops every version. */
