@@ -164,7 +164,21 @@ export const checkStrandedWal: HostCheck = (facts) => {
   };
 };
 
-export const checkDatabase: HostCheck = (facts) => damageIn(facts, 'database');
+export const checkDatabase: HostCheck = (facts) => {
+  const { data, verify, host } = facts;
+  if (!data.isDatabaseMissing || data.wal !== 'used' || verify?.verdict !== 'UNCHECKED')
+    return damageIn(facts, 'database');
+  // The full check finds no member if only a separate WAL directory is left.
+  return {
+    summary: 'the database is missing',
+    proof: [`${hostWalDirOf(host)} has a WAL, but ${dataDirOf(host)} has no member/snap/db`],
+    steps: [
+      step('If the data directory was moved, or is on a disk that is not mounted, correct that instead.'),
+      ...(facts.peers.length > 0 ? repairSteps(facts) : [step('Follow docs/recovery/no-valid-backup.md.')]),
+    ],
+    avoid: 'Do not delete the WAL: etcd could then found a second cluster.',
+  };
+};
 
 /** Returns the step that saves the data of a running etcd whose database may have left its path. */
 function saveStep(facts: HostFacts, database: DetachedFile | undefined): RemedyStep {
