@@ -371,3 +371,27 @@ test('restarts an etcd that could not create its next WAL segment', { skip }, as
   await site.assertHealthy();
   await assertNoAlarm(a);
 });
+
+test('warns if all members have begun empty beside their data', { skip }, async (t) => {
+  const { nodes, initialCluster } = await Site.start(t, 'systemd', '3.6');
+  await Promise.all(nodes.map((node) => node.stop()));
+  for (const node of nodes) {
+    node.configure({ 'initial-cluster': initialCluster });
+    renameSync(node.dataDir, `${node.dataDir}.bak`);
+    node.start();
+  }
+  await Promise.all(nodes.map((node) => node.untilServing()));
+  for (const node of nodes) await assertNoAlarm(node, ['new-cluster']);
+});
+
+test('replaces a member of which only a separate WAL is left', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6', { 'wal-dir': '/wal' });
+  const [a] = site.nodes;
+  await a.stop('SIGTERM');
+  const { stdout } = await a.shell(`etcdkit verify ${a.dataDir} --wal-dir ${a.path('/wal')}`);
+  assert.match(stdout, /starts +with etcd 3\.6/);
+  rmSync(a.dataDir, { recursive: true });
+  assert.deepEqual((await examine(a)).causes, ['database-damaged']);
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
+});

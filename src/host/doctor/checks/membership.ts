@@ -124,9 +124,41 @@ export const checkClusterId: HostCheck = (facts) => {
 /** Peers call a lost member several times a second. */
 const FOREIGN_REQUEST_AGE_MS_MAX = 60_000;
 
+const isOnlyMember = (facts: HostFacts): boolean =>
+  (knownMembersOf(facts).length || initialMembersOf(facts.host.settings).size) <= 1;
+
+/** Returns the revision of the cluster, or Infinity if its leader has not answered. Any other member may lag. */
+function clusterRevisionOf(facts: HostFacts): number {
+  if (isOnlyMember(facts) || facts.own.metrics?.isLeader) return Math.max(1, ownRevisionOf(facts));
+  return ownClusterOf(facts)?.peers.find(({ metrics }) => metrics?.isLeader)?.metrics!.revision ?? Infinity;
+}
+
+function formerDataFault(facts: HostFacts, avoid: string): CheckResult {
+  const { formerData, host } = facts;
+  const revision = clusterRevisionOf(facts);
+  if (!formerData || formerData.revision <= revision) return undefined;
+  return {
+    summary: 'this member has founded a new cluster, although its former data lies in another directory',
+    proof: [
+      `${formerData.memberDir} has revision ${formerData.revision} of this member`,
+      `${dataDirOf(host)}/member was begun later, and is at revision ${revision}`,
+    ],
+    steps: [switchDataStep(facts)],
+    avoid,
+  };
+}
+
+function switchDataStep(facts: HostFacts): RemedyStep {
+  const stop = isOnlyMember(facts) ? 'stop etcd, and' : 'stop all members. Before you start any,';
+  const others = isOnlyMember(facts) ? '' : ', and do the same on every other host';
+  return step(
+    `Unless that is intended, ${stop} move that data back or correct the path in ${settingsPlace(facts.host)}${others}.`,
+  );
+}
+
 /** The first node of kubeadm names no peers, so it founds a cluster whenever it starts without its data. */
 export const checkNewCluster: HostCheck = (facts) => {
-  const { host, data, times, formerData } = facts;
+  const { host, data, times } = facts;
   const isLate = times.sourceChangedMs > 0 && times.walCreatedMs > times.sourceChangedMs + FIRST_START_MS_MAX;
   const avoid = 'Do not join other members to this one, and do not let a backup of it replace an older one.';
   const revision = Math.max(1, ownRevisionOf(facts));
@@ -151,7 +183,10 @@ export const checkNewCluster: HostCheck = (facts) => {
       avoid,
       isCurrent: true,
     };
-  if ((knownMembersOf(facts).length || initialMembersOf(host.settings).size) > 1) return undefined;
+  const former = formerDataFault(facts, avoid);
+  // A member that has joined can have given up its former data on purpose.
+  if (!isOnlyMember(facts))
+    return settingText(host.settings, 'initial-cluster-state') === 'new' ? former : undefined;
   if (facts.nowMs - (facts.runs.at(-1)?.foreignRequestMs ?? Number.NaN) < FOREIGN_REQUEST_AGE_MS_MAX)
     return {
       summary: `this member ${data.isBootstrapped ? 'has founded a cluster of its own' : 'is alone in its cluster'}, but another cluster still calls it`,
@@ -176,20 +211,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       ],
       avoid,
     };
-  if (formerData && formerData.revision > revision)
-    return {
-      summary: 'this member has founded a new cluster, although its former data lies in another directory',
-      proof: [
-        `${formerData.memberDir} has revision ${formerData.revision} of this member`,
-        `${dataDirOf(host)}/member was begun later, and is at revision ${revision}`,
-      ],
-      steps: [
-        step(
-          `Unless that is intended, stop etcd, and move that data back or correct the path in ${settingsPlace(host)}.`,
-        ),
-      ],
-      avoid,
-    };
+  if (former) return former;
   if (host.kind !== 'kubeadm' || !data.isBootstrapped) return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
     (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
@@ -215,15 +237,15 @@ export const checkNewCluster: HostCheck = (facts) => {
 /** kubeadm writes the manifest again at an upgrade, and so drops the path of a restore. */
 export const checkOldData: HostCheck = (facts) => {
   const { laterData, host } = facts;
-  const revision = ownRevisionOf(facts);
-  if (!laterData || laterData.revision <= revision || knownMembersOf(facts).length !== 1) return undefined;
+  const revision = clusterRevisionOf(facts);
+  if (!laterData || laterData.revision <= revision || knownMembersOf(facts).length === 0) return undefined;
   return {
     summary: 'this member has later data in another directory',
     proof: [
       `${laterData.memberDir} has revision ${laterData.revision} of this member`,
       `${dataDirOf(host)} is only at revision ${revision}`,
     ],
-    steps: [step(`Unless that is intended, stop etcd, and correct the path in ${settingsPlace(host)}.`)],
+    steps: [switchDataStep(facts)],
     avoid: 'Do not delete either directory: each can have writes that the other lacks.',
   };
 };
