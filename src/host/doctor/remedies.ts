@@ -130,9 +130,18 @@ function rivalsOf(facts: HostFacts): string[] {
 
 /** Returns whether the next start would make a further cluster, or drop the other members of this one. */
 export function wouldFoundCluster(facts: HostFacts): boolean {
-  const { host, data } = facts;
-  const isNew = data.wal === 'absent' && settingText(host.settings, 'initial-cluster-state') === 'new';
-  return isNew || isUnusedRestore(facts) || isForced(host) || rivalsOf(facts).length > 0;
+  return (
+    wouldBeginEmpty(facts) || isUnusedRestore(facts) || isForced(facts.host) || rivalsOf(facts).length > 0
+  );
+}
+
+/** A failed first start leaves a WAL with the founding members. The next start uses those, whatever the settings are. */
+function wouldBeginEmpty({ host, data }: HostFacts): boolean {
+  const isNew = settingText(host.settings, 'initial-cluster-state') === 'new';
+  if (data.wal === 'absent') return isNew;
+  return (
+    data.wal === 'unused' && data.isBootstrapped === true && (isNew || data.schema?.members.length === 1)
+  );
 }
 
 /** Returns whether the data is a restore that has never had a leader. */
@@ -155,19 +164,19 @@ function restoreConditionOf({ data }: HostFacts): string {
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
-  const hasWal = facts.data.wal !== 'absent';
-  if (hasWal && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
+  const hasData = facts.data.wal !== 'absent' && !wouldBeginEmpty(facts);
+  if (hasData && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
   const rivals = joinWithAnd(rivalsOf(facts));
-  if (rivals && !isUnusedRestore(facts) && hasWal)
+  if (rivals && !isUnusedRestore(facts) && hasData)
     return [
       conditionalStep(
         `Another cluster runs in the place of ${rivals}. Start etcd only if the data of this member is right, and after you have stopped that cluster`,
         ...(facts.host.service?.start ?? []),
       ),
     ];
-  const text = hasWal
+  const text = hasData
     ? restoreConditionOf(facts)
-    : `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
+    : `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL${facts.data.wal === 'absent' ? '' : ' entry from a leader'}, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
   return [conditionalStep(text, ...(facts.host.service?.start ?? []))];
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guardQuorum, restartSteps } from '../../../src/host/doctor/remedies.ts';
+import { guardQuorum, restartSteps, startSteps } from '../../../src/host/doctor/remedies.ts';
 import { factsOf, MEMBERS, METRICS } from '../../support/doctor-facts.ts';
 
 test('restarts a member only under a condition if no peer has answered', async (t) => {
@@ -18,4 +18,12 @@ test('stops a running etcd although a later remedy starts it', async (t) => {
   const [stop, check] = restartSteps(facts);
   assert.deepEqual(stop!.commands, facts.host.service!.stop);
   assert.match(check!.commands[0]!, /^etcdkit doctor/);
+});
+
+test('starts a member only under a condition if a failed bootstrap has written its WAL', async (t) => {
+  const startsWith = async (wal: 'unused' | 'used'): Promise<boolean> => {
+    const facts = await factsOf(t, { isRunning: false, data: { wal, isBootstrapped: true } });
+    return startSteps(facts).some(({ commands }) => commands.length > 0);
+  };
+  assert.deepEqual([await startsWith('unused'), await startsWith('used')], [false, true]);
 });
