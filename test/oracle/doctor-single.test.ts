@@ -85,11 +85,12 @@ test('prints a command that runs after a dry run with --json', { skip }, async (
   assert.match((await succeeded(a.etcdctl('get', 'key-1'))).stdout, /value-1/);
 });
 
-test('offers to recover a single member whose settings still name its former peers', { skip }, async (t) => {
+test('offers to recover a single member only under a condition', { skip }, async (t) => {
   const a = await startSingle(t, 'systemd', '3.6');
   await a.stop('SIGTERM');
-  a.configure({ 'initial-cluster': a.site.initialCluster });
   overwrite(databaseOf(a), 'value-7', 'valuE-7');
+  assert.match(await printedOn(a), /--peer[^]*# etcdkit recover/);
+  a.configure({ 'initial-cluster': a.site.initialCluster });
   assert.match(await printedOn(a), /only if it was the only\s+member[^]*# etcdkit recover/);
 });
 

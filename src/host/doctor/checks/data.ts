@@ -61,18 +61,25 @@ const SHORT_RUN_MS = 10 * 60_000;
 /** The kubelet and systemd start etcd again within minutes, so an older run does not explain why it is down now. */
 const RECENT_RUN_MS = 30 * 60_000;
 
+/** Returns the steps that begin a new cluster from this member. Damaged files cannot prove that it has no peers. */
+function recoverAloneSteps(facts: HostFacts, options?: { skipsWal: boolean }): RemedyStep[] {
+  return [
+    askPeerStep(facts),
+    ...underCondition(
+      'Go on only if it was the only member. The damage can hide others, and this begins a new cluster.',
+      recoverSteps(facts, options),
+    ),
+  ];
+}
+
 /** Returns the steps for a member whose own files are unusable. */
 function repairSteps(facts: HostFacts): RemedyStep[] {
   // A damaged WAL can hide the cluster id, and the peers can have been restored without this member.
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
-  if (!cluster && facts.machine && facts.peers.length === 0 && facts.storedUrls.length > 0)
-    return recoverSteps(facts);
   // The settings can still name former members.
-  if (!cluster && facts.machine && facts.data.schema?.members.length === 1)
-    return underCondition(
-      'Its database lists no other member, and none answers. Go on only if it was the only member.',
-      recoverSteps(facts),
-    );
+  const seemsAlone =
+    facts.data.schema?.members.length === 1 || (facts.peers.length === 0 && facts.storedUrls.length > 0);
+  if (!cluster && facts.machine && seemsAlone) return recoverAloneSteps(facts);
   if (cluster || facts.peers.length > 0) return replaceSteps(facts, cluster);
   return [askPeerStep(facts), step('If it has none, follow docs/recovery/no-valid-backup.md.')];
 }
@@ -259,7 +266,9 @@ export const checkWalDamage: HostCheck = (facts) => {
         : `the database is at revision ${data.revision}, but ${hostWalDirOf(host)} begins a cluster and has no write`,
     ],
     // After a restore or a change of the URL, the new WAL has other ids.
-    steps: recoverSteps(facts, { skipsWal: data.schema!.members.every(({ id }) => id !== data.memberId) }),
+    steps: recoverAloneSteps(facts, {
+      skipsWal: data.schema!.members.every(({ id }) => id !== data.memberId),
+    }),
     avoid: 'Do not let clients write: etcd skips every entry that the database seems to have.',
   };
 };
