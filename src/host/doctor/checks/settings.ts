@@ -25,6 +25,7 @@ import {
   changeSteps,
   conditionalStep,
   ctlCommand,
+  loginSteps,
   isForced,
   doctorCommand,
   settingsPlace,
@@ -337,12 +338,21 @@ export const checkForcedCluster: HostCheck = (facts) => {
   const changes = new Map([['force-new-cluster', undefined] as const]);
   const values = new Map([...settings.values].filter(([name]) => name !== 'force-new-cluster'));
   const changed = { ...facts, host: { ...facts.host, settings: { ...settings, values } } };
+  // After a restart, a forced etcd 3.6 can wait for the vote of a member that it no longer lists.
+  const save = step(
+    'Save a backup. If etcd elects no leader after the restart, restore it as in docs/recovery/all-members-gone.md',
+    `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`,
+  );
+  const servesAlone = memberCount === 1 && facts.own.health?.isHealthy;
   return {
     summary: 'force-new-cluster is still set',
     proof: [
       `with ${settings.values.get('force-new-cluster')!.origin}, every start removes all other members`,
     ],
-    steps: changeSteps(facts, { text: 'Remove the setting', changes }, startSteps(changed)),
+    steps: [
+      ...(servesAlone ? [...loginSteps(facts), save] : []),
+      ...changeSteps(facts, { text: 'Remove the setting', changes }, startSteps(changed)),
+    ],
     avoid: 'Do not restart etcd before the setting is removed.',
     isWarning: memberCount === 1,
   };
