@@ -239,6 +239,8 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
       facts.machine && (await pollUntil(() => readMachine(facts.host), isSettled, { ...options, startMs }));
     if (!after) return facts;
     if (!after.isPeerPortIdle) facts.machine!.isPeerPortIdle = false;
+    // A change of segments leaves etcd without a next one for a moment.
+    if (!after.lacksNextSegment) facts.machine!.lacksNextSegment = false;
     if (haveSameProcesses(facts.machine!, after)) return facts;
     if (Date.now() < startMs + REPEAT_MS_MAX && !options.signal?.aborted) continue;
     const machine = {
