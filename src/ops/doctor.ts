@@ -16,6 +16,7 @@ import {
   type ClusterView,
   findNeededStalls,
   hasAlarm,
+  hasHashOfVoter,
   hasPeers,
   isHashUnsafe,
   isJoining,
@@ -46,6 +47,7 @@ import {
   restartSteps,
   step,
   stepsFor,
+  wouldFoundCluster,
 } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import {
@@ -68,10 +70,10 @@ import { hashOpened } from './inspect/hashkv.ts';
 const TIMEOUT_MS = 2000;
 /** Time in which the kubelet starts a changed manifest. Kubelet 1.34 took up to 23 s. */
 const POD_START_MS_MAX = 60_000;
-/** A member reads its whole database for a hash. Without an alarm, only a small one is asked for it. */
+/** A member reads its whole database for a hash. A large one is asked only under an alarm, or before a promotion. */
 const HASHED_BYTES_MAX = 256 << 20;
-/** Time for the hash of a large database, while the alarm CORRUPT blocks the cluster anyway. */
-const ALARM_HASH_TIMEOUT_MS = 60_000;
+/** Least time for a hash on which a remedy depends. */
+const NEEDED_HASH_TIMEOUT_MS = 60_000;
 
 export interface DoctorOptions extends HostOptions {
   /** Deadline of each request to a member, in milliseconds. Defaults to 2 s. */
@@ -102,7 +104,7 @@ export interface DoctorReport extends Diagnosis {
   clusterId: string | undefined;
   /** Number of members, or 0 if it is unknown. */
   memberCount: number;
-  /** Whether this member has reached the revision of the others, and their hashes do not contradict it. Undefined without their answers. */
+  /** Whether this member has reached the revision of the voters, with the hash of one. Undefined if that was not compared. */
   hasCaughtUp?: boolean | undefined;
   /** The error at which etcd has exited, if none of the causes would end it. */
   unexplainedError?: string | undefined;
@@ -129,14 +131,16 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   };
   if (context.signal) setMaxListeners(0, context.signal);
   const facts = await gatherWithFiles(host, gathering, context);
+  const isCurrent = await askIsCurrent(facts, gathering);
+  const isPromotable = isCurrent === true && ownClusterOf(facts)?.own?.isLearner === true;
   // A member that --force-new-cluster has removed can hold writes that the cluster lacks.
   const early = diagnose(facts);
   if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
-    await addHashes(facts, gathering, context);
+    await addHashes(facts, { ...gathering, isPromotable }, context);
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
   if (diagnose(facts).causes.some(({ id }) => isReplaced(id))) await addHashesOfOthers(facts, gathering);
-  const hasCaughtUp = await askCaughtUp(facts, gathering);
+  const hasCaughtUp = isCurrent && hasHashOfVoter(facts);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return withoutKeys({ ...reportOf(facts, diagnose(facts)), hasCaughtUp });
@@ -209,20 +213,22 @@ async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise
   if (behind.length > 0) facts.revisionGap = { ahead, behind };
 }
 
-/** Asks this member again if it was behind, because the others can have answered later. */
-async function askCaughtUp(facts: HostFacts, options: GatherOptions): Promise<boolean | undefined> {
+/** Returns whether this member has the revision of the voters. It is asked again, because they can have answered later. */
+async function askIsCurrent(facts: HostFacts, options: GatherOptions): Promise<boolean | undefined> {
   const cluster = ownClusterOf(facts);
   const revisions = cluster ? ledVotersOf(cluster).map(({ metrics }) => metrics!.revision) : [];
   if (!facts.own.metrics || revisions.length === 0) return undefined;
-  if (facts.hashes && isOutvoted(facts.hashes, ownIdOf(facts)!)) return false;
   const [{ revision }, wanted] = [facts.own.metrics, Math.max(...revisions)];
   if (revision >= wanted) return true;
-  // The hashes at this revision have covered no key.
+  // The hashes at this revision would cover no key.
   if (revision <= EMPTY_STORE_REVISION) return false;
   const { settings } = facts.loaded?.host ?? facts.host;
   const current = await askMetrics(metricsUrlOf(settings), accessOf(facts.pairs, options).client);
   return 'revision' in current && current.revision >= wanted;
 }
+
+const hasLargeDatabase = ({ peers }: ClusterView): boolean =>
+  peers.some(({ metrics }) => metrics && metrics.sizeBytes > HASHED_BYTES_MAX);
 
 const hashSourcesOf = ({ peers }: ClusterView, access: ProbeAccess): HashSource[] =>
   peers.filter(({ stall }) => !stall).map(({ member, url }) => ({ id: member!.id, url, access }));
@@ -258,23 +264,26 @@ async function addHashesOfOthers(facts: HostFacts, options: GatherOptions): Prom
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   const point = cluster && commonPoint(cluster);
   if (!point || cluster.peers.length < 2 || obstacleToReplacing(cluster) !== undefined) return;
-  if (cluster.peers.some(({ metrics }) => metrics && metrics.sizeBytes > HASHED_BYTES_MAX)) return;
+  if (hasLargeDatabase(cluster)) return;
   const access = accessOf(facts.pairs, options).peer;
   facts.hashesOfOthers = await collectHashes(facts, hashSourcesOf(cluster, access), point);
 }
 
 /** Compares this member with the others. */
-async function addHashes(facts: HostFacts, options: GatherOptions, context: Context): Promise<void> {
-  const [cluster, ownId, isAlarmed] = [ownClusterOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
-  const isLarge = (facts.data.sizeBytes ?? 0) > HASHED_BYTES_MAX;
-  if (!cluster || ownId === undefined || (isLarge && facts.isRunning && !isAlarmed)) return;
-  if (isHashUnsafe(facts)) return;
+async function addHashes(
+  facts: HostFacts,
+  { isPromotable, ...options }: GatherOptions & { isPromotable: boolean },
+  context: Context,
+): Promise<void> {
+  const [cluster, ownId] = [ownClusterOf(facts), ownIdOf(facts)];
+  if (!cluster || ownId === undefined || isHashUnsafe(facts)) return;
+  const isLarge = (facts.data.sizeBytes ?? 0) > HASHED_BYTES_MAX || hasLargeDatabase(cluster);
+  const isNeeded = isPromotable || !facts.isRunning || hasAlarm(facts, 'corrupt');
+  if (isLarge && !isNeeded) return;
   const point = commonPoint(cluster, facts.own.metrics?.revision ?? facts.data.revision);
   if (!point) return;
-  const access = accessOf(
-    facts.pairs,
-    isLarge ? { ...options, timeoutMs: ALARM_HASH_TIMEOUT_MS } : options,
-  ).peer;
+  const timeoutMs = Math.max(options.timeoutMs, isLarge || isPromotable ? NEEDED_HASH_TIMEOUT_MS : 0);
+  const access = accessOf(facts.pairs, { ...options, timeoutMs }).peer;
   const { url, members } = facts.own.peer ?? {};
   const own = members ? [{ id: ownId, url: url!, access: { ...access, authorities: undefined } }] : [];
   const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
@@ -428,6 +437,8 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   const isKnown = machine !== undefined && data.accessError === undefined;
   // A member that no leader has written to, and that knows no peer, may be a wiped first node.
   const mayBeWiped = data.wal === 'unused' && data.isBootstrapped && facts.peers.length === 0;
+  // The condition of such a start has the same advice.
+  const isAdvised = isKnown && wouldFoundCluster(facts);
   const fix = facts.runs.at(-1)?.isFatal
     ? [step('The last start has ended with that error. Remove its cause first, unless you already have.')]
     : [];
@@ -445,7 +456,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
     facts: known,
     lastError,
     steps: [
-      ...(mayBeWiped ? [askPeerStep(facts)] : []),
+      ...(mayBeWiped && !isAdvised ? [askPeerStep(facts)] : []),
       ...(isPending
         ? [
             step(

@@ -1,7 +1,7 @@
 /** Faults with which a member passes `/health`, and still fails its clients. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { chmodSync, rmSync } from 'node:fs';
+import { chmodSync, rmSync, truncateSync } from 'node:fs';
 import { test } from 'node:test';
 import { Authority } from '../support/authority.ts';
 import { podManifest } from '../support/host-trees.ts';
@@ -9,7 +9,7 @@ import { fullOnly } from '../support/tier.ts';
 import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
 import { assertNoAlarm, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
-import { needsStrace, wipe } from './host-faults.ts';
+import { databaseOf, needsStrace, wipe } from './host-faults.ts';
 import { Node, PKI, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
 
@@ -36,6 +36,25 @@ test('promotes a learner on which the API server depends', { skip }, async (t) =
   callOnly(c.clientUrl);
   assert.deepEqual((await examine(c)).causes, ['learner']);
   await runAsPrinted(c, await printedOn(c));
+  await site.assertHealthy();
+});
+
+test('compares a large database only before a promotion', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [, b, c] = site.nodes;
+  await c.restartAfter(() => truncateSync(databaseOf(c), 300 << 20));
+  assert.match((await examine(c)).text, /"caughtUp":null/);
+
+  await c.stop();
+  wipe(c);
+  const [joining, promotion] = (await printedOn(c)).split('Give it a vote');
+  await runAsPrinted(c, joining!);
+  await until(async () => (await examine(c)).text.includes('"caughtUp":true'));
+  await c.stop();
+  truncateSync(databaseOf(c), 300 << 20);
+  c.start();
+  await runAsPrinted(c, promotion!);
+  assert.doesNotMatch((await b.etcdctl('member', 'list')).stdout, /true$/m);
   await site.assertHealthy();
 });
 

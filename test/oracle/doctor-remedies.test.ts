@@ -332,7 +332,7 @@ test(
     await a.stop();
     wipe(a);
     const [joining, promotion] = (await printedOn(a)).split('Give it a vote');
-    assert.match(promotion!, /until .*"caughtUp":true.*\n.*member promote/);
+    assert.match(promotion!, /until .*"caughtUp":true' && .*member promote/);
     await runAsPrinted(a, joining!);
     await a.untilLogged(/ready to serve client requests/);
     assert.match((await examine(a)).text, /"caughtUp":false/);

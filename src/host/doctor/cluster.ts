@@ -306,6 +306,16 @@ export function isLeaderDisputed({ hashesOfOthers }: HostFacts, { peers, members
   });
 }
 
+/** Returns whether another voter has the hash of this member, or undefined if none has a comparable one. */
+export function hasHashOfVoter(facts: HostFacts): boolean | undefined {
+  const [cluster, own] = [ownClusterOf(facts), facts.hashes?.get(ownIdOf(facts)!)];
+  if (!cluster || !own) return undefined;
+  const comparable = ledVotersOf(cluster)
+    .flatMap(({ member }) => facts.hashes!.get(member!.id) ?? [])
+    .filter(({ compactRevision }) => compactRevision === own.compactRevision);
+  return comparable.length > 0 ? comparable.some(({ hash }) => hash === own.hash) : undefined;
+}
+
 /** Returns the URL at which another process answers as this member, as after a copy of its settings or its disk. */
 export function urlOfNamesake(facts: HostFacts, { id, own }: ClusterView): string | undefined {
   const { machine, isRunning, registered, host } = facts;

@@ -69,16 +69,16 @@ export function promoteStep(
 ): RemedyStep {
   const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   const row = `${ctl} member list | grep -F ${argument(url)}`;
-  const commands = [
-    // With pipefail, a direct pipe would fail at any other cause, such as an alarm.
-    `until echo "$(${doctorCommand(facts)} --json)" | grep -q '"caughtUp":true'; do sleep 2; done`,
-    `until ${row} | grep -q 'false$'; do ${ctl} member promote "$(${row} | cut -d, -f1)" || sleep 2; done`,
-  ];
+  // With pipefail, a direct pipe would fail at any other cause, such as an alarm.
+  const check = `echo "$(${doctorCommand(facts)} --json)" | grep -q '"caughtUp":true'`;
+  const promote = `${ctl} member promote "$(${row} | cut -d, -f1)"`;
+  // One command, so that Ctrl-C cannot skip the check. The pause grows, because each check makes the voters hash.
+  const command = `n=0; until ${row} | grep -q 'false$'; do ${check} && ${promote} || sleep $((n+=1)); done`;
   return mayBeStandby
-    ? conditionalStep('Only if this learner is to vote, promote it', ...commands)
+    ? conditionalStep('Only if this learner is to vote, promote it', command)
     : step(
         `Give it a vote once it has caught up. If this does not end, run etcdkit doctor again, and see ${LACKING_KEYS}`,
-        ...commands,
+        command,
       );
 }
 
