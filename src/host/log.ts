@@ -27,6 +27,8 @@ export interface LoggedRun {
   hasTimedOut?: boolean;
   /** Time of the last request from a member of another cluster, even one with the same id, or NaN. */
   foreignRequestMs: number;
+  /** The last request for a vote, unless a leader was elected since. The time is as in `startedMs`. */
+  voteRequest?: { memberId: bigint; sentMs: number };
   /** Number of earlier starts of the pod's container. The kubelet keeps only the last logs. */
   restartCount?: number | undefined;
 }
@@ -46,6 +48,7 @@ const UNIT_END = /^\S+\.service: (?:Failed with result|Deactivated successfully|
 /** A request in the member's own name comes from `doctor`. */
 const FOREIGN_REQUEST =
   /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster(?!.*local-member-id": ?("\w+").*id-from": ?\1)/;
+const ELECTION = /sent Msg(?:Pre)?Vote request to ([\da-f]+) at term|elected leader/;
 /** A sound etcd also warns of the mode of its directory, and of its storage version. */
 const ERROR =
   /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version|Failed to detect schema version)).*"error":"|db file is flocked|level=error| E \| /;
@@ -151,12 +154,17 @@ function summaryOf(lines: readonly string[]): LoggedRun {
       .slice(0, signalAt < 0 ? undefined : signalAt + 1)
       .findLast((line) => ERROR.test(line) || SIGNAL.test(line)) ??
     lastOf(UNIT_EXIT);
+  const election = lastOf(ELECTION) ?? '';
+  const voter = ELECTION.exec(election)?.[1];
   return {
     startedMs: START.test(lines[0]!) ? timeOfLine(lines[0]!) : Number.NaN,
     stoppedAfterMs: isStopped ? timeOfLine(lines[signalAt]!) - timeOfLine(lines[0]!) : undefined,
     lastError: error && withoutSecrets(messageOf(error)).slice(0, ERROR_LENGTH_MAX),
     isFatal: fatal !== undefined,
     ...(timeout !== undefined && { hasTimedOut: true }),
+    ...(voter !== undefined && {
+      voteRequest: { memberId: BigInt(`0x${voter}`), sentMs: timeOfLine(election) },
+    }),
     foreignRequestMs: timeOfLine(lastOf(FOREIGN_REQUEST) ?? ''),
   };
 }

@@ -43,3 +43,13 @@ for (const text of UNIT_LINES) {
     );
   });
 }
+
+test('keeps a request for a vote only until a leader is elected', async (t) => {
+  const sent = '1970-01-01T00:00:01Z a [logterm: 3, index: 9] sent MsgPreVote request to 1d at term 3\n';
+  const requestIn = async (log: string): Promise<unknown> => {
+    const files = { ...unit('ETCD_LOG_OUTPUTS=/etcd.log'), 'etcd.log': log };
+    return (await readRuns(findHost({ root: hostTree(t, files) }), 0))[0]!.voteRequest;
+  };
+  assert.deepEqual(await requestIn(sent), { memberId: 0x1dn, sentMs: 1000 });
+  assert.equal(await requestIn(`${sent}raft.node: a elected leader a at term 4\n`), undefined);
+});

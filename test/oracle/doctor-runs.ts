@@ -40,12 +40,13 @@ export async function assertNoAlarm(node: Node, warnings: string[] = []): Promis
   assert.deepEqual([report.verdict, ownWarnings(report)], ['HEALTHY', warnings], report.text);
 }
 
-/** Runs the indented lines of an output. */
-export async function runAsPrinted(node: Node, printed: string, indent = 5): Promise<void> {
+/** Runs the indented lines of an output, and returns what they print. */
+export async function runAsPrinted(node: Node, printed: string, indent = 5): Promise<string> {
   const commands = printed.match(new RegExp(`^ {${indent}}\\S.*`, 'gm')) ?? [];
   assert.ok(commands.length > 0, printed);
   const { code, output } = await node.shell(commands.join('\n'));
   assert.equal(code, 0, `${printed}\n${output}`);
+  return output;
 }
 
 /** Returns the output with its conditional commands as ordinary ones. */

@@ -5,7 +5,14 @@ import { test, type TestContext } from 'node:test';
 import { hostTree, podManifest } from '../support/host-trees.ts';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason, type Version } from './cache.ts';
-import { assertNoAlarm, doctorOf, examine, printedOn, runAsPrinted } from './doctor-runs.ts';
+import {
+  assertNoAlarm,
+  doctorOf,
+  examine,
+  printedOn,
+  runAsPrinted,
+  withConditionsMet,
+} from './doctor-runs.ts';
 import { databaseOf, overwrite } from './host-faults.ts';
 import { type Layout, type Node, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
@@ -15,6 +22,8 @@ const skip = fullOnly || skipReason('3.5') || skipReason('3.6') || skipReason('3
 
 async function startSingle(t: TestContext, layout: Layout, version: Version): Promise<Node> {
   const [a, b, c] = (await Site.start(t, layout, version)).nodes;
+  // No election follows the removal of a follower.
+  await succeeded(a.etcdctl(`--endpoints=${b.clientUrl},${c.clientUrl}`, 'move-leader', await a.memberId()));
   for (const node of [c, b]) await succeeded(a.etcdctl('member', 'remove', await node.memberId()));
   await Promise.all([b.stop(), c.stop()]);
   await a.untilServing();
@@ -142,4 +151,20 @@ test('checks only the files of a copy whose original runs', { skip }, async (t) 
   await a.restartAfter(() => cpSync(a.dataDir, root + a.dataDir, { recursive: true }));
   const { stdout } = await a.shell(`etcdkit doctor --root ${root}`);
   assert.match(stdout, /^UNDECIDED[^]*pass the full check/);
+});
+
+test('recovers a member that waits for the vote of a removed one', { skip }, async (t) => {
+  const a = await startSingle(t, 'systemd', '3.6');
+  // The database stores the last removal, but the WAL writes its commit index only with the next entry.
+  await succeeded(a.etcdctl('defrag'));
+  await a.stop();
+  a.start();
+  await a.untilLogged(/sent MsgPreVote request/);
+  const printed = await printedOn(a);
+  assert.match(printed, /waits for the vote of a removed member/);
+  const restored = await runAsPrinted(a, withConditionsMet(printed));
+  await runAsPrinted(a, restored, 7);
+  await a.untilServing();
+  assert.match((await succeeded(a.etcdctl('get', 'key-19'))).stdout, /value-19/);
+  await assertNoAlarm(a);
 });

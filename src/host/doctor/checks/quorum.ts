@@ -2,6 +2,7 @@
 import { joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
+import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { serverTrustOf } from '../../certificates.ts';
@@ -27,6 +28,7 @@ import { type Peer, urlsOf } from '../peers.ts';
 import {
   ctlCommand,
   moveAsideSteps,
+  recoverSteps,
   remainingStep,
   type RemedyStep,
   rescuedNameOf,
@@ -36,8 +38,11 @@ import {
   timestampOf,
   underCondition,
 } from '../remedies.ts';
-import { type HostCheck, notChecked } from './check.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
+
+/** A member without a leader asks again after each election timeout. */
+const VOTE_REQUEST_AGE_MS_MAX = 60_000;
 
 function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
   // A member gets its name at its first start.
@@ -167,10 +172,34 @@ function rebuildSteps(facts: HostFacts): RemedyStep[] {
   ]);
 }
 
+/**
+ * Raft takes its voters from the committed entries of the WAL, and etcd 3.6 lists those of the database. A crash can lose
+ * the commit index of a removal that the database has applied.
+ */
+function removedVoterFault(facts: HostFacts): CheckResult {
+  const { own, data, runs, nowMs } = facts;
+  const request = runs.at(-1)?.voteRequest;
+  const isWaiting = own.peer?.members?.length === 1 && !own.metrics?.hasLeader && !own.health?.isHealthy;
+  const isRecent = request && nowMs - request.sentMs < VOTE_REQUEST_AGE_MS_MAX;
+  if (!isWaiting || !isRecent || !data.schema?.removedMembers.includes(request.memberId)) return undefined;
+  return {
+    summary: 'this member reaches no quorum: it waits for the vote of a removed member',
+    proof: [
+      `it lists only itself, and its database has recorded the removal of ${formatId(request.memberId)}`,
+      'in its log, it has asked that member for a vote within the last minute',
+    ],
+    steps: underCondition(
+      'Go on only if etcd is stopped on the hosts of all removed members, and they have taken no writes since.',
+      recoverSteps(facts),
+    ),
+    avoid: 'Do not delete the WAL or the database: they may be the only copy of the data.',
+  };
+}
+
 export const checkQuorum: HostCheck = (facts) => {
   if (!facts.machine) return withoutMachine(facts);
   const lost = findLostQuorum(facts, { needsProof: true });
-  if (!lost) return undefined;
+  if (!lost) return removedVoterFault(facts);
   const { absent, voterCount, lackingCount } = lost;
   if (facts.wasStalled && facts.isRunning && facts.own.metrics?.hasLeader !== false)
     return notChecked('this host was too busy to wait for the answers; raise --timeout');
