@@ -25,6 +25,7 @@ import {
 } from './doctor-runs.ts';
 import { databaseOf, overwrite, wipe } from './host-faults.ts';
 import { type Node, PKI, Site } from './host-site.ts';
+import { freePorts } from './server.ts';
 import { succeeded } from './tools.ts';
 
 const skip = fullOnly || skipReason('3.6');
@@ -395,3 +396,22 @@ test('replaces a member of which only a separate WAL is left', { skip }, async (
   await runAsPrinted(a, await printedOn(a));
   await site.assertHealthy();
 });
+
+for (const [layout, cause, damage] of [
+  ['systemd', 'data-wiped', wipe],
+  ['kubeadm', 'database-damaged', (node: Node) => writeFileSync(databaseOf(node), Buffer.alloc(32_768))],
+] as const)
+  test(`replaces a moved member with outdated settings after ${cause}`, { skip }, async (t) => {
+    const site = await Site.start(t, layout, '3.6');
+    const [, b, c] = site.nodes;
+    const url = `https://127.0.0.1:${(await freePorts(1))[0]}`;
+    await succeeded(b.etcdctl('member', 'update', await c.memberId(), `--peer-urls=${url}`));
+    await c.restartAfter(() => c.configure({ 'listen-peer-urls': url }));
+    await assertNoAlarm(c);
+    await c.stop('SIGTERM');
+    damage(c);
+    assert.deepEqual((await examine(c)).causes, [cause]);
+    await runAsPrinted(c, await printedOn(c));
+    await site.assertHealthy();
+    await assertNoAlarm(c);
+  });

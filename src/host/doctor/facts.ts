@@ -46,6 +46,7 @@ import {
   settingList,
   settingText,
 } from '../settings/launch.ts';
+import { movedUrlsOf, peerListenUrlsOf } from './listeners.ts';
 import {
   findOutdatedProcess,
   HEALTH_FLAGS,
@@ -149,7 +150,7 @@ export interface HostFacts {
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
   isRunning: boolean;
-  /** The peer URLs of this member, from its data and from its settings. */
+  /** The peer URLs of this member, from its data, its settings, and its entry in the lists of the peers. */
   ownUrls: string[];
   /** The peer URLs of all members that the data names. */
   storedUrls: string[];
@@ -325,11 +326,9 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const guessedUrls = isAlone
     ? [...formerUrls, ...callerUrls, ...(namesNoPeer ? neighbourUrls : [])]
     : undefined;
-  const listenUrls = settingList(host.settings, 'listen-peer-urls').flatMap((url) => [
-    url,
-    ...(machine ? urlsOnInterfaces(url, machine.addresses) : []),
-  ]);
-  const known = { host, data, ownUrls, listenUrls, storedUrls, guessedUrls, ownPeer };
+  const listenUrls = peerListenUrlsOf({ host, machine });
+  const movedUrls = movedUrlsOf({ host, machine }, listenUrls);
+  const known = { host, data, ownUrls, movedUrls, listenUrls, storedUrls, guessedUrls, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
   const [version, runs, own, answered, ledMembers, redirectedUrls] = await Promise.all([

@@ -7,7 +7,7 @@ import type { MemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, serverTrustOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
-import { initialMembersOf } from '../settings/launch.ts';
+import { initialMembersOf, settingText } from '../settings/launch.ts';
 import {
   askClientPort,
   askDowngrade,
@@ -71,6 +71,8 @@ interface Known {
   ownUrls: readonly string[];
   /** The URLs that certainly lead to the listeners of this member. */
   listenUrls: readonly string[];
+  /** The listen URLs at which the cluster may list this member, because its advertised URLs are out of date. */
+  movedUrls: readonly string[];
   storedUrls: readonly string[];
   /** URLs at which former peers may listen. Undefined if the data names peers. */
   guessedUrls: readonly string[] | undefined;
@@ -78,14 +80,20 @@ interface Known {
 }
 
 export async function askPeers(
-  { host, data, ownUrls, listenUrls, storedUrls, guessedUrls, ownPeer }: Known,
+  { host, data, ownUrls, movedUrls, listenUrls, storedUrls, guessedUrls, ownPeer }: Known,
   access: Access,
   givenUrls: readonly string[],
-): Promise<{ peers: Peer[]; registered: PeerAnswer[]; guessed: PeerAnswer[] }> {
+): Promise<{ peers: Peer[]; registered: PeerAnswer[]; guessed: PeerAnswer[]; ownUrls: string[] }> {
+  const knownUrls = new Set(ownUrls);
+  const addMovedUrls = (answer: PeerAnswer): PeerAnswer => {
+    const named = answer.members?.filter(({ name }) => name === settingText(host.settings, 'name'));
+    for (const url of urlsOf(named)) if (movedUrls.includes(url)) knownUrls.add(url);
+    return answer;
+  };
   const asked = new Map<string, Promise<Peer>>();
   // The cluster can have another URL for this member than its files, as after a move to a new host.
   const isOwn = ({ url, clusterId, members = [] }: PeerAnswer): boolean =>
-    ownUrls.includes(url) ||
+    knownUrls.has(url) ||
     (clusterId === data.clusterId && urlsOf(members.filter(({ id }) => id === data.memberId)).includes(url));
   const ask = (url: string): Promise<Peer> =>
     asked.get(url) ??
@@ -93,7 +101,7 @@ export async function askPeers(
       .set(
         url,
         askPeer(url, access.peer).then((answer) =>
-          isOwn(answer)
+          isOwn(addMovedUrls(answer))
             ? askIdentity(answer, { listenUrls, data }, access.peer)
             : askFurther(answer, data, access),
         ),
@@ -108,9 +116,9 @@ export async function askPeers(
   const seeds = [...storedUrls, ...(guessedUrls ? initial : []), ...givenUrls];
   const guessed: PeerAnswer[] = [];
   const askGuessed = async (url: string): Promise<unknown> => {
-    const answer = await askPeer(dialUrlOf(url), access.peer);
+    const answer = addMovedUrls(await askPeer(dialUrlOf(url), access.peer));
     guessed.push(answer);
-    return guessedUrls && urlsOf(answer.members).some((one) => ownUrls.includes(one)) && askListed(answer);
+    return guessedUrls && urlsOf(answer.members).some((one) => knownUrls.has(one)) && askListed(answer);
   };
   await Promise.all([
     ...seeds.map((url) => ask(url).then(askListed)),
@@ -121,7 +129,12 @@ export async function askPeers(
     ownPeer?.then(askListed),
   ]);
   const all = await Promise.all(asked.values());
-  return { peers: all.filter((peer) => !isOwn(peer)), registered: all.filter(isOwn), guessed };
+  return {
+    peers: all.filter((peer) => !isOwn(peer)),
+    registered: all.filter(isOwn),
+    guessed,
+    ownUrls: [...knownUrls],
+  };
 }
 
 export async function findAnswering(urls: readonly string[], access: ProbeAccess): Promise<string[]> {

@@ -11,10 +11,12 @@ import type { ServeFlag } from '../settings/flags.ts';
 import { isSwitchedOn, settingList } from '../settings/launch.ts';
 import { hasPeers, knownMembersOf, ownIdOf, ownNameOf } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
+import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
 import { isUnspecified } from './machine.ts';
 import { urlsOf } from './peers.ts';
 import type { PeerAnswer } from './probes.ts';
 import {
+  newPeerUrls,
   type RemedyStep,
   restartSteps,
   settingsPlace,
@@ -48,14 +50,20 @@ export function isOfKubeadm({ role, path, keyPath }: PairFile): boolean {
 /** Returns the peer URLs that lead to this host. The cluster can still have those of an old address, or of copied data. */
 function currentPeerUrls(facts: HostFacts): string[] {
   const { host, registered, ownUrls } = facts;
-  const known = knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? ownUrls;
-  if (!host.settings.values.has('initial-advertise-peer-urls')) return known;
-  const advertised = settingList(host.settings, 'initial-advertise-peer-urls');
+  const known =
+    knownMembersOf(facts).find(({ id }) => id === ownIdOf(facts))?.peerUrls ?? newPeerUrls(facts, ownUrls);
+  const advertised = advertisedUrlsOf(facts);
+  if (advertised.length === 0) return known;
   const own = facts.pairs.find(({ role }) => role === 'peer')?.leaf;
   const reached = registered.flatMap(({ url, certificate }) =>
     own && certificate?.raw.equals(own.raw) ? url : [],
   );
-  const local = [...advertised, ...settingList(host.settings, 'listen-peer-urls'), ...reached];
+  const local = [
+    ...advertised,
+    ...settingList(host.settings, 'listen-peer-urls'),
+    ...movedUrlsOf(facts, known),
+    ...reached,
+  ];
   return known.some((url) => local.includes(url)) ? known : advertised;
 }
 

@@ -7,11 +7,12 @@ import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { isLoopbackUrl } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
 import { dataDirOf, type Host, hostWalDirOf, isRancher, settingPath } from '../host.ts';
-import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
+import { isSwitchedOn, settingText } from '../settings/launch.ts';
 import {
   absenteesOf,
   hasBareQuorum,
@@ -21,6 +22,7 @@ import {
   ownRevisionOf,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
+import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
 
 export interface RemedyStep {
   text: string;
@@ -316,9 +318,14 @@ export function recoverSteps(facts: HostFacts, { skipsWal = false } = {}): Remed
 }
 
 /** Returns the peer URLs that this host has as a new member. */
-export function newPeerUrls({ host: { settings } }: HostFacts, formerUrls: string[]): string[] {
-  const flag = 'initial-advertise-peer-urls';
-  return settings.values.has(flag) ? settingList(settings, flag) : formerUrls;
+export function newPeerUrls(facts: HostFacts, formerUrls: string[]): string[] {
+  const advertised = advertisedUrlsOf(facts);
+  if (advertised.length === 0) return formerUrls;
+  // Behind NAT, only the loopback address may match a listener. No other host can call that.
+  const moved = movedUrlsOf(facts, formerUrls).filter(
+    (url) => !isLoopbackUrl(url) || advertised.some(isLoopbackUrl),
+  );
+  return moved.length > 0 ? moved : advertised;
 }
 
 /** Returns the step that restores the rescued file, for this member and these others with distinct names. The file may list no member. */

@@ -33,6 +33,7 @@ import {
   withDistinctNames,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
+import { advertisedUrlsOf, listensForPeersAt } from './listeners.ts';
 import { hasMemberOnPorts } from './machine.ts';
 import type { Peer } from './peers.ts';
 import {
@@ -342,7 +343,6 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   if (facts.isWalParentClosed) return walParentSteps(facts);
   const { settings } = facts.host;
   const name = ownNameOf(facts);
-  const isAdvertised = settings.values.has('initial-advertise-peer-urls');
   const urls = newPeerUrls(facts, cluster.own?.peerUrls ?? facts.ownUrls);
   const { own } = cluster;
   const isWaiting =
@@ -353,8 +353,9 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
     ...urls.map((url) => `${name}=${url}`),
   ];
   const changes = new Map<ServeFlag, string | undefined>([['initial-cluster-state', 'existing']]);
-  if (!isAdvertised) changes.set('initial-advertise-peer-urls', urls.join(','));
   const sorted = (items: readonly string[]): string => items.toSorted().join(',');
+  if (sorted(advertisedUrlsOf(facts)) !== sorted(urls))
+    changes.set('initial-advertise-peer-urls', sorted(urls));
   if (sorted(settingList(settings, 'initial-cluster')) !== sorted(listed))
     changes.set('initial-cluster', sorted(listed));
   // etcd rejects a discovery together with initial-cluster.
@@ -371,7 +372,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
     ...(isWaiting ? [] : [add]),
   ];
   const oldest = oldestVersionOf(cluster);
-  return [
+  const steps = [
     ...(oldest && !facts.version
       ? [
           step(
@@ -397,4 +398,15 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
       step('Run etcdkit doctor again to confirm that the cluster is healthy.'),
     ]),
   ];
+  return guardPeerUrls(facts, urls, steps);
+}
+
+/** Makes a join conditional if the leader may not reach the new member. */
+function guardPeerUrls(facts: HostFacts, urls: readonly string[], steps: RemedyStep[]): RemedyStep[] {
+  if (urls.some((url) => listensForPeersAt(facts, url))) return steps;
+  const listened = settingList(facts.host.settings, 'listen-peer-urls');
+  return underCondition(
+    `The others would call ${urls.join(', ')}, but etcd listens on ${listened.join(', ')}. Go on only if NAT or a proxy connects the two. Otherwise stop etcd, correct listen-peer-urls or initial-advertise-peer-urls, and check again.`,
+    steps,
+  );
 }

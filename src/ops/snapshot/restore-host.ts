@@ -4,6 +4,7 @@ import { isDirectory, realPathOf } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
+import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/doctor/listeners.ts';
 import { readHostVersion } from '../../host/doctor/machine.ts';
 import { findUnmounted, readFileTimes } from '../../host/doctor/storage.ts';
 import { type HostOptions, listServices, matchesInstallation, openRoot } from '../../host/find.ts';
@@ -104,6 +105,15 @@ async function knownVersionOf(host: Host): Promise<Version | undefined> {
   return version && knownVersion(formatMinor(version));
 }
 
+/** Returns the URLs at which a backup may list this member, or undefined if the settings have none. */
+function peerUrlsOf(host: Host): string[] | undefined {
+  const listening = { host, machine: undefined };
+  const advertised = advertisedUrlsOf(listening);
+  return advertised.length > 0
+    ? [...advertised, ...movedUrlsOf(listening, peerListenUrlsOf(listening))]
+    : undefined;
+}
+
 async function serviceOf(host: Host, { installation }: HostOptions): Promise<HostService> {
   const { service, settings } = host;
   const quotaBytes = Number(settings.values.get('quota-backend-bytes')?.text);
@@ -113,7 +123,7 @@ async function serviceOf(host: Host, { installation }: HostOptions): Promise<Hos
     stop: stopCommandsOf(host),
     start: service!.start,
     name: settings.values.get('name')?.text,
-    peerUrls: settings.values.get('initial-advertise-peer-urls')?.text.split(','),
+    peerUrls: peerUrlsOf(host),
     forcedBy: isSwitchedOn(settings, 'force-new-cluster')
       ? settings.values.get('force-new-cluster')!.origin
       : undefined,

@@ -73,3 +73,14 @@ for (const [directive, isCertain] of [
     assert.match(JSON.stringify(causes), /systemctl start/);
     assert.equal(commandsOf(causes[0]).includes('systemctl start'), isCertain);
   });
+
+for (const [listened, isCertain] of [
+  ['http://0.0.0.0:2380', true],
+  ['http://0.0.0.0:2390', false],
+] as const)
+  test(`joins ${isCertain ? 'without' : 'under'} a condition with a listener on ${listened}`, async (t) => {
+    const host = findHost({ root: hostTree(t, pod('--name=a', `--listen-peer-urls=${listened}`)) });
+    const { causes } = await diagnoseCluster(t, (peer) => peer, { ...WIPED, host });
+    assert.match(JSON.stringify(causes), /member add/);
+    assert.equal(commandsOf(causes[0]).includes('member add'), isCertain);
+  });

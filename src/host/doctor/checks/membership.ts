@@ -28,6 +28,7 @@ import {
   urlOfNamesake,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
+import { hasHostName } from '../listeners.ts';
 import { hasMemberOnPorts } from '../machine.ts';
 import { urlsOf } from '../peers.ts';
 import {
@@ -49,7 +50,6 @@ import {
 import { promoteStep, replaceSteps } from '../replacement.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
-import { hasHostName } from './urls.ts';
 
 /** The kubelet starts a new manifest within this time. */
 const FIRST_START_MS_MAX = 10 * 60_000;

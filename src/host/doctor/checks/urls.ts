@@ -3,14 +3,15 @@ import { BlockList, isIP } from 'node:net';
 import { argument } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
-import { addressOf, isLoopbackUrl } from '../../../format/urls.ts';
+import { isLoopbackUrl } from '../../../format/urls.ts';
 import { dialUrlOf } from '../../certificates.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
 import type { ServeFlag } from '../../settings/flags.ts';
 import { settingList, settingText } from '../../settings/launch.ts';
 import { endpointsOfOthers, knownMembersOf, nameOfMember, ownClusterOf, ownIdOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { HEALTH_FLAGS, isUnspecified } from '../machine.ts';
+import { advertisedUrlsOf, isServedBy } from '../listeners.ts';
+import { HEALTH_FLAGS } from '../machine.ts';
 import { findMisdirectedUrls } from '../reissue.ts';
 import {
   conditionalStep,
@@ -21,18 +22,6 @@ import {
   step,
 } from '../remedies.ts';
 import { type HostCheck, notChecked } from './check.ts';
-
-/** etcd compares such URLs after it has resolved them. */
-export const hasHostName = (url: string): boolean => /\/\/[^[:]*[a-z][^:]*:/i.test(url);
-
-/** Returns whether a listener receives the connections to a URL. A host name may resolve to any address. */
-function isServedBy(url: string, listenUrl: string): boolean {
-  const [wanted, listened] = [addressOf(url), addressOf(listenUrl)];
-  if (wanted.kind !== 'tcp' || listened.kind !== 'tcp') return url === listenUrl;
-  const hasHost =
-    wanted.host === listened.host || isUnspecified(listened.host) || [url, listenUrl].some(hasHostName);
-  return hasHost && wanted.port === listened.port && wanted.isSecure === listened.isSecure;
-}
 
 /** Returns whether the address of a URL is that of another host in a network of this one, so that no NAT leads here. */
 function isOfNeighbour({ machine }: HostFacts, url: string): boolean {
@@ -49,12 +38,6 @@ function isOfNeighbour({ machine }: HostFacts, url: string): boolean {
 
 /** Returns whether a URL leads each caller to its own host. */
 const isLocalUrl = (url: string): boolean => isLoopbackUrl(dialUrlOf(url));
-
-/** Returns the advertised peer URLs, without the default. Only a URL in the settings shows what the operator wants. */
-const advertisedUrlsOf = ({ host: { settings } }: HostFacts): string[] =>
-  settings.values.has('initial-advertise-peer-urls')
-    ? settingList(settings, 'initial-advertise-peer-urls')
-    : [];
 
 /** Returns whether the members are on several hosts. For a single member, its advertised URLs show the intention. */
 function spansHosts(facts: HostFacts): boolean {
@@ -197,6 +180,9 @@ export const checkPeerCalls: HostCheck = (facts) => {
   };
 };
 
+const withOtherScheme = (url: string): string =>
+  url.replace(/^https?/, (scheme) => (scheme === 'http' ? 'https' : 'http'));
+
 export const checkClientUrls: HostCheck = (facts) => {
   const { own, host, pairs, machine } = facts;
   if (!own.health?.isHealthy) return undefined;
@@ -233,8 +219,10 @@ export const checkClientUrls: HostCheck = (facts) => {
   const hasClientPair = pairs.some(
     ({ role, pem }) => pem && (role === 'API server' || (role === 'operator' && allowed === '')),
   );
+  const hasWrongScheme = (url: string): boolean =>
+    !isServedAt(url, 'listen-client-urls') && isServedAt(withOtherScheme(url), 'listen-client-urls');
   const failures = (own.clientFailures ?? []).filter(
-    ({ kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls,
+    ({ url, kind, lacksTls }) => kind === 'silent' || hasClientPair || lacksTls || hasWrongScheme(url),
   );
   if (unused && failures.length === 0) return unused;
   const [rejection] = own.clientFailures ?? [];
@@ -249,6 +237,7 @@ export const checkClientUrls: HostCheck = (facts) => {
     summary: 'clients cannot use an advertised URL of this member',
     proof: [
       ...failures.map(({ url, reason }) => `${url}: ${reason}`),
+      `etcd listens on ${settingText((facts.loaded ?? facts).host.settings, 'listen-client-urls')}`,
       ...(allowed && failures.some(({ isAboutCertificate }) => isAboutCertificate)
         ? [`client-cert-allowed-hostname admits only certificates for ${allowed}`]
         : []),

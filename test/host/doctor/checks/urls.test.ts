@@ -96,3 +96,11 @@ test('warns of an advertised URL that names the host of another member', async (
   };
   assert.deepEqual([await warnsOf('http://a:2379'), await warnsOf('http://b:2379')], [false, true]);
 });
+
+test('names an advertised client URL with another scheme than its listener', async (t) => {
+  const url = 'https://127.0.0.1:2379';
+  const clientFailures = [{ url, kind: 'rejected', reason: '', isAboutCertificate: false } as const];
+  const health = { isHealthy: true, alarm: undefined, reason: '' };
+  const { causes } = diagnose(await factsOf(t, { machine: MACHINE, own: { health, clientFailures } }));
+  assert.deepEqual(idsOf(causes), ['client-url']);
+});
