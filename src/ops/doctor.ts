@@ -16,7 +16,7 @@ import {
   type ClusterView,
   findNeededStalls,
   hasAlarm,
-  hasHashOfVoter,
+  hasHashOfVoters,
   hasPeers,
   isHashUnsafe,
   isJoining,
@@ -70,7 +70,7 @@ import { hashOpened } from './inspect/hashkv.ts';
 const TIMEOUT_MS = 2000;
 /** Time in which the kubelet starts a changed manifest. Kubelet 1.34 took up to 23 s. */
 const POD_START_MS_MAX = 60_000;
-/** A member reads its whole database for a hash. A large one is asked only under an alarm, or before a promotion. */
+/** A member reads its whole database for a hash. A large one is asked only if a remedy depends on it. */
 const HASHED_BYTES_MAX = 256 << 20;
 /** Least time for a hash on which a remedy depends. */
 const NEEDED_HASH_TIMEOUT_MS = 60_000;
@@ -104,7 +104,7 @@ export interface DoctorReport extends Diagnosis {
   clusterId: string | undefined;
   /** Number of members, or 0 if it is unknown. */
   memberCount: number;
-  /** Whether this member has reached the revision of the voters, with the hash of one. Undefined if that was not compared. */
+  /** Whether this member has reached the revision and the hash of the voters. Undefined if that was not compared. */
   hasCaughtUp?: boolean | undefined;
   /** The error at which etcd has exited, if none of the causes would end it. */
   unexplainedError?: string | undefined;
@@ -140,7 +140,7 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
   if (diagnose(facts).causes.some(({ id }) => isReplaced(id))) await addHashesOfOthers(facts, gathering);
-  const hasCaughtUp = isCurrent && hasHashOfVoter(facts);
+  const hasCaughtUp = isCurrent && hasHashOfVoters(facts);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return withoutKeys({ ...reportOf(facts, diagnose(facts)), hasCaughtUp });
@@ -264,8 +264,8 @@ async function addHashesOfOthers(facts: HostFacts, options: GatherOptions): Prom
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   const point = cluster && commonPoint(cluster);
   if (!point || cluster.peers.length < 2 || obstacleToReplacing(cluster) !== undefined) return;
-  if (hasLargeDatabase(cluster)) return;
-  const access = accessOf(facts.pairs, options).peer;
+  const timeoutMs = Math.max(options.timeoutMs, NEEDED_HASH_TIMEOUT_MS);
+  const access = accessOf(facts.pairs, { ...options, timeoutMs }).peer;
   facts.hashesOfOthers = await collectHashes(facts, hashSourcesOf(cluster, access), point);
 }
 

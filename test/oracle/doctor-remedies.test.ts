@@ -26,7 +26,7 @@ import {
 import { databaseOf, overwrite, wipe } from './host-faults.ts';
 import { type Node, PKI, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
-import { succeeded } from './tools.ts';
+import { runTool, succeeded } from './tools.ts';
 
 const skip = fullOnly || skipReason('3.6');
 
@@ -415,3 +415,50 @@ for (const [layout, cause, damage] of [
     await site.assertHealthy();
     await assertNoAlarm(c);
   });
+
+test('neither adds nor promotes a member beside voters that differ', { skip }, async (t) => {
+  const [a, , c] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  await c.stop();
+  wipe(c);
+  await runAsPrinted(c, (await printedOn(c)).split('Give it a vote')[0]!);
+  await until(async () => (await examine(c)).text.includes('"caughtUp":true'));
+  await a.restartAfter(() => overwrite(databaseOf(a), 'value-7', 'valuE-7'));
+  await until(async () => (await examine(c)).causes.includes('diverged'));
+  assert.match((await examine(c)).text, /No majority shows.*"caughtUp":false/);
+  await c.stop();
+  wipe(c);
+  assert.match((await examine(c)).text, /hashes of the other members differ/);
+});
+
+test('tells a stopped member without the restored keys from one that lags', { skip }, async (t) => {
+  const { nodes, initialCluster } = await Site.start(t, 'systemd', '3.6');
+  const [a, , c] = nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', a.path('/b.db')));
+  await Promise.all(nodes.map((node) => node.stop()));
+  for (const node of nodes) {
+    rmSync(node.dataDir, { recursive: true });
+    const member = [
+      `--name=${node.name}`,
+      `--data-dir=${node.dataDir}`,
+      `--initial-advertise-peer-urls=${node.peerUrl}`,
+    ];
+    const cluster = [`--initial-cluster=${initialCluster}`, '--bump-revision=1000', '--mark-compacted'];
+    await succeeded(
+      runTool('3.6', 'etcdutl', ['snapshot', 'restore', a.path('/b.db'), ...member, ...cluster]),
+    );
+    node.start();
+  }
+  await Promise.all(nodes.map((node) => node.untilServing()));
+  await c.stop('SIGTERM');
+  for (const key of 'xyz') await succeeded(a.etcdctl('put', key, 'x'));
+  await succeeded(a.etcdctl('compaction', '1024'));
+  assert.deepEqual((await examine(c)).causes, []);
+
+  rmSync(join(c.dataDir, 'member/snap'), { recursive: true });
+  c.start();
+  await c.untilServing();
+  await c.stop('SIGTERM');
+  assert.deepEqual((await examine(c)).causes, ['diverged']);
+  await runAsPrinted(c, withConditionsMet(await printedOn(c)));
+  assert.match((await succeeded(c.etcdctl('get', 'key-7'))).stdout, /value-7/);
+});

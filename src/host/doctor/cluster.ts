@@ -3,6 +3,7 @@ import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { clusterId as clusterIdOf, formatId, memberId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { compareMinor, type MinorVersion, parseVersion } from '../../store/versions.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
@@ -293,27 +294,63 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
     : undefined;
 }
 
-/** Returns whether a member contradicts the data of the leader, and no quorum confirms it. */
-export function isLeaderDisputed({ hashesOfOthers }: HostFacts, { peers, members }: ClusterView): boolean {
-  const all = [...(hashesOfOthers?.values() ?? [])];
-  const leader = peers.find(({ metrics }) => metrics?.isLeader);
-  // If this member leads, any other one can follow it.
-  const candidates = leader ? all.filter((one) => one === hashesOfOthers!.get(leader.member!.id)) : all;
-  return candidates.some(({ hash, compactRevision }) => {
-    const comparable = all.filter((one) => one.compactRevision === compactRevision);
-    const sharerCount = comparable.filter((one) => one.hash === hash).length;
-    return sharerCount < Math.min(comparable.length, quorumOf(members));
-  });
+/**
+ * Returns whether a quorum of the other voters, or all that have answered, have this hash. Returns undefined if too few
+ * hashes are comparable. A learner is only a copy of a leader, so it confirms nothing.
+ */
+function isConfirmedByVoters(
+  wanted: RevisionHash | undefined,
+  hashes: ReadonlyMap<bigint, RevisionHash>,
+  cluster: ClusterView,
+): boolean | undefined {
+  const voters = ledVotersOf(cluster);
+  const comparable = voters
+    .flatMap(({ member }) => hashes.get(member!.id) ?? [])
+    .filter(({ compactRevision }) => compactRevision === wanted?.compactRevision);
+  const sharerCount = comparable.filter(({ hash }) => hash === wanted!.hash).length;
+  if (sharerCount > 0 && sharerCount >= Math.min(voters.length, quorumOf(cluster.members))) return true;
+  return sharerCount < comparable.length ? false : undefined;
 }
 
-/** Returns whether another voter has the hash of this member, or undefined if none has a comparable one. */
-export function hasHashOfVoter(facts: HostFacts): boolean | undefined {
-  const [cluster, own] = [ownClusterOf(facts), facts.hashes?.get(ownIdOf(facts)!)];
-  if (!cluster || !own) return undefined;
-  const comparable = ledVotersOf(cluster)
-    .flatMap(({ member }) => facts.hashes!.get(member!.id) ?? [])
-    .filter(({ compactRevision }) => compactRevision === own.compactRevision);
-  return comparable.length > 0 ? comparable.some(({ hash }) => hash === own.hash) : undefined;
+/** Returns whether the other voters confirm the data of the leader, or undefined if their hashes do not show that. */
+export function isLeaderConfirmed(
+  hashes: ReadonlyMap<bigint, RevisionHash>,
+  cluster: ClusterView,
+): boolean | undefined {
+  const voters = ledVotersOf(cluster);
+  const leader = voters.find(({ metrics }) => metrics!.isLeader);
+  // If this member leads, any other one can follow it.
+  const results = (leader ? [leader] : voters).map(({ member }) =>
+    isConfirmedByVoters(hashes.get(member!.id), hashes, cluster),
+  );
+  if (results.includes(false)) return false;
+  return results.includes(undefined) ? undefined : true;
+}
+
+/** Returns whether the other voters confirm the data of this member, or undefined if their hashes do not show that. */
+export function hasHashOfVoters(facts: HostFacts): boolean | undefined {
+  const [cluster, { hashes }] = [ownClusterOf(facts), facts];
+  return cluster && hashes && isConfirmedByVoters(hashes.get(ownIdOf(facts)!), hashes, cluster);
+}
+
+/**
+ * Returns the evidence that the remaining entries cannot bring this member to the revision of the others, because each
+ * adds at most one. It covers a member that is behind their compaction, where no hashes are comparable.
+ */
+export function evidenceOfLostRevisions(facts: HostFacts, cluster: ClusterView): string | undefined {
+  const { wal, revision, schema } = facts.data;
+  const applied = schema?.consistentIndex;
+  if (wal !== 'used' || revision === undefined || !applied) return undefined;
+  const own = Math.max(revision, EMPTY_STORE_REVISION);
+  const theirs = ledVotersOf(cluster).map(({ metrics }) => metrics!);
+  const isOutOfReach = theirs.every(
+    ({ commitIndex, compactRevision }) =>
+      commitIndex >= applied && compactRevision - own > commitIndex - applied,
+  );
+  const [first] = theirs;
+  return first && isOutOfReach
+    ? `it has revision ${own} at entry ${applied}, and they already have ${first.revision} at entry ${first.commitIndex}`
+    : undefined;
 }
 
 /** Returns the URL at which another process answers as this member, as after a copy of its settings or its disk. */

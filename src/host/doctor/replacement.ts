@@ -18,7 +18,7 @@ import {
   hasAnsweringLeader,
   hasStarted,
   hasWritesOfOtherCluster,
-  isLeaderDisputed,
+  isLeaderConfirmed,
   isOfOtherCluster,
   knownMembersOf,
   ledVotersOf,
@@ -158,14 +158,8 @@ export function replaceSteps(
       ),
     ];
   }
-  if (isLeaderDisputed(facts, cluster!))
-    return [
-      step(
-        'Keep the files of this member. The hashes of the other members differ, and a replacement would copy the data of their leader.',
-      ),
-      step('Find the right data first, as in docs/recovery/corrupt-member.md.'),
-    ];
-  const preparation = versionSteps(facts, cluster!) ?? roomSteps(facts, cluster!);
+  const preparation =
+    comparisonSteps(facts, cluster!) ?? versionSteps(facts, cluster!) ?? roomSteps(facts, cluster!);
   if (preparation) return preparation;
   // A cluster that has lost writes can pass the revision of this member again, and then nothing shows the loss.
   const caution = step(
@@ -198,6 +192,24 @@ export function replaceSteps(
       ...steps,
     ];
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
+}
+
+/** Returns the steps for other members that were asked for their hashes, and have not confirmed their leader. */
+function comparisonSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | undefined {
+  const isConfirmed = !facts.hashesOfOthers || isLeaderConfirmed(facts.hashesOfOthers, cluster);
+  if (isConfirmed) return undefined;
+  const fault = isConfirmed === false ? 'differ' : 'could not be compared';
+  return [
+    step(
+      `Keep the files of this member. The hashes of the other members ${fault}, and a replacement would copy the data of their leader.`,
+    ),
+    isConfirmed === false
+      ? step('Find the right data first, as in docs/recovery/corrupt-member.md.')
+      : step(
+          'Check again. If that does not help, compare them with etcdkit ctl endpoint hashkv, and follow docs/recovery/corrupt-member.md',
+          doctorCommand(facts),
+        ),
+  ];
 }
 
 /** Returns the steps for a cluster that would not admit this version of etcd again. */

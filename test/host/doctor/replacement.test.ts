@@ -84,3 +84,16 @@ for (const [listened, isCertain] of [
     assert.match(JSON.stringify(causes), /member add/);
     assert.equal(commandsOf(causes[0]).includes('member add'), isCertain);
   });
+
+for (const [hashes, expected] of [
+  [[7, 7], /member remove/],
+  [[7, 8], /hashes of the other members differ/],
+  [[7], /could not be compared/],
+] as const)
+  test(`judges a replacement beside the hashes ${hashes.join(' and ')}`, async (t) => {
+    const hashesOfOthers = new Map(
+      hashes.map((hash, at) => [BigInt(at + 2), { hash, hashRevision: 5, compactRevision: -1 }]),
+    );
+    const { causes } = await diagnoseCluster(t, (peer) => peer, { ...WIPED, hashesOfOthers });
+    assert.match(JSON.stringify(causes), expected);
+  });

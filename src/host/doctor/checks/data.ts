@@ -18,6 +18,7 @@ import {
   clusterToJoin,
   endpointsOfOthers,
   evidenceOfLaterWrites,
+  evidenceOfLostRevisions,
   hasAlarm,
   hasAnsweringLeader,
   hasStarted,
@@ -322,6 +323,28 @@ function revisionGapFault({ ahead, behind }: NonNullable<HostFacts['revisionGap'
   };
 }
 
+const UNPROVEN_DAMAGE = 'no damage of its files is proven, so the others may have been wiped or restored';
+
+/** Compares a stopped member with a leader. Followers may not yet have missed this member as their leader. */
+function otherHistoryFault(facts: HostFacts): CheckResult {
+  const cluster = ownClusterOf(facts);
+  if (
+    !cluster ||
+    facts.isRunning ||
+    !hasAnsweringLeader(cluster) ||
+    obstacleToReplacing(cluster) !== undefined
+  )
+    return undefined;
+  const evidence = evidenceOfLaterWrites(facts, cluster) ?? evidenceOfLostRevisions(facts, cluster);
+  if (evidence === undefined) return undefined;
+  return {
+    summary: 'this member has another history than its cluster',
+    proof: [`the others have the same cluster id and a leader, but ${evidence}`],
+    steps: replaceSteps(facts, cluster, UNPROVEN_DAMAGE),
+    avoid: 'Do not start or wipe this member before you have decided which data is right.',
+  };
+}
+
 export const checkDivergence: HostCheck = (facts) => {
   const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const all = [...(facts.hashes ?? [])];
@@ -329,22 +352,12 @@ export const checkDivergence: HostCheck = (facts) => {
   const hashes = all.every(([, { compactRevision }]) => compactRevision === all[0]![1].compactRevision)
     ? all
     : [];
-  const sharers = (hash: number): number => hashes.filter(([, one]) => one.hash === hash).length;
-  const differs = hashes.some(([, { hash }]) => sharers(hash) < hashes.length);
+  const ofVoters = hashes.filter(([id]) => !members.some((one) => one.id === id && one.isLearner));
+  const sharers = (hash: number): number => ofVoters.filter(([, one]) => one.hash === hash).length;
+  const differs = hashes.some(([, { hash }]) => hash !== hashes[0]![1].hash);
   const cluster = ownClusterOf(facts);
-  // A stopped member cannot be ahead of a leader of the same history. Followers may not yet have missed it as their leader.
-  const later =
-    cluster && !facts.isRunning && hasAnsweringLeader(cluster) && obstacleToReplacing(cluster) === undefined
-      ? evidenceOfLaterWrites(facts, cluster)
-      : undefined;
-  if (later !== undefined) {
-    return {
-      summary: 'this member has another history than its cluster',
-      proof: [`the others have the same cluster id and a leader, but ${later}`],
-      steps: replaceSteps(facts, cluster),
-      avoid: 'Do not start or wipe this member before you have decided which data is right.',
-    };
-  }
+  const ofHistory = otherHistoryFault(facts);
+  if (ofHistory) return ofHistory;
   if (!differs && !isAlarmed && facts.revisionGap) return revisionGapFault(facts.revisionGap);
   if (!differs && !isAlarmed) {
     const isCompared = (id: bigint | undefined): boolean => hashes.some(([one]) => one === id);
@@ -372,7 +385,6 @@ export const checkDivergence: HostCheck = (facts) => {
   const minority = hasMajority
     ? hashes.filter(([, { hash }]) => sharers(hash) < quorum).map(([id]) => id)
     : [];
-  const doubt = 'no damage of its files is proven, so the others may have been wiped or restored';
   const unheard = members.filter(({ id }) => hashes.every(([one]) => one !== id)).map(({ id }) => id);
   const suspects = minority.length > 0 ? minority : unheard;
   const advice =
@@ -397,7 +409,7 @@ export const checkDivergence: HostCheck = (facts) => {
       ),
     ],
     steps: minority.includes(ownId!)
-      ? replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : doubt)
+      ? replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : UNPROVEN_DAMAGE)
       : [next],
     avoid: 'Do not only clear the alarm or turn the check off: clients would read wrong data.',
   };

@@ -123,7 +123,12 @@ export const checkMovedManifest: HostCheck = (facts) => {
     proof: ['the kubelet has no manifest of etcd', `${source} is one`],
     steps:
       doubt === undefined || wouldFoundCluster(facts)
-        ? startSteps(facts)
+        ? [
+            ...startSteps(facts),
+            ...(facts.data.wal === 'absent'
+              ? [step('Run etcdkit doctor again once it runs: a new member may need a promotion.')]
+              : []),
+          ]
         : [
             conditionalStep(
               `It may be an old copy: ${doubt}. Start it only if its version and its data directory, ${dataDirOf(facts.host)}, are the current ones`,
