@@ -139,7 +139,9 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
     await addHashes(facts, { ...gathering, isPromotable }, context);
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
-  if (diagnose(facts).causes.some(({ id }) => isReplaced(id))) await addHashesOfOthers(facts, gathering);
+  const mayCopyLeader = !facts.isRunning && !explainsExit(early) && hasHashOfVoters(facts) === undefined;
+  if (mayCopyLeader || diagnose(facts).causes.some(({ id }) => isReplaced(id)))
+    await addHashesOfOthers(facts, gathering);
   const hasCaughtUp = isCurrent && hasHashOfVoters(facts);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
@@ -259,7 +261,7 @@ async function collectHashes(
   return new Set([...first.values()].map(({ hash }) => hash)).size > 1 ? await ask() : first;
 }
 
-/** Compares the other members before a replacement, which would copy the data of their leader. */
+/** Compares the other members before a replacement or a start, which can copy the data of their leader. */
 async function addHashesOfOthers(facts: HostFacts, options: GatherOptions): Promise<void> {
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   const point = cluster && commonPoint(cluster);

@@ -462,3 +462,14 @@ test('tells a stopped member without the restored keys from one that lags', { sk
   await runAsPrinted(c, withConditionsMet(await printedOn(c)));
   assert.match((await succeeded(c.etcdctl('get', 'key-7'))).stdout, /value-7/);
 });
+
+test('starts no member behind the compaction of voters that differ', { skip }, async (t) => {
+  const [a, b, c] = (await Site.start(t, 'systemd', '3.6')).nodes;
+  await a.restartAfter(() => overwrite(databaseOf(a), 'value-7', 'valuE-7'));
+  await c.stop('SIGTERM');
+  for (const key of 'xyz') await succeeded(b.etcdctl('put', key, 'x'));
+  await succeeded(b.etcdctl('compaction', '--physical', '23'));
+  const printed = await printedOn(c);
+  assert.match(printed, /^CAUSE FOUND: the other members have different data/);
+  assert.doesNotMatch(printed, /systemctl start/);
+});

@@ -374,7 +374,7 @@ function evidenceOfForce(
   const comparable = [...(hashes?.values() ?? [])].filter(
     (one) => one !== own && one.compactRevision === own?.compactRevision,
   );
-  if (comparable.some(({ hash }) => hash !== own!.hash))
+  if (comparable.length > 0 && comparable.every(({ hash }) => hash !== own!.hash))
     return 'its keys differ from those of the others, as after --force-new-cluster there';
   const gone = data.schema?.members.length
     ? data.schema.members.filter((old) => members.every((one) => one.id !== old.id)).map(nameOfMember)
@@ -461,4 +461,12 @@ export function hasAlarm({ own: { health }, data }: HostFacts, name: 'nospace' |
   return (
     health?.alarm === name || (data.schema?.alarms.some(({ alarm }) => alarm === ALARM_TYPE[name]) ?? false)
   );
+}
+
+/** Returns the names of the members that have answered only on their peer ports, or an empty text. */
+export function namesWithoutClientPort(facts: HostFacts, { needsTrust = false } = {}): string {
+  const silent = (ownClusterOf(facts)?.peers ?? []).filter(
+    ({ metrics }) => !metrics || (needsTrust && metrics.distrust),
+  );
+  return joinWithAnd(silent.map(({ member }) => nameOfMember(member!)));
 }

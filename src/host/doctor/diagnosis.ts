@@ -2,6 +2,7 @@
 import { type Host, lacksSettings } from '../host.ts';
 import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
+import { checkDivergence } from './checks/divergence.ts';
 import * as machine from './checks/machine.ts';
 import * as membership from './checks/membership.ts';
 import * as quorum from './checks/quorum.ts';
@@ -131,7 +132,7 @@ const CHECKS = [
   ],
   ['entries-lost', 'start', membership.checkLostEntries, ...IDENTITY, ...DAMAGE],
   ['data-incompatible', 'start', data.checkStartObstacle, ...VERSION, 'stray-entry', ...DAMAGE],
-  ['diverged', 'cause', data.checkDivergence, 'duplicate-member', ...IDENTITY, ...DAMAGE, 'entries-lost'],
+  ['diverged', 'cause', checkDivergence, 'duplicate-member', ...IDENTITY, ...DAMAGE, 'entries-lost'],
   [
     'manifest-moved',
     'start',

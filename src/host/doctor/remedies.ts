@@ -15,6 +15,7 @@ import { dataDirOf, type Host, hostWalDirOf, isRancher, settingPath } from '../h
 import { isSwitchedOn, settingText } from '../settings/launch.ts';
 import {
   absenteesOf,
+  endpointsOfOthers,
   hasBareQuorum,
   nameOfMember,
   ownClusterOf,
@@ -73,6 +74,12 @@ export const askPeerStep = (facts: HostFacts): RemedyStep =>
 export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = []): string {
   const asked = endpoints.length === 0 ? '' : ` --endpoints ${argument(endpoints.join(','))}`;
   return `etcdkit ctl --host${hostFlags(host)}${asked}`;
+}
+
+/** Returns the start of a `ctl` command for this member, or for the voters if it is a learner. */
+export function voterCommand(facts: HostFacts): string {
+  const cluster = ownClusterOf(facts);
+  return ctlCommand(facts, cluster?.own?.isLearner ? endpointsOfOthers(cluster) : []);
 }
 
 /** Returns the steps without which `ctl --host` may not change the cluster. */

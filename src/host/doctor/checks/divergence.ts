@@ -1,0 +1,153 @@
+/** Checks that the members have the same data, by their hashes and their revisions. */
+import { joinWithAnd } from '../../../bytes/text/humanize.ts';
+import { formatId } from '../../../format/ids.ts';
+import {
+  clusterToJoin,
+  evidenceOfLaterWrites,
+  evidenceOfLostRevisions,
+  hasAlarm,
+  hasAnsweringLeader,
+  isHashUnsafe,
+  isLeaderConfirmed,
+  knownMembersOf,
+  nameOfMember,
+  namesWithoutClientPort,
+  obstacleToReplacing,
+  ownClusterOf,
+  ownIdOf,
+  quorumOf,
+} from '../cluster.ts';
+import type { HostFacts } from '../facts.ts';
+import { conditionalStep, step, voterCommand } from '../remedies.ts';
+import { replaceSteps } from '../replacement.ts';
+import { type CheckResult, type HostCheck, notChecked } from './check.ts';
+
+function revisionGapFault({ ahead, behind }: NonNullable<HostFacts['revisionGap']>): CheckResult {
+  return {
+    summary: 'the members have different data',
+    proof: [
+      `${ahead.name} is at revision ${ahead.revision}`,
+      ...behind.map(
+        ({ name, revision }) => `${name} has applied all committed entries, and is only at ${revision}`,
+      ),
+    ],
+    steps: [
+      step(`Keep the files of ${ahead.name}. It may have writes that another member lacks.`),
+      step(
+        'Decide which data is right. If most members have it, replace the others as in docs/recovery/corrupt-member.md. Otherwise save a backup of each, and follow docs/recovery/quorum-lost.md with a member that has it. That loses the writes that only the others have.',
+      ),
+    ],
+    avoid: 'Do not let clients write meanwhile: each member answers with its own data.',
+  };
+}
+
+const UNPROVEN_DAMAGE = 'no damage of its files is proven, so the others may have been wiped or restored';
+
+/** Compares a stopped member with a leader. Followers may not yet have missed this member as their leader. */
+function otherHistoryFault(facts: HostFacts): CheckResult {
+  const cluster = ownClusterOf(facts);
+  if (
+    !cluster ||
+    facts.isRunning ||
+    !hasAnsweringLeader(cluster) ||
+    obstacleToReplacing(cluster) !== undefined
+  )
+    return undefined;
+  const evidence = evidenceOfLaterWrites(facts, cluster) ?? evidenceOfLostRevisions(facts, cluster);
+  if (evidence === undefined) return undefined;
+  return {
+    summary: 'this member has another history than its cluster',
+    proof: [`the others have the same cluster id and a leader, but ${evidence}`],
+    steps: replaceSteps(facts, cluster, UNPROVEN_DAMAGE),
+    avoid: 'Do not start or wipe this member before you have decided which data is right.',
+  };
+}
+
+/** A member that is empty or far behind has no hash to compare, and gets the database of the leader at its start. */
+function disputedLeaderFault(facts: HostFacts): CheckResult {
+  const [cluster, hashes] = [ownClusterOf(facts) ?? clusterToJoin(facts), facts.hashesOfOthers];
+  if (!cluster || !hashes) return undefined;
+  const isConfirmed = isLeaderConfirmed(hashes, cluster);
+  if (isConfirmed) return undefined;
+  if (isConfirmed === undefined) return notChecked('the hashes of the other members were not compared');
+  return {
+    summary: 'the other members have different data',
+    proof: cluster.members.flatMap((one) => {
+      const found = hashes.get(one.id);
+      return found ? `${nameOfMember(one)} has hash ${found.hash} at revision ${found.hashRevision}` : [];
+    }),
+    steps: [step('Find the right data first, as in docs/recovery/corrupt-member.md.')],
+    avoid: 'Do not start this member before that: the leader can replace its data.',
+  };
+}
+
+export const checkDivergence: HostCheck = (facts) => {
+  const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
+  const all = [...(facts.hashes ?? [])];
+  // Only hashes with the same compaction are comparable.
+  const hashes = all.every(([, { compactRevision }]) => compactRevision === all[0]![1].compactRevision)
+    ? all
+    : [];
+  const ofVoters = hashes.filter(([id]) => !members.some((one) => one.id === id && one.isLearner));
+  const sharers = (hash: number): number => ofVoters.filter(([, one]) => one.hash === hash).length;
+  const differs = hashes.some(([, { hash }]) => hash !== hashes[0]![1].hash);
+  const cluster = ownClusterOf(facts);
+  const ofHistory = otherHistoryFault(facts);
+  if (ofHistory) return ofHistory;
+  if (!differs && !isAlarmed && facts.revisionGap) return revisionGapFault(facts.revisionGap);
+  if (!differs && !isAlarmed) {
+    const isCompared = (id: bigint | undefined): boolean => hashes.some(([one]) => one === id);
+    if (!facts.isRunning) return disputedLeaderFault(facts);
+    if (members.length === 1) return undefined;
+    if (isHashUnsafe(facts)) return notChecked('a hash could stall a member that the quorum needs');
+    const lacking = members.filter(
+      ({ id }) => !isCompared(id) && (id === ownId || cluster?.peers.some(({ member }) => member!.id === id)),
+    );
+    if (hashes.length === 0) return notChecked('the hashes of the members were not compared');
+    if (lacking.length > 0)
+      return notChecked(
+        `there is no hash of ${joinWithAnd(lacking.map(nameOfMember))}; run etcdkit doctor --timeout 10s there`,
+      );
+    const silent = namesWithoutClientPort(facts);
+    return silent
+      ? notChecked(`the revision of ${silent} is unknown, because its client port has not answered`)
+      : undefined;
+  }
+  const nameOf = (id: bigint): string =>
+    [...members, ...(cluster?.members ?? [])].filter((one) => one.id === id).map(nameOfMember)[0] ??
+    formatId(id);
+  // A member that was wiped may list only itself.
+  const quorum = Math.max(quorumOf(members), quorumOf(cluster?.members ?? []));
+  const hasMajority = hashes.some(([, { hash }]) => sharers(hash) >= quorum);
+  const minority = hasMajority
+    ? hashes.filter(([, { hash }]) => sharers(hash) < quorum).map(([id]) => id)
+    : [];
+  const unheard = members.filter(({ id }) => hashes.every(([one]) => one !== id)).map(({ id }) => id);
+  const suspects = minority.length > 0 ? minority : unheard;
+  const advice =
+    hasMajority && !suspects.includes(ownId!)
+      ? `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${joinWithAnd(suspects.map(nameOf))}.`
+      : 'No majority shows the right data. Start any member that is down, and check again. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare, and follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.';
+  const next =
+    differs || unheard.length > 0
+      ? step(advice)
+      : conditionalStep(
+          'The hashes agree now. If the member that raised the alarm was replaced, clear it',
+          `${voterCommand(facts)} alarm disarm`,
+        );
+  return {
+    summary: differs
+      ? 'the members have different data'
+      : 'the alarm CORRUPT is active, so the cluster rejects requests',
+    proof: [
+      ...(isAlarmed ? ['etcd has raised the alarm CORRUPT'] : []),
+      ...hashes.map(
+        ([id, { hash, hashRevision }]) => `${nameOf(id)} has hash ${hash} at revision ${hashRevision}`,
+      ),
+    ],
+    steps: minority.includes(ownId!)
+      ? replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : UNPROVEN_DAMAGE)
+      : [next],
+    avoid: 'Do not only clear the alarm or turn the check off: clients would read wrong data.',
+  };
+};
