@@ -139,7 +139,7 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
     await addHashes(facts, { ...gathering, isPromotable }, context);
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
-  const mayCopyLeader = !facts.isRunning && !explainsExit(early) && hasHashOfVoters(facts) === undefined;
+  const mayCopyLeader = !facts.isRunning && !explainsExit(early);
   if (mayCopyLeader || diagnose(facts).causes.some(({ id }) => isReplaced(id)))
     await addHashesOfOthers(facts, gathering);
   const hasCaughtUp = isCurrent && hasHashOfVoters(facts);
