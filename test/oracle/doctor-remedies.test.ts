@@ -473,3 +473,16 @@ test('starts no member behind the compaction of voters that differ', { skip }, a
   assert.match(printed, /^CAUSE FOUND: the other members have different data/);
   assert.doesNotMatch(printed, /systemctl start/);
 });
+
+test('names the state new on a founder that was added again', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [, b, c] = site.nodes;
+  await c.stop();
+  wipe(c);
+  await succeeded(b.etcdctl('member', 'remove', await c.memberId()));
+  await succeeded(b.etcdctl('member', 'add', 'c', '--learner', `--peer-urls=${c.peerUrl}`));
+  c.configure({ 'initial-cluster': site.initialCluster, 'initial-cluster-state': 'new' });
+  assert.deepEqual((await examine(c)).causes, ['bad-join']);
+  await runAsPrinted(c, await printedOn(c));
+  await site.assertHealthy();
+});

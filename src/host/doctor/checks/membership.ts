@@ -418,7 +418,7 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
   if (!cluster.own)
     return [...problems, `the cluster of ${namesOf(cluster)} has no member with ${advertised}`];
   if (isNew)
-    return initialClusterId(facts) === cluster.id
+    return initialClusterId(facts) === cluster.id && (!own || initialMemberId(facts) === cluster.own.id)
       ? problems
       : [...problems, `initial-cluster-state is new, but cluster ${formatId(cluster.id)} exists`];
   const [listed, actual] = [
