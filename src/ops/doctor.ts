@@ -38,8 +38,8 @@ import {
 } from '../host/doctor/diagnosis.ts';
 import { gatherFacts, type GatherOptions, type HostFacts, metricsUrlOf } from '../host/doctor/facts.ts';
 import { readMachine } from '../host/doctor/machine.ts';
-import { accessOf, askHashes, type HashSource } from '../host/doctor/peers.ts';
-import { askCurrentRevision, askMetrics, type HashPoint, type ProbeAccess } from '../host/doctor/probes.ts';
+import { accessOf, askHashes } from '../host/doctor/peers.ts';
+import { askCurrentRevision, askMetrics, type HashPoint } from '../host/doctor/probes.ts';
 import {
   askPeerStep,
   doctorCommand,
@@ -72,8 +72,8 @@ const TIMEOUT_MS = 2000;
 const POD_START_MS_MAX = 60_000;
 /** A member reads its whole database for a hash. A large one is asked only if a remedy depends on it. */
 const HASHED_BYTES_MAX = 256 << 20;
-/** Least time for a hash on which a remedy depends. */
-const NEEDED_HASH_TIMEOUT_MS = 60_000;
+/** Speed of a hash on a slow disk, 10 MB/s. It extends the timeout of that request. */
+const HASHED_BYTES_PER_MS = 10_000;
 
 export interface DoctorOptions extends HostOptions {
   /** Deadline of each request to a member, in milliseconds. Defaults to 2 s. */
@@ -139,9 +139,7 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
     await addHashes(facts, { ...gathering, isPromotable }, context);
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
-  const mayCopyLeader = !facts.isRunning && !explainsExit(early);
-  if (mayCopyLeader || diagnose(facts).causes.some(({ id }) => isReplaced(id)))
-    await addHashesOfOthers(facts, gathering);
+  await addHashesOfOthers(facts, gathering);
   const hasCaughtUp = isCurrent && hasHashOfVoters(facts);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
@@ -229,11 +227,8 @@ async function askIsCurrent(facts: HostFacts, options: GatherOptions): Promise<b
   return 'revision' in current && current.revision >= wanted;
 }
 
-const hasLargeDatabase = ({ peers }: ClusterView): boolean =>
-  peers.some(({ metrics }) => metrics && metrics.sizeBytes > HASHED_BYTES_MAX);
-
-const hashSourcesOf = ({ peers }: ClusterView, access: ProbeAccess): HashSource[] =>
-  peers.filter(({ stall }) => !stall).map(({ member, url }) => ({ id: member!.id, url, access }));
+const largestDatabaseBytes = ({ data }: HostFacts, { peers }: ClusterView): number =>
+  Math.max(data.sizeBytes ?? 0, ...peers.map(({ metrics }) => metrics?.sizeBytes ?? 0));
 
 /** Returns the highest revision that all members have reached, or undefined if none has reported one. */
 function commonPoint({ id, peers }: ClusterView, ownRevision?: number): HashPoint | undefined {
@@ -244,13 +239,27 @@ function commonPoint({ id, peers }: ClusterView, ownRevision?: number): HashPoin
   return { clusterId: id, revision: Math.min(...revisions), isLatest: new Set(revisions).size === 1 };
 }
 
-/** Returns the hashes together with the `known` ones, and marks a peer that has dropped the request. */
+interface HashRequest {
+  cluster: ClusterView;
+  point: HashPoint;
+  /** The hash of this member, or the peer URL at which to ask for it. */
+  own?: RevisionHash | string | undefined;
+}
+
+/** Returns the hashes by member id, and marks a peer that has dropped the request. */
 async function collectHashes(
   facts: HostFacts,
-  sources: readonly HashSource[],
-  point: HashPoint,
-  known: ReadonlyArray<readonly [bigint, RevisionHash]> = [],
+  { cluster, point, own }: HashRequest,
+  options: GatherOptions,
 ): Promise<Map<bigint, RevisionHash>> {
+  const timeoutMs = options.timeoutMs + Math.ceil(largestDatabaseBytes(facts, cluster) / HASHED_BYTES_PER_MS);
+  const access = accessOf(facts.pairs, { ...options, timeoutMs }).peer;
+  const id = ownIdOf(facts)!;
+  const known = typeof own === 'object' ? [[id, own] as const] : [];
+  const sources = [
+    ...(typeof own === 'string' ? [{ id, url: own, access: { ...access, authorities: undefined } }] : []),
+    ...cluster.peers.flatMap(({ member, url, stall }) => (stall ? [] : { id: member!.id, url, access })),
+  ];
   const ask = async (): Promise<Map<bigint, RevisionHash>> => {
     const { hashes, droppedUrl } = await askHashes(sources, point);
     facts.peers = facts.peers.map((peer) => (peer.url === droppedUrl ? { ...peer, stall: 'hash' } : peer));
@@ -265,10 +274,18 @@ async function collectHashes(
 async function addHashesOfOthers(facts: HostFacts, options: GatherOptions): Promise<void> {
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   const point = cluster && commonPoint(cluster);
-  if (!point || cluster.peers.length < 2 || obstacleToReplacing(cluster) !== undefined) return;
-  const timeoutMs = Math.max(options.timeoutMs, NEEDED_HASH_TIMEOUT_MS);
-  const access = accessOf(facts.pairs, { ...options, timeoutMs }).peer;
-  facts.hashesOfOthers = await collectHashes(facts, hashSourcesOf(cluster, access), point);
+  if (!point || !mayCopyLeader(facts, cluster)) return;
+  const isKnown = [...(facts.hashes?.values() ?? [])].some((one) => one.hashRevision === point.revision);
+  facts.hashesOfOthers = isKnown ? facts.hashes! : await collectHashes(facts, { cluster, point }, options);
+}
+
+/** Returns whether a remedy can copy a leader that another voter could contradict. */
+function mayCopyLeader(facts: HostFacts, cluster: ClusterView): boolean {
+  if (ledVotersOf(cluster).filter(({ stall }) => !stall).length < 2) return false;
+  if (!facts.isRunning) return true;
+  return (
+    obstacleToReplacing(cluster) === undefined && diagnose(facts).causes.some(({ id }) => isReplaced(id))
+  );
 }
 
 /** Compares this member with the others. */
@@ -279,18 +296,14 @@ async function addHashes(
 ): Promise<void> {
   const [cluster, ownId] = [ownClusterOf(facts), ownIdOf(facts)];
   if (!cluster || ownId === undefined || isHashUnsafe(facts)) return;
-  const isLarge = (facts.data.sizeBytes ?? 0) > HASHED_BYTES_MAX || hasLargeDatabase(cluster);
+  const isLarge = largestDatabaseBytes(facts, cluster) > HASHED_BYTES_MAX;
   const isNeeded = isPromotable || !facts.isRunning || hasAlarm(facts, 'corrupt');
   if (isLarge && !isNeeded) return;
   const point = commonPoint(cluster, facts.own.metrics?.revision ?? facts.data.revision);
   if (!point) return;
-  const timeoutMs = Math.max(options.timeoutMs, isLarge || isPromotable ? NEEDED_HASH_TIMEOUT_MS : 0);
-  const access = accessOf(facts.pairs, { ...options, timeoutMs }).peer;
   const { url, members } = facts.own.peer ?? {};
-  const own = members ? [{ id: ownId, url: url!, access: { ...access, authorities: undefined } }] : [];
-  const stored = facts.isRunning ? undefined : await hashStored(facts, point.revision, context);
-  const sources = [...own, ...hashSourcesOf(cluster, access)];
-  facts.hashes = await collectHashes(facts, sources, point, stored && [[ownId, stored]]);
+  const own = facts.isRunning ? members && url : await hashStored(facts, point.revision, context);
+  facts.hashes = await collectHashes(facts, { cluster, point, own }, options);
   if (!isOutvoted(facts.hashes, ownId) || (isLarge && facts.isRunning)) return;
   // Members with one history apply the same entries, so one that has applied its own correctly is not corrupt.
   const { verdict, facts: found } = facts.verify ?? (await verifyFiles(facts, context));

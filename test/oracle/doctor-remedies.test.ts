@@ -472,6 +472,25 @@ test('starts no member behind the compaction of voters that differ', { skip }, a
   const printed = await printedOn(c);
   assert.match(printed, /^CAUSE FOUND: the other members have different data/);
   assert.doesNotMatch(printed, /systemctl start/);
+
+  mkdirSync(join(c.dataDir, 'proxy'));
+  assert.deepEqual((await examine(c)).causes, ['stray-entry', 'diverged']);
+  assert.doesNotMatch(await printedOn(c), /systemctl start/);
+});
+
+test('starts a sound member after the stop of a corrupt one, and then replaces that', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, , c] = site.nodes;
+  await a.restartAfter(() => overwrite(databaseOf(a), 'value-7', 'valuE-7'));
+  await c.stop('SIGTERM');
+  c.configure({ 'feature-gates': 'InitialCorruptCheck=true' });
+  const printed = await printedOn(c);
+  assert.match(printed, /stopped\s+etcd\s+on\s+a,.*# systemctl start/s);
+  await a.stop();
+  await runAsPrinted(c, withConditionsMet(printed));
+  await c.untilServing();
+  await runAsPrinted(a, await printedOn(a));
+  await site.assertHealthy();
 });
 
 test('names the state new on a founder that was added again', { skip }, async (t) => {

@@ -214,7 +214,7 @@ async function askFurther(
 }
 
 /** A member to ask for its hash. */
-export interface HashSource {
+interface HashSource {
   id: bigint;
   /** Its peer URL. */
   url: string;

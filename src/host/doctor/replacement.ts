@@ -207,7 +207,7 @@ function comparisonSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] |
       ? step('Find the right data first, as in docs/recovery/corrupt-member.md.')
       : step(
           'Check again. If that does not help, compare them with etcdkit ctl endpoint hashkv, and follow docs/recovery/corrupt-member.md',
-          doctorCommand(facts),
+          `${doctorCommand(facts)} --timeout 60s`,
         ),
   ];
 }

@@ -18,7 +18,14 @@ import {
   quorumOf,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import { conditionalStep, step, voterCommand } from '../remedies.ts';
+import {
+  conditionalStep,
+  type RemedyStep,
+  restartSteps,
+  step,
+  underCondition,
+  voterCommand,
+} from '../remedies.ts';
 import { replaceSteps } from '../replacement.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 
@@ -81,6 +88,19 @@ function disputedLeaderFault(facts: HostFacts): CheckResult {
   };
 }
 
+/** Returns the steps for a member with the data of the majority. The others can be replaced only while it runs. */
+function majoritySteps(facts: HostFacts, suspects: string, differs: boolean): RemedyStep[] {
+  const finding =
+    'The data of this member is that of the majority, which is right unless those members were wiped or restored.';
+  const next = `Run etcdkit doctor on the host of ${suspects}.`;
+  if (facts.isRunning || !differs) return [step(`${finding} ${next}`)];
+  const condition = `${finding} Go on only after you have stopped etcd on ${suspects}, which could otherwise overwrite it. The cluster may have no quorum until this member runs.`;
+  return [...underCondition(condition, restartSteps(facts)), step(next)];
+}
+
+const NO_MAJORITY =
+  'No majority shows the right data. Run etcdkit doctor on any other member that is down. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare, and follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.';
+
 export const checkDivergence: HostCheck = (facts) => {
   const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const all = [...(facts.hashes ?? [])];
@@ -126,15 +146,13 @@ export const checkDivergence: HostCheck = (facts) => {
   const suspects = minority.length > 0 ? minority : unheard;
   const advice =
     hasMajority && !suspects.includes(ownId!)
-      ? `The data of this member is that of the majority, which is right unless those members were wiped or restored. Run etcdkit doctor on the host of ${joinWithAnd(suspects.map(nameOf))}.`
-      : 'No majority shows the right data. Start any member that is down, and check again. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare, and follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.';
-  const next =
-    differs || unheard.length > 0
-      ? step(advice)
-      : conditionalStep(
-          'The hashes agree now. If the member that raised the alarm was replaced, clear it',
-          `${voterCommand(facts)} alarm disarm`,
-        );
+      ? majoritySteps(facts, joinWithAnd(suspects.map(nameOf)), differs)
+      : [step(NO_MAJORITY)];
+  const disarm = conditionalStep(
+    'The hashes agree now. If the member that raised the alarm was replaced, clear it',
+    `${voterCommand(facts)} alarm disarm`,
+  );
+  const next = differs || unheard.length > 0 ? advice : [disarm];
   return {
     summary: differs
       ? 'the members have different data'
@@ -147,7 +165,7 @@ export const checkDivergence: HostCheck = (facts) => {
     ],
     steps: minority.includes(ownId!)
       ? replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : UNPROVEN_DAMAGE)
-      : [next],
+      : next,
     avoid: 'Do not only clear the alarm or turn the check off: clients would read wrong data.',
   };
 };
