@@ -1,7 +1,7 @@
 /** Facts about this machine: the process of etcd, the holders of its ports, the addresses, and the version of the program. */
 import { execFile } from 'node:child_process';
 import { createServer, isIP, isIPv6 } from 'node:net';
-import { networkInterfaces } from 'node:os';
+import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { identityIfVisible, isSameFile, lockersOf, writersOf } from '../../bytes/disk/open-file-holders.ts';
@@ -106,6 +106,9 @@ export interface MachineFacts {
 
 export const isUnspecified = (host: string): boolean => ['', '0.0.0.0', '::'].includes(host);
 
+export const listInterfaces = (): NetworkInterfaceInfo[] =>
+  Object.values(networkInterfaces()).flatMap((list = []) => list);
+
 /** Returns the URL of a listener once for each address of this machine, which replaces an unspecified one. */
 export const urlsOnInterfaces = (listenUrl: string, addresses: readonly string[]): string[] =>
   addresses
@@ -159,7 +162,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     lockers.find((one) => hasSameSettings(one, host));
   const isBound = await Promise.all(urls.map(canBind));
   const running = (pid === undefined ? undefined : readRunningHost(pid)) ?? host;
-  const interfaces = Object.values(networkInterfaces()).flatMap((list = []) => list);
+  const interfaces = listInterfaces();
   const addresses = interfaces.map(({ address }) => address);
   // The ports and addresses here say nothing about a process in a network of its own.
   const sharesNetwork = pid === undefined || networkOf(pid) === networkOf(process.pid);

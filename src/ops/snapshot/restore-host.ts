@@ -5,7 +5,7 @@ import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
 import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/doctor/listeners.ts';
-import { readHostVersion } from '../../host/doctor/machine.ts';
+import { listInterfaces, readHostVersion } from '../../host/doctor/machine.ts';
 import { findUnmounted, readFileTimes } from '../../host/doctor/storage.ts';
 import { type HostOptions, listServices, matchesInstallation, openRoot } from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath, unmountedPaths } from '../../host/host.ts';
@@ -107,7 +107,8 @@ async function knownVersionOf(host: Host): Promise<Version | undefined> {
 
 /** Returns the URLs at which a backup may list this member, or undefined if the settings have none. */
 function peerUrlsOf(host: Host): string[] | undefined {
-  const listening = { host, machine: undefined };
+  const addresses = listInterfaces().map(({ address }) => address);
+  const listening = { host, machine: { addresses, unboundUrls: [] } };
   const advertised = advertisedUrlsOf(listening);
   return advertised.length > 0
     ? [...advertised, ...movedUrlsOf(listening, peerListenUrlsOf(listening))]

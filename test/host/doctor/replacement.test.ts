@@ -4,7 +4,7 @@ import type { CauseId } from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { parseVersion } from '../../../src/store/versions.ts';
-import { commandsOf, diagnoseCluster, pod, unit } from '../../support/doctor-facts.ts';
+import { commandsOf, diagnoseCluster, MEMBERS, pod, unit } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
 const WIPED = { hasLeader: false, isRunning: false, own: {}, data: { wal: 'absent' } } as const;
@@ -96,4 +96,23 @@ for (const [hashes, expected] of [
     );
     const { causes } = await diagnoseCluster(t, (peer) => peer, { ...WIPED, hashesOfOthers });
     assert.match(JSON.stringify(causes), expected);
+  });
+
+for (const [values, isSuspected] of [
+  [[7, 8, 8], true],
+  [[7, 7, 8], false],
+] as const)
+  test(`${isSuspected ? 'suspects a' : 'suspects no'} forced removal with the hashes ${values.join(', ')}`, async (t) => {
+    const hashes = new Map(
+      values.map((hash, at) => [BigInt(at + 1), { hash, hashRevision: 5, compactRevision: -1 }]),
+    );
+    const answer = (peer: Peer): Peer => ({ ...peer, members: MEMBERS.slice(1), hasRemoved: true });
+    const { causes } = await diagnoseCluster(t, answer, {
+      hasLeader: false,
+      isRunning: false,
+      own: {},
+      hashes,
+    });
+    assert.equal(causes[0]!.id, 'member-removed');
+    assert.equal(JSON.stringify(causes).includes('its keys differ'), isSuspected);
   });

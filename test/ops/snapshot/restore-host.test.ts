@@ -256,3 +256,19 @@ test("takes no steps from the service on another machine's disk", async (t) => {
   const options = { root, target: { allMembers: 'out' }, environment: {} };
   assert.equal(await prepareHost('b.db', options, plainContext()), undefined);
 });
+
+for (const [listened, isMoved] of [
+  ['127.0.0.1:2390', true],
+  ['0.0.0.0:2390', true],
+  ['0.0.0.0:2380,http://0.0.0.0:2390', false],
+] as const)
+  test(`${isMoved ? 'accepts' : 'ignores'} an unadvertised peer URL with listeners on ${listened}`, async (t) => {
+    const args = [
+      '--initial-advertise-peer-urls=http://127.0.0.1:2380',
+      `--listen-peer-urls=http://${listened}`,
+    ];
+    const root = hostTree(t, { 'etc/kubernetes/manifests/etcd.yaml': podManifest({ args }) });
+    const options = { root, target: { allMembers: 'out' }, environment: {} };
+    const service = await prepareHost('b.db', options, plainContext());
+    assert.equal(service!.peerUrls!.includes('http://127.0.0.1:2390'), isMoved);
+  });

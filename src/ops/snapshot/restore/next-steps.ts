@@ -139,7 +139,9 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   if (restored.service && own) return serviceSteps(restored, restored.service, own);
   const steps: NextStep[] = [{ text: STOP_TEXT, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
   if (restored.service?.name !== undefined) {
-    const text = `this is not the member ${restored.service.name} of this host; for its steps, restore with --all-members, and with its name and peer URL in --initial-cluster`;
+    const { name, peerUrls } = restored.service;
+    const urls = peerUrls ? `, whose settings have ${peerUrls[0]}` : '';
+    const text = `this is not the member ${name} of this host${urls}; for its steps, restore with --all-members, and with its name and peer URL in --initial-cluster`;
     steps.unshift({ text, commands: [] });
   }
   if (isForOtherHosts(restored)) {
