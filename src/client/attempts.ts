@@ -46,7 +46,7 @@ export class Attempts {
   #link: Link | undefined;
   #lastError: unknown;
   /** The last rejection by a member. It explains a missed deadline better than a later failure to connect. */
-  #rejection: { endpoint: Link['endpoint']; error: RpcError } | undefined;
+  #rejection: { endpoint?: Link['endpoint']; error: RpcError } | undefined;
   #failureCount = 0;
   #loginCount = 0;
 
@@ -139,6 +139,8 @@ export class Attempts {
 
   #note(error: unknown): void {
     this.#lastError = error;
+    // A rejected login has no link.
+    if (error instanceof UnsentError && lacksLeader(error.cause)) this.#rejection = { error };
     this.#options.onFailure?.(error);
   }
 

@@ -142,6 +142,22 @@ test('sends a write past a member without a leader, and names that member if the
   }
 });
 
+test('names a member that rejects the login for lack of a leader', async (t) => {
+  const lonely = await fakeMember(t, { Authenticate: failWith(NO_LEADER) });
+  const user = { name: 'root', password: 'x' };
+  let hasRefused = false;
+  const onFailure = (error: unknown): void => {
+    hasRefused ||= (error as Error).message.endsWith(NO_LEADER.message);
+  };
+  for (let timeoutMs = 200; ; timeoutMs *= 2) {
+    const call = clientOf(t, [lonely, DOWN], { user }).call('Put', {}, { timeoutMs, onFailure });
+    const error = (await call.catch((failure: unknown) => failure)) as Error;
+    if (!hasRefused) continue;
+    assert.equal((error.cause as Error).message, `${lonely.endpoint}: etcdserver: no leader`);
+    return;
+  }
+});
+
 test('repeats a write without a user after a change of the users', async (t) => {
   let count = 0;
   const old = new RpcError(STATUS.invalidArgument, 'etcdserver: revision of auth store is old');
