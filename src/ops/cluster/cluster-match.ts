@@ -16,6 +16,7 @@ import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';
 import type { Context } from '../../input/context.ts';
 import type { OpenedInput } from '../../input/input.ts';
+import { evidenceOfOtherEntries, isAbsentFounder } from '../../member/history.ts';
 import {
   hasMissedJoin,
   type MemberSummary,
@@ -96,7 +97,7 @@ async function findMemberMismatch(
       mismatchOf(data, header?.clusterId, members) ??
       (hasMissedJoin(paths, data, members)
         ? 'it is the only member in its data, and has never seen the others join'
-        : undefined);
+        : await findOtherEntries(client, data));
     if (reason === undefined) return undefined;
     const { revision } = await readKeys(client, [Uint8Array.of(0)]);
     return {
@@ -107,6 +108,18 @@ async function findMemberMismatch(
       revisionsBehind: revision - (data.revision ?? 0),
     };
   });
+}
+
+/** Returns the evidence that the member is ahead of the cluster in raft. A user who may not call Status gets none. */
+async function findOtherEntries(client: Client, data: MemberSummary): Promise<string | undefined> {
+  try {
+    await readKeys(client, [Uint8Array.of(0)]);
+    const { raftTerm, raftIndex } = await client.call('Status', {});
+    return evidenceOfOtherEntries(data, { term: raftTerm, index: raftIndex });
+  } catch (error) {
+    if (isEtcdError(error, 'permission denied')) return undefined;
+    throw error;
+  }
 }
 
 function mismatchOf(
@@ -127,6 +140,9 @@ function mismatchOf(
     ({ id }) => data.schema?.removedMembers.includes(id) && data.schema.members.every((one) => one.id !== id),
   );
   if (removed) return `it has removed member ${formatId(removed.id)}, which that cluster still has`;
+  const hasRun = data.schema?.members.some(({ id, clientUrls }) => id === own.id && clientUrls.length > 0);
+  if (data.wal === 'used' && hasRun && isAbsentFounder(own))
+    return 'that cluster has never seen it start, so it was restored or created after this data';
   const isWiped = data.wal === 'unused' && own.clientUrls.length > 0;
   return isWiped
     ? `it has lost its data: its WAL has no entry from a leader, but ${own.name} has run before`
