@@ -43,11 +43,11 @@ import { askCurrentRevision, askMetrics, type HashPoint } from '../host/doctor/p
 import {
   askPeerStep,
   doctorCommand,
+  isStartUnsafe,
   type RemedyStep,
   restartSteps,
   step,
   stepsFor,
-  wouldFoundCluster,
 } from '../host/doctor/remedies.ts';
 import { findHost, type HostOptions } from '../host/find.ts';
 import {
@@ -135,7 +135,8 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   const isPromotable = isCurrent === true && ownClusterOf(facts)?.own?.isLearner === true;
   // A member that --force-new-cluster has removed can hold writes that the cluster lacks.
   const early = diagnose(facts);
-  if (!explainsExit(early) || early.causes.some(({ id }) => id === 'member-removed'))
+  const isGivenUp = explainsExit(early) && early.causes.some(({ id }) => isReplaced(id));
+  if (!isGivenUp || early.causes.some(({ id }) => id === 'member-removed'))
     await addHashes(facts, { ...gathering, isPromotable }, context);
   if (facts.isRunning) await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
@@ -453,7 +454,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
   // A member that no leader has written to, and that knows no peer, may be a wiped first node.
   const mayBeWiped = data.wal === 'unused' && data.isBootstrapped && facts.peers.length === 0;
   // The condition of such a start has the same advice.
-  const isAdvised = isKnown && wouldFoundCluster(facts);
+  const isAdvised = isKnown && isStartUnsafe(facts);
   const fix = facts.runs.at(-1)?.isFatal
     ? [step('The last start has ended with that error. Remove its cause first, unless you already have.')]
     : [];

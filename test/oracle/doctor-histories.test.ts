@@ -1,6 +1,6 @@
 /** Makes the hosts of one cluster of real etcd serve two histories. `doctor` must say so, and must not choose between their writes. */
 import assert from 'node:assert/strict';
-import { rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
@@ -292,4 +292,49 @@ test('joins a stopped member to a restored one under a condition', { skip }, asy
   await runAsPrinted(b, withConditionsMet(await printedOn(b)));
   await b.untilServing();
   assert.equal((await succeeded(b.etcdctl('get', 'from-a', '--print-value-only'))).stdout, '2\n');
+});
+
+const BUMP = ['--bump-revision=1000', '--mark-compacted'];
+const START = /^ +systemctl start/m;
+
+test('does not start a member that a restore has left out, with or without a leader', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
+  for (const node of [b, c]) await restore(node, site.initialCluster, backupOf(site), BUMP);
+  await startAll(b, c);
+  await write(b, 30);
+  assert.equal(await verdictAgainst(b, a.dataDir), 'FOREIGN');
+  await Promise.all([b.stop('SIGTERM'), c.stop('SIGTERM')]);
+
+  for (const [running, stopped, isStarted] of [
+    [a, b, false],
+    [b, a, false],
+    [b, c, true],
+  ] as const) {
+    running.deleteLog();
+    running.start();
+    await running.untilLogged(/starting a new election/);
+    assert.equal(START.test(await printedOn(stopped)), isStarted, stopped.name);
+    await running.stop();
+  }
+});
+
+test('names a member that is back on its data from before a restore', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await write(a, 30);
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
+  cpSync(a.dataDir, a.path('/old'), { recursive: true });
+  for (const node of site.nodes) await restore(node, site.initialCluster, backupOf(site), BUMP);
+  await startAll(a, b, c);
+  await a.stop('SIGTERM');
+  await b.untilServing();
+  wipe(a);
+  renameSync(a.path('/old/member'), join(a.dataDir, 'member'));
+  assert.equal(await verdictAgainst(b, a.dataDir), 'FOREIGN');
+  a.configure({ 'heartbeat-interval': 'x' });
+  assert.deepEqual((await examine(a)).causes, ['bad-setting', 'diverged']);
 });

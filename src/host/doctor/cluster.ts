@@ -3,6 +3,7 @@ import { joinWithAnd } from '../../bytes/text/humanize.ts';
 import { clusterId as clusterIdOf, formatId, memberId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import { evidenceOfOtherEntries, isAbsentFounder } from '../../member/history.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { compareMinor, type MinorVersion, parseVersion } from '../../store/versions.ts';
@@ -385,6 +386,53 @@ function evidenceOfForce(
     : undefined;
 }
 
+/** Returns the evidence that this member is ahead of the leader of its cluster in raft. */
+export function evidenceOfBeingAhead(facts: HostFacts, cluster: ClusterView): string | undefined {
+  const { data, own, walCommitIndex } = facts;
+  // A database beside a new WAL is ahead of that too, and raft goes by the WAL.
+  const committed = own.metrics?.commitIndex || (walCommitIndex ?? Infinity);
+  const hasNewWal = data.isBootstrapped && committed < (data.schema?.consistentIndex ?? 0);
+  const { peers } = cluster;
+  const term = Math.max(...peers.map(({ position }) => position?.term ?? 0));
+  const index = Math.max(
+    ...peers.flatMap((one) => [one.position?.index ?? 0, one.metrics?.commitIndex ?? 0]),
+  );
+  if (cluster.id !== data.clusterId || !hasAnsweringLeader(cluster) || (hasNewWal && committed <= index))
+    return undefined;
+  return evidenceOfOtherEntries(data, { term, index });
+}
+
+/**
+ * Returns a sign that either this member or a peer was restored without the other. Without a leader, that looks like a lag,
+ * and proves nothing.
+ */
+export function signOfRestore(facts: HostFacts): string | undefined {
+  const { wal, memberId, revision = 0, schema } = facts.data;
+  const cluster = ownClusterOf(facts);
+  if (wal !== 'used' || !schema || !cluster || hasAnsweringLeader(cluster)) return undefined;
+  const own = {
+    id: memberId,
+    name: 'this member',
+    members: schema.members,
+    index: schema.consistentIndex ?? 0,
+    revision,
+  };
+  const compare = (restored: typeof own, old: typeof own): string | undefined => {
+    const [seen, actual] = [restored, old].map(({ members }) => members.find(({ id }) => id === old.id));
+    if (seen && actual && isAbsentFounder(seen) && hasStarted(actual))
+      return `${restored.name} has never seen ${old.name} start`;
+    // Only a restore gives more revisions than entries.
+    return restored.index > 0 && restored.revision > restored.index && 2 * restored.index < old.index
+      ? `${restored.name} has revision ${restored.revision} at entry ${restored.index}, and ${old.name} is at entry ${old.index}`
+      : undefined;
+  };
+  return cluster.peers.flatMap(({ member, members = [], metrics }) => {
+    const { commitIndex: index = 0, revision: theirs = 0 } = metrics ?? {};
+    const peer = { id: member!.id, name: nameOfMember(member!), members, index, revision: theirs };
+    return compare(peer, own) ?? compare(own, peer) ?? [];
+  })[0];
+}
+
 /** Returns the evidence that this member may have writes which the cluster lacks, if there is any. */
 export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): string | undefined {
   if (hasNeverHadKeys(facts)) return undefined;
@@ -402,8 +450,7 @@ export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): s
   if (forced !== undefined) return forced;
   if (facts.isConfirmedByWal) return 'their hashes differ, although its own WAL confirms each of its keys';
   // The same settings give a cluster that is created again the same ids.
-  const isForgotten =
-    data.wal === 'used' && cluster.own !== undefined && cluster.own.name !== '' && !hasStarted(cluster.own);
+  const isForgotten = data.wal === 'used' && cluster.own !== undefined && isAbsentFounder(cluster.own);
   return isForgotten
     ? 'the others have never seen it start, so their cluster is newer than its data'
     : undefined;

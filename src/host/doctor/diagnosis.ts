@@ -10,9 +10,20 @@ import * as settings from './checks/settings.ts';
 import * as tlsFiles from './checks/tls-files.ts';
 import * as tls from './checks/tls.ts';
 import * as urls from './checks/urls.ts';
-import { findNeededStalls } from './cluster.ts';
+import { evidenceOfBeingAhead, findNeededStalls, ownClusterOf } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
-import { guardQuorum, guardStop, holdSteps, step, stepsFor, wouldFoundCluster } from './remedies.ts';
+import {
+  guardQuorum,
+  guardStop,
+  holdSteps,
+  isStartUnsafe,
+  reconnectionSteps,
+  remainingStep,
+  type RemedyStep,
+  step,
+  stepsFor,
+  stopSteps,
+} from './remedies.ts';
 
 /**
  * - `start`: etcd cannot start with the fault. While it still serves, the fault is only a warning.
@@ -254,17 +265,32 @@ export function diagnose(facts: HostFacts): Diagnosis {
   const diagnosis = runChecks(facts);
   const [first, ...later] = diagnosis.causes;
   if (!first) return diagnosis;
-  const isReplacedLater = later.some(({ id }) => isReplaced(id));
-  const isStartDeferred = isReplacedLater || later.some(({ id }) => mayEndEtcd(id));
-  const hold = isReplacedLater || wouldFoundCluster(facts) ? holdSteps(facts) : [];
-  const { host } = facts;
-  const held = hold.length > 0 ? { ...host, service: { ...host.service!, stop: [] } } : host;
-  const { steps } = runChecks({ ...facts, host: held, isStartDeferred }).causes[0]!;
+  const steps = keepsHistoriesApart(facts, first.id)
+    ? [...stopSteps(facts), remainingStep(facts)]
+    : firstSteps(facts, later);
   return {
     ...diagnosis,
-    causes: [{ ...first, steps: [...hold, ...steps] }, ...later.map(postponed)],
+    causes: [{ ...first, steps }, ...later.map(postponed)],
     warnings: diagnosis.warnings.map(postponed),
   };
+}
+
+/** Returns whether this member would win the next election with another history, once the fault is gone. */
+function keepsHistoriesApart(facts: HostFacts, id: CauseId): boolean {
+  const cluster = ownClusterOf(facts);
+  if (!cluster || !facts.isRunning || facts.own.metrics?.hasLeader || UNSAVED.includes(id) || isReplaced(id))
+    return false;
+  return evidenceOfBeingAhead(facts, cluster) !== undefined;
+}
+
+function firstSteps(facts: HostFacts, later: readonly Cause[]): RemedyStep[] {
+  const isReplacedLater = later.some(({ id }) => isReplaced(id));
+  const isStartDeferred = isReplacedLater || later.some(({ id }) => mayEndEtcd(id));
+  const hold = isReplacedLater || isStartUnsafe(facts) ? holdSteps(facts) : [];
+  const { host } = facts;
+  const held = hold.length > 0 ? { ...host, service: { ...host.service!, stop: [] } } : host;
+  const { id, steps } = runChecks({ ...facts, host: held, isStartDeferred }).causes[0]!;
+  return [...hold, ...(isReplaced(id) || isReplacedLater ? [] : reconnectionSteps(facts)), ...steps];
 }
 
 /** Returns whether the remedy for a cause is to replace the member. */

@@ -189,7 +189,7 @@ export interface HostFacts {
   wasStalled: boolean;
   /** Hashes at one revision, by member id. Absent if they were not compared. */
   hashes?: Map<bigint, RevisionHash>;
-  /** The same for the other members alone. They are compared only before a replacement. */
+  /** The same for the other members alone. They are compared only before a replacement or a start. */
   hashesOfOthers?: Map<bigint, RevisionHash>;
   /** Set if members stay below the revision of another one, although they have applied all committed entries. */
   revisionGap?: { ahead: MemberRevision; behind: MemberRevision[] };

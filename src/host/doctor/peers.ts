@@ -3,6 +3,7 @@ import { createLookup } from '../../client/lookup.ts';
 import { isExpiry } from '../../client/retry.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
+import type { RaftPosition } from '../../member/history.ts';
 import type { MemberSummary } from '../../member/summary.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, serverTrustOf } from '../certificates.ts';
@@ -34,6 +35,7 @@ export interface Peer extends PeerAnswer {
   stall?: 'read' | 'hash' | undefined;
   /** Its active alarms in lower case, if it has listed them. */
   alarms?: string[] | undefined;
+  position?: RaftPosition | undefined;
   isDowngrading?: boolean | undefined;
   /** Whether its client port has rejected the credentials of this process. */
   hasRejectedClient?: boolean;
@@ -209,6 +211,7 @@ async function askFurther(
     hasRemoved: relation && relation !== 'peer' ? relation === 'removed' : undefined,
     isDowngrading,
     alarms: service?.alarms,
+    position: service?.position,
     stall: isStalled ? 'read' : undefined,
   };
 }

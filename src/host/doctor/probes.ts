@@ -18,6 +18,7 @@ import { decodeMember, type Member } from '../../format/proto/member-json.ts';
 import { indicatedNameOf } from '../../format/tls/names.ts';
 import { isIssuedForServer, mayGoTrust } from '../../format/tls/trust.ts';
 import { addressOf } from '../../format/urls.ts';
+import type { RaftPosition } from '../../member/history.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import type { CertificateFile, PairFile } from '../certificates.ts';
 
@@ -435,21 +436,26 @@ export async function askCurrentRevision(url: string, access: ProbeAccess): Prom
   return metrics && 'revision' in metrics ? metrics.revision || undefined : undefined;
 }
 
-/** Returns the active alarms of a member, and the failure of a read through its quorum. */
-export function askService(
-  url: string,
-  access: ProbeAccess,
-): Promise<{ alarms: string[] | undefined; failure: ToolError | undefined } | undefined> {
-  return withGrpc(url, access, async (...call) => {
-    const [alarms, failure] = await Promise.all([askAlarms(...call), tryQuorumRead(...call)]);
-    return { alarms, failure };
-  });
+interface MemberService {
+  /** The active alarms in lower case. Like `position`, they are undefined if the member rejects the call Status. */
+  alarms: string[] | undefined;
+  position: RaftPosition | undefined;
+  /** The failure of a read through the quorum. */
+  failure: ToolError | undefined;
 }
 
-/** Returns the names of the alarms in lower case, or undefined if the member does not list them. */
-async function askAlarms(channel: Channel, timeoutMs: number): Promise<string[] | undefined> {
-  const status = await callOnce(channel, 'Status', {}, timeoutMs).catch(() => undefined);
-  return status?.errors.flatMap((text) => /alarm:(\w+)/.exec(text)?.[1]?.toLowerCase() ?? []);
+export function askService(url: string, access: ProbeAccess): Promise<MemberService | undefined> {
+  return withGrpc(url, access, async (channel, timeoutMs) => {
+    const [status, failure] = await Promise.all([
+      callOnce(channel, 'Status', {}, timeoutMs).catch(() => undefined),
+      tryQuorumRead(channel, timeoutMs),
+    ]);
+    return {
+      alarms: status?.errors.flatMap((text) => /alarm:(\w+)/.exec(text)?.[1]?.toLowerCase() ?? []),
+      position: status && { term: status.raftTerm, index: status.raftIndex },
+      failure,
+    };
+  });
 }
 
 /** Returns Node's code for the reason why a client with the CAs of `access` rejects the chain of a server, if it does. */

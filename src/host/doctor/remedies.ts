@@ -21,6 +21,7 @@ import {
   ownClusterOf,
   ownNameOf,
   ownRevisionOf,
+  signOfRestore,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
@@ -137,10 +138,14 @@ function rivalsOf(facts: HostFacts): string[] {
     : absenteesOf(facts).flatMap(({ hasAnswered, member }) => (hasAnswered ? nameOfMember(member) : []));
 }
 
-/** Returns whether the next start would make a further cluster, or drop the other members of this one. */
-export function wouldFoundCluster(facts: HostFacts): boolean {
+/** Returns whether the next start would make a further cluster, or could drop or overwrite the other members of this one. */
+export function isStartUnsafe(facts: HostFacts): boolean {
   return (
-    wouldBeginEmpty(facts) || isUnusedRestore(facts) || isForced(facts.host) || rivalsOf(facts).length > 0
+    wouldBeginEmpty(facts) ||
+    isUnusedRestore(facts) ||
+    isForced(facts.host) ||
+    rivalsOf(facts).length > 0 ||
+    (!facts.isRunning && signOfRestore(facts) !== undefined)
   );
 }
 
@@ -170,9 +175,22 @@ function restoreConditionOf({ data }: HostFacts): string {
   return `A restore begins a new cluster. Run etcdkit doctor on the other hosts. Start etcd only when all members of the old cluster are stopped, and ${rest}`;
 }
 
+const LEFT_OUT =
+  'A member with data from before a restore can overwrite the restored ones. Keep it stopped until etcdkit doctor on its host reaches their leader.';
+
+/** Returns the caution for a remedy that connects this member to running peers whose history is unknown. */
+export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
+  const { data, own, peers, ledMembers, isRunning } = facts;
+  if (data.wal !== 'used' || own.metrics?.hasLeader) return [];
+  const hasRunningPeer =
+    ledMembers.length > 0 || peers.some(({ failure, distrust }) => failure?.kind === 'rejected' || distrust);
+  const isUnknown = ownClusterOf(facts) ? isRunning && signOfRestore(facts) !== undefined : hasRunningPeer;
+  return isUnknown ? [step(`Make sure that no restore has left out a member. ${LEFT_OUT}`)] : [];
+}
+
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
-  if (!wouldFoundCluster(facts)) return [plainStartStep(facts)];
+  if (!isStartUnsafe(facts)) return [plainStartStep(facts)];
   const hasData = facts.data.wal !== 'absent' && !wouldBeginEmpty(facts);
   if (hasData && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
   const rivals = joinWithAnd(rivalsOf(facts));
@@ -180,6 +198,14 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
     return [
       conditionalStep(
         `Another cluster runs in the place of ${rivals}. Start etcd only if the data of this member is right, and after you have stopped that cluster`,
+        ...(facts.host.service?.start ?? []),
+      ),
+    ];
+  const sign = signOfRestore(facts);
+  if (sign !== undefined)
+    return [
+      conditionalStep(
+        `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`,
         ...(facts.host.service?.start ?? []),
       ),
     ];
@@ -226,7 +252,7 @@ export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
 /** Returns the steps that make etcd try again. A service that has failed too often, and the kubelet, wait otherwise. */
 export function restartSteps(facts: HostFacts): RemedyStep[] {
   const { service, kind } = facts.host;
-  if (service && !facts.isStartDeferred && !wouldFoundCluster(facts))
+  if (service && !facts.isStartDeferred && !isStartUnsafe(facts))
     return [step('Start etcd again', ...service.stop, ...service.start)];
   // The kubelet would start it by itself.
   const needsStop = facts.isRunning || (kind === 'kubeadm' && !facts.isStartDeferred);

@@ -3,16 +3,15 @@ import { joinWithAnd } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import {
   clusterToJoin,
+  evidenceOfBeingAhead,
   evidenceOfLaterWrites,
   evidenceOfLostRevisions,
   hasAlarm,
-  hasAnsweringLeader,
   isHashUnsafe,
   isLeaderConfirmed,
   knownMembersOf,
   nameOfMember,
   namesWithoutClientPort,
-  obstacleToReplacing,
   ownClusterOf,
   ownIdOf,
   quorumOf,
@@ -20,9 +19,11 @@ import {
 import type { HostFacts } from '../facts.ts';
 import {
   conditionalStep,
+  remainingStep,
   type RemedyStep,
   restartSteps,
   step,
+  stopSteps,
   underCondition,
   voterCommand,
 } from '../remedies.ts';
@@ -50,22 +51,23 @@ function revisionGapFault({ ahead, behind }: NonNullable<HostFacts['revisionGap'
 
 const UNPROVEN_DAMAGE = 'no damage of its files is proven, so the others may have been wiped or restored';
 
-/** Compares a stopped member with a leader. Followers may not yet have missed this member as their leader. */
+/** Compares a member that does not serve with a leader. Followers may not yet have missed this member as their leader. */
 function otherHistoryFault(facts: HostFacts): CheckResult {
   const cluster = ownClusterOf(facts);
-  if (
-    !cluster ||
-    facts.isRunning ||
-    !hasAnsweringLeader(cluster) ||
-    obstacleToReplacing(cluster) !== undefined
-  )
-    return undefined;
-  const evidence = evidenceOfLaterWrites(facts, cluster) ?? evidenceOfLostRevisions(facts, cluster);
+  const hasLeader = cluster?.peers.some(({ metrics, stall }) => metrics?.isLeader && !stall);
+  if (!cluster || !hasLeader || facts.own.health?.isHealthy) return undefined;
+  // The revision of a running member can be later than the answers of the others.
+  const ofRevisions = facts.isRunning
+    ? undefined
+    : (evidenceOfLaterWrites(facts, cluster) ?? evidenceOfLostRevisions(facts, cluster));
+  const evidence = ofRevisions ?? evidenceOfBeingAhead(facts, cluster);
   if (evidence === undefined) return undefined;
   return {
     summary: 'this member has another history than its cluster',
     proof: [`the others have the same cluster id and a leader, but ${evidence}`],
-    steps: replaceSteps(facts, cluster, UNPROVEN_DAMAGE),
+    steps: facts.isRunning
+      ? [...stopSteps(facts), remainingStep(facts)]
+      : replaceSteps(facts, cluster, UNPROVEN_DAMAGE),
     avoid: 'Do not start or wipe this member before you have decided which data is right.',
   };
 }

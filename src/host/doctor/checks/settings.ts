@@ -25,14 +25,14 @@ import {
   changeSteps,
   conditionalStep,
   ctlCommand,
-  loginSteps,
-  isForced,
   doctorCommand,
+  isForced,
+  isStartUnsafe,
+  loginSteps,
   settingsPlace,
   startSteps,
   step,
   timestampOf,
-  wouldFoundCluster,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { startObstacleOf } from './data.ts';
@@ -122,7 +122,7 @@ export const checkMovedManifest: HostCheck = (facts) => {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',
     proof: ['the kubelet has no manifest of etcd', `${source} is one`],
     steps:
-      doubt === undefined || wouldFoundCluster(facts)
+      doubt === undefined || isStartUnsafe(facts)
         ? [
             ...startSteps(facts),
             ...(facts.data.wal === 'absent'
