@@ -138,10 +138,10 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
   const isGivenUp = explainsExit(early) && early.causes.some(({ id }) => isReplaced(id));
   if (!isGivenUp || early.causes.some(({ id }) => id === 'member-removed'))
     await addHashes(facts, { ...gathering, isPromotable }, context);
-  if (facts.isRunning) await addRevisionGap(facts, gathering);
+  await addRevisionGap(facts, gathering);
   if (failsWhileRunning(facts)) facts.verify = await verifyFiles(facts, context);
   await addHashesOfOthers(facts, gathering);
-  const hasCaughtUp = isCurrent && hasHashOfVoters(facts);
+  const hasCaughtUp = isCurrent && !facts.revisionGap && hasHashOfVoters(facts);
   // An interruption makes every request fail.
   new Pacer({ signal: context.signal }).check();
   return withoutKeys({ ...reportOf(facts, diagnose(facts)), hasCaughtUp });
@@ -194,13 +194,18 @@ async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise
   const { settings } = facts.loaded?.host ?? facts.host;
   const ownUrl = dialUrlOf(settingList(settings, 'listen-client-urls')[0] ?? '');
   const own = { name: ownNameOf(facts), revision: ownRevisionOf(facts), clientUrl: ownUrl };
+  const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
+  if (!cluster) return;
+  // Any other member depends only on the voters.
+  const takesPart = facts.isRunning && ownClusterOf(facts) !== undefined;
   const members = [
-    { ...own, hasLeader: facts.own.metrics?.hasLeader },
-    ...(ownClusterOf(facts)?.peers ?? []).flatMap(({ member, metrics, stall }) =>
+    ...(takesPart ? [{ ...own, hasLeader: facts.own.metrics?.hasLeader }] : []),
+    ...(takesPart ? cluster.peers : ledVotersOf(cluster)).flatMap(({ member, metrics, stall }) =>
       metrics ? { ...metrics, name: nameOfMember(member!), hasLeader: metrics.hasLeader && !stall } : [],
     ),
   ];
-  const ahead = members.toSorted((a, b) => b.revision - a.revision)[0]!;
+  const [ahead] = members.toSorted((a, b) => b.revision - a.revision);
+  if (!ahead) return;
   const access = accessOf(facts.pairs, options).client;
   const current = await Promise.all(
     members
@@ -232,7 +237,7 @@ const largestDatabaseBytes = ({ data }: HostFacts, { peers }: ClusterView): numb
   Math.max(data.sizeBytes ?? 0, ...peers.map(({ metrics }) => metrics?.sizeBytes ?? 0));
 
 /** Returns the highest revision that all members have reached, or undefined if none has reported one. */
-function commonPoint({ id, peers }: ClusterView, ownRevision?: number): HashPoint | undefined {
+function commonPoint({ id, peers }: ClusterView, ownRevision: number | undefined): HashPoint | undefined {
   const revisions = [ownRevision, ...peers.map(({ metrics, stall }) => !stall && metrics?.revision)].flatMap(
     (one) => one || [],
   );
@@ -274,8 +279,14 @@ async function collectHashes(
 /** Compares the other members before a replacement or a start, which can copy the data of their leader. */
 async function addHashesOfOthers(facts: HostFacts, options: GatherOptions): Promise<void> {
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
-  const point = cluster && commonPoint(cluster);
-  if (!point || !mayCopyLeader(facts, cluster)) return;
+  if (!cluster || !mayCopyLeader(facts, cluster)) return;
+  // A voter that has lost keys would still agree at its own revision. One that only lags has caught up in `addRevisionGap`.
+  const revisions = ledVotersOf(cluster).map(({ metrics }) => metrics!.revision);
+  const point = {
+    clusterId: cluster.id,
+    revision: Math.max(...revisions),
+    isLatest: new Set(revisions).size === 1,
+  };
   const isKnown = [...(facts.hashes?.values() ?? [])].some((one) => one.hashRevision === point.revision);
   facts.hashesOfOthers = isKnown ? facts.hashes! : await collectHashes(facts, { cluster, point }, options);
 }

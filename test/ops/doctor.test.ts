@@ -420,11 +420,13 @@ test('names the path, and no loss, if the data of the member lies in another dir
     own: {},
     data: { wal: 'absent' },
     siblingMembers: [
-      { dataDir: '/other', id: 9n, names: [] },
-      { dataDir: '/old', id: 1n, names: [] },
+      { dataDir: '/other', id: 9n, clusterId: 7n, names: [] },
+      { dataDir: '/alone', id: 1n, clusterId: 8n, names: [] },
+      { dataDir: '/old', id: 1n, clusterId: 7n, names: [] },
     ],
   });
   assert.match(causes[0]!.summary, /name another directory/);
+  assert.match(causes[0]!.proof[1]!, /^\/old /);
 });
 
 test('names a missing revocation list only for a listener with TLS', async (t) => {

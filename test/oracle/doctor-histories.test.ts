@@ -338,3 +338,29 @@ test('names a member that is back on its data from before a restore', { skip }, 
   a.configure({ 'heartbeat-interval': 'x' });
   assert.deepEqual((await examine(a)).causes, ['bad-setting', 'diverged']);
 });
+
+test('does not take a restore nearby for the data of a wiped member', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await b.stop();
+  await restore(b, site.initialCluster);
+  renameSync(b.dataDir, `${b.dataDir}-restore`);
+  await a.untilServing();
+  await runAsPrinted(b, await printedOn(b));
+  await site.assertHealthy();
+});
+
+test('replaces no member beside a restored voter and an empty one', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  await restore(a, site.initialCluster);
+  [b, c].forEach(wipe);
+  await startAll(b, c, a);
+  await b.stop('SIGTERM');
+  await a.untilServing();
+  wipe(b);
+  assert.match((await examine(b)).text, /hashes of the other members differ/);
+});

@@ -152,8 +152,11 @@ export const ownNameOf = ({ host }: HostFacts): string => settingText(host.setti
 
 /** Returns the directory nearby with the data of this member, if its own directory has none. */
 export function misplacedDataDirOf(facts: HostFacts): string | undefined {
-  const own = clustersOf(facts).find((one) => one.own && hasStarted(one.own))?.own;
-  if (own && facts.data.wal !== 'used') return facts.siblingMembers.find(({ id }) => id === own.id)?.dataDir;
+  const cluster = clustersOf(facts).find(({ own }) => own && hasStarted(own));
+  if (cluster && facts.data.wal !== 'used')
+    return facts.siblingMembers.find(
+      ({ id, clusterId }) => id === cluster.own!.id && clusterId === cluster.id,
+    )?.dataDir;
   const {
     data,
     peers,

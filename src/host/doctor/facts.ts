@@ -141,8 +141,13 @@ export interface HostFacts {
   copiedFrom: Member | undefined;
   nested: NestedMember | undefined;
   times: FileTimes;
-  /** The owners of the WALs in `times.newerSiblings`, and the names of all members there. */
-  siblingMembers: Array<{ dataDir: string; id: bigint | undefined; names: string[] }>;
+  /** The members that have run on the WALs in `times.newerSiblings`, and the names of all members there. */
+  siblingMembers: Array<{
+    dataDir: string;
+    id: bigint | undefined;
+    clusterId?: bigint | undefined;
+    names: string[];
+  }>;
   /** The directory in `times.olderMemberDirs` that has the highest revision of this member. */
   formerData: { memberDir: string; revision: number } | undefined;
   /** The same for the directories on which it has run since this one was created. */
@@ -394,8 +399,9 @@ function readNearby(
   const later = [...times.youngerMemberDirs, ...times.nearbyMemberDirs.filter(isOriginal)];
   return {
     siblingMembers: times.newerSiblings.map((dataDir) => {
-      const { memberId, schema } = summaries.get(join(dataDir, MEMBER_DIRECTORY)) ?? {};
-      return { dataDir, id: memberId, names: schema?.members.map(({ name }) => name) ?? [] };
+      const { wal, memberId, clusterId, schema } = summaries.get(join(dataDir, MEMBER_DIRECTORY)) ?? {};
+      const names = schema?.members.map(({ name }) => name) ?? [];
+      return { dataDir, id: wal === 'unused' ? undefined : memberId, clusterId, names };
     }),
     formerData: own.isBootstrapped ? furthestOf(times.olderMemberDirs) : undefined,
     laterData: furthestOf(later.filter((path) => summaries.get(path)!.wal === 'used')),

@@ -229,7 +229,9 @@ export function guardStop({ host }: HostFacts, steps: RemedyStep[], condition: s
 
 /** Makes a stop conditional if a cluster with keys would stop with this member. */
 export function guardQuorum(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
-  if (!hasBareQuorum(facts) || ownRevisionOf(facts) <= EMPTY_STORE_REVISION) return steps;
+  const revisions = (ownClusterOf(facts)?.peers ?? []).map(({ metrics }) => metrics?.revision ?? 0);
+  if (!hasBareQuorum(facts) || Math.max(ownRevisionOf(facts), ...revisions) <= EMPTY_STORE_REVISION)
+    return steps;
   const condition =
     'The other members that answer here are not a quorum without this one. If one is down, repair it first, and check again. Go on only to accept an outage.';
   return guardStop(facts, steps, condition);

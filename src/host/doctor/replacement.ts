@@ -198,12 +198,13 @@ export function replaceSteps(
 function comparisonSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | undefined {
   const isConfirmed = !facts.hashesOfOthers || isLeaderConfirmed(facts.hashesOfOthers, cluster);
   if (isConfirmed) return undefined;
-  const fault = isConfirmed === false ? 'differ' : 'could not be compared';
+  const differ = isConfirmed === false || (!facts.isRunning && facts.revisionGap !== undefined);
+  const fault = differ ? 'differ' : 'could not be compared';
   return [
     step(
       `Keep the files of this member. The hashes of the other members ${fault}, and a replacement would copy the data of their leader.`,
     ),
-    isConfirmed === false
+    differ
       ? step('Find the right data first, as in docs/recovery/corrupt-member.md.')
       : step(
           'Check again. If that does not help, compare them with etcdkit ctl endpoint hashkv, and follow docs/recovery/corrupt-member.md',

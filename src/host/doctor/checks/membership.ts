@@ -335,11 +335,10 @@ export const checkWipedData: HostCheck = (facts) => {
         `${newerSibling} has the WAL of ${cluster ? nameOfMember(cluster.own!) : ownNameOf(facts)}`,
       ],
       steps: [
-        step(`Move that data back, or correct the path in ${settingsPlace(host)}. Then start etcd again.`),
-        step(
-          `If that data is old or damaged, rename ${newerSibling}/member instead, and check again`,
-          doctorCommand(facts),
-        ),
+        ...stopSteps(facts),
+        step(`Move that data back, or correct the path in ${settingsPlace(host)}.`),
+        step(`If that data is old or damaged, rename ${newerSibling}/member instead.`),
+        step('Check again before you start etcd', doctorCommand(facts)),
       ],
       avoid: 'Do not delete that directory.',
     };

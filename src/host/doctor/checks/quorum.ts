@@ -32,6 +32,7 @@ import {
   remainingStep,
   type RemedyStep,
   rescuedNameOf,
+  restartSteps,
   restoreStep,
   step,
   stopSteps,
@@ -212,6 +213,10 @@ export const checkQuorum: HostCheck = (facts) => {
   if (busy.length >= lackingCount && facts.own.metrics?.hasLeader !== false)
     return notChecked(`${busy.map(({ text }) => text).join('; ')}; run etcdkit doctor there`);
   const rival = absent.find(({ hasAnswered }) => hasAnswered)?.member;
+  // The missing quorum does not end etcd, unless a probe, a timeout or the hash of another cluster stops it.
+  const wasEnded =
+    facts.runs.at(-1)?.hasTimedOut ||
+    facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length === 2;
   const rivalRevision = facts.peers.find(({ url }) => rival?.peerUrls.includes(url))?.metrics?.revision ?? 0;
   return {
     summary: `this member reaches no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
@@ -230,15 +235,11 @@ export const checkQuorum: HostCheck = (facts) => {
           step(
             `${askOnHosts(absent)} If etcd has just started there, wait 15 s. If it runs, check the network, the firewall and DNS.`,
           ),
+          ...(wasEnded && !facts.isRunning ? restartSteps(facts) : []),
           ...(busy.length > 0 ? [] : rebuildSteps(facts)),
         ],
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
-    // The missing quorum does not end etcd, unless a probe, a timeout or the hash of another cluster stops it.
-    isWarning:
-      !facts.isRunning &&
-      !rival &&
-      !facts.runs.at(-1)?.hasTimedOut &&
-      facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length < 2,
+    isWarning: !facts.isRunning && !rival && !wasEnded,
   };
 };
 
