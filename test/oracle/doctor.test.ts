@@ -161,7 +161,10 @@ test(
     const tls = `--cacert ${pki}/ca.crt --cert ${pki}/peer.crt --key ${pki}/peer.key`;
     const verify = async (): Promise<string> =>
       unwrapped((await a.shell(`etcdkit verify ${a.dataDir} --endpoints ${b.clientUrl} ${tls}`)).stdout);
-    assert.match(await verify(), /FOREIGN[^]*and the cluster only at/);
+    assert.match(
+      await verify(),
+      /FOREIGN[^]*and the cluster .*only.*, so it may have writes that the cluster lacks/,
+    );
 
     const database = join(a.dataDir, 'member/snap/db');
     renameSync(database, a.path('/db'));

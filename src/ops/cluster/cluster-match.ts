@@ -34,6 +34,7 @@ const SAMPLE_SIZE = 32;
 const LISTED_KEYS_MAX = 1000;
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const STATUS_TIMEOUT_MS = 5000;
+const OWN_WRITES = 'so it may have writes that the cluster lacks';
 
 /** Like `verifySnapshot`, and compares an undamaged input with the cluster of `server`. Throws `rpc.status`. */
 export function verifyAgainstCluster(
@@ -115,7 +116,8 @@ async function findOtherEntries(client: Client, data: MemberSummary): Promise<st
   try {
     await readKeys(client, [Uint8Array.of(0)]);
     const { raftTerm, raftIndex } = await client.call('Status', {});
-    return evidenceOfOtherEntries(data, { term: raftTerm, index: raftIndex });
+    const evidence = evidenceOfOtherEntries(data, { term: raftTerm, index: raftIndex });
+    return evidence && `${evidence}, ${OWN_WRITES}`;
   } catch (error) {
     if (isEtcdError(error, 'permission denied')) return undefined;
     throw error;
@@ -142,7 +144,7 @@ function mismatchOf(
   if (removed) return `it has removed member ${formatId(removed.id)}, which that cluster still has`;
   const hasRun = data.schema?.members.some(({ id, clientUrls }) => id === own.id && clientUrls.length > 0);
   if (data.wal === 'used' && hasRun && isAbsentFounder(own))
-    return 'that cluster has never seen it start, so it was restored or created after this data';
+    return `that cluster has not seen it start since its restore or creation, ${OWN_WRITES}`;
   const isWiped = data.wal === 'unused' && own.clientUrls.length > 0;
   return isWiped
     ? `it has lost its data: its WAL has no entry from a leader, but ${own.name} has run before`
@@ -199,7 +201,7 @@ async function compareAtRevision(
   { sample, directory, state, revision }: MemberState,
 ): Promise<{ difference?: string } | undefined> {
   const differs = (reason: string): { difference: string } => ({
-    difference: `${reason}, so it may have writes that the cluster lacks`,
+    difference: `${reason}, ${OWN_WRITES}`,
   });
   if (state.revision > revision)
     return differs(`it is at revision ${state.revision}, and the cluster only at ${revision}`);
