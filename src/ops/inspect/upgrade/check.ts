@@ -106,6 +106,7 @@ async function checkOpened(
   const situation: Situation = { path, input, walDir, from: from ?? (older ? VERSIONS[0]! : to), to, canFix };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && clusterOf(whole.state).members.length;
+  const isAgreed = !whole || parseVersion(clusterOf(whole.state).clusterVersion ?? '')?.minor !== 0;
   const ask = (other: Version): string => `etcdkit upgrade check ${pathArgument(path)} --to ${other}`;
   const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });
   const isStopped = lasting.some(({ severity }) => severity === 'fatal');
@@ -116,7 +117,9 @@ async function checkOpened(
     ...judgeFiles(read, situation, learnersMax),
     ...lasting,
     ...(older === undefined ? [] : [judgeOlder(older, to)]),
-    ...(from && memberCount !== undefined ? judgeOrder({ from, to, memberCount, release }, ask) : []),
+    ...(from && memberCount !== undefined
+      ? judgeOrder({ from, to, memberCount, release, isAgreed }, ask)
+      : []),
   ];
   return {
     path,

@@ -43,12 +43,18 @@ export function judgeOrder(
     to,
     memberCount,
     release,
-  }: { from: Version; to: Version; memberCount: number; release?: string | undefined },
+    isAgreed = true,
+  }: { from: Version; to: Version; memberCount: number; release?: string | undefined; isAgreed?: boolean },
   ask: (to: Version) => string,
 ): Finding[] {
   const path = pathBetween(from, to);
   const findings: Finding[] = [];
   const isUpgrade = compareVersions(from, to) < 0;
+  if (!isAgreed && isUpgrade && path.length > 2 && memberCount > 1) {
+    const message = `the members have not agreed on a version yet, so they may run ${from} or a later one`;
+    const hint = 'start all members, and check again';
+    return [{ code: 'upgrade.order', severity: 'fatal', where: {}, message, hint }];
+  }
   if (path.length > 2) {
     const clash = memberCount > 1 ? UPGRADE_RULES[to].clashes[from] : undefined;
     const way = `etcd must move one minor version at a time: ${path.join(' → ')}`;

@@ -31,3 +31,11 @@ test('rejects a rolling upgrade from a patch release that is known to be too old
     judgeOrder({ from: '3.6', to: '3.7', memberCount: 3, release }, String)[0]!.severity;
   assert.deepEqual(['3.6.5', '3.6.11', '3.7.0'].map(severityOf), ['fatal', 'note', 'note']);
 });
+
+test('names no upgrade path for a cluster that has not agreed on a version', () => {
+  const findings = judgeOrder({ from: '3.5', to: '3.7', memberCount: 3, isAgreed: false }, String);
+  assert.deepEqual(
+    findings.map(({ hint }) => hint),
+    ['start all members, and check again'],
+  );
+});
