@@ -43,6 +43,7 @@ import { askCurrentRevision, askMetrics, type HashPoint } from '../host/doctor/p
 import {
   askPeerStep,
   doctorCommand,
+  holdSteps,
   isStartUnsafe,
   type RemedyStep,
   restartSteps,
@@ -392,7 +393,7 @@ const retryStep = (facts: HostFacts): RemedyStep =>
   );
 
 function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
-  const { isRunning, own, data, verify: checked, machine } = facts;
+  const { isRunning, own, machine } = facts;
   const lastError = facts.runs.at(-1)?.lastError;
   if (machine?.sharesNetwork === false && !own.metrics)
     return {
@@ -451,6 +452,20 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
       ],
     };
   }
+  return undecidedWhileDown(facts, lastError);
+}
+
+function undecidedWhileDown(
+  facts: HostFacts,
+  lastError: string | undefined,
+): NonNullable<DoctorReport['undecided']> {
+  const { data, verify: checked, machine } = facts;
+  if (checked?.verdict === 'CHANGED WHILE READ')
+    return {
+      facts: ['its files keep changing, as in a crash loop, so they were not checked'],
+      lastError,
+      steps: [...holdSteps(facts), step('Check again', doctorCommand(facts))],
+    };
   const known = [
     ...(checked?.verdict === 'GOOD' ? ['its database and its WAL pass the full check'] : []),
     ...(data.wal === 'absent' ? ['it has no WAL'] : []),

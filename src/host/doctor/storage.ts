@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { accessSync, constants, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
+import { parseSnapName } from '../../format/snap/file.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import {
   generatedPairDirectories,
@@ -82,6 +83,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
   // A link leads through the directories above its target. The kubelet follows those of a volume.
   const targets = view.mounts.length > 0 ? [] : used.map((path) => view.root.follow(path));
   const ownDirectories = directories.flatMap((path) => [path, view.root.follow(path)]);
+  const opened = filesOpenedAtStart(join(dataDir, 'member', 'snap'), walDir);
   const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [
     [
       'parent',
@@ -89,7 +91,8 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
       [...used, ...targets].flatMap(parentsOf).filter((path) => !ownDirectories.includes(path)),
     ],
     ['data', ['r', 'w', 'x'], directories],
-    ['data', ['r', 'w'], [join(dataDir, 'member', 'snap', 'db'), ...segmentsIn(walDir).slice(-1)]],
+    ['data', ['r', 'w'], opened.written],
+    ['data', ['r'], opened.read],
     ['data', ['w'], [SPARE_SEGMENT, '1.tmp'].map((name) => join(walDir, name))],
     ['data', ['x'], generated.map((path) => dirname(path))],
     ['data', ['w', 'x'], generated],
@@ -202,10 +205,20 @@ export function findMissingFiles(host: Host): string[] {
   ];
 }
 
-function segmentsIn(walDir: string): string[] {
-  const names =
-    isDirectory(walDir) && accessError(walDir, constants.R_OK) === undefined ? listNames(walDir) : [];
-  return names.filter((name) => parseSegmentName(name)).map((name) => join(walDir, name));
+const listIfVisible = (path: string): string[] =>
+  isDirectory(path) && accessError(path, constants.R_OK) === undefined ? listNames(path) : [];
+
+/** etcd reads all segments and its newest raft snapshot, and opens the segments from that snapshot on for writing. */
+function filesOpenedAtStart(snapDir: string, walDir: string): Record<'read' | 'written', string[]> {
+  const snap = listIfVisible(snapDir).findLast((name) => parseSnapName(name));
+  const snapIndex = parseSnapName(snap ?? '')?.index;
+  const names = listIfVisible(walDir).filter((name) => parseSegmentName(name));
+  const first = names.findLastIndex((name) => parseSegmentName(name)!.index <= (snapIndex ?? 0));
+  const segments = names.map((name) => join(walDir, name));
+  return {
+    read: [...segments.slice(0, first), ...(snap ? [join(snapDir, snap)] : [])],
+    written: [join(snapDir, 'db'), ...segments.slice(first)],
+  };
 }
 
 function isGranted({ uid, gid, mode }: Stats, account: Account, permission: Permission): boolean {

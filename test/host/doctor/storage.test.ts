@@ -89,3 +89,21 @@ test('checks the directories above the target of a link', (t) => {
   const parents = findDenials(host, []).flatMap(({ part, path }) => (part === 'parent' ? path : []));
   assert.ok(parents.includes(join(realpathSync(tree), 'closed')));
 });
+
+test('checks every file that etcd opens at its start', (t) => {
+  const nameOf = (...numbers: number[]): string => numbers.map((one) => `${one}`.padStart(16, '0')).join('-');
+  const files = [
+    [`snap/${nameOf(2, 1)}.snap`, 0o600, undefined],
+    [`snap/${nameOf(2, 6)}.snap`, 0o600, 'r'],
+    [`wal/${nameOf(0, 0)}.wal`, 0o600, 'r'],
+    [`wal/${nameOf(1, 3)}.wal`, 0o644, undefined],
+    [`wal/${nameOf(2, 5)}.wal`, 0o644, 'w'],
+    [`wal/${nameOf(3, 8)}.wal`, 0o644, 'w'],
+  ] as const;
+  const empty = Object.fromEntries(files.map(([name]) => [`data/member/${name}`, '']));
+  const root = hostTree(t, { ...unit('ETCD_DATA_DIR=/data'), ...empty });
+  for (const [name, mode] of files) chmodSync(join(root, 'data/member', name), mode);
+  const denials = findDenials({ ...findHost({ root }), account: { uid: 54_321, gids: [54_321] } }, []);
+  for (const [name, , permission] of files)
+    assert.equal(denials.find(({ path }) => path.endsWith(name))?.permission, permission, name);
+});

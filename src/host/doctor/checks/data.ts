@@ -116,6 +116,13 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
       ...(part === 'WAL' && facts.data.wal === 'absent'
         ? [step(`If ${hostWalDirOf(host)} is on a disk that is not mounted, mount it instead.`)]
         : []),
+      ...(isOnlyStart && verify.findings.some(({ where }) => where.file?.endsWith('.snap.broken'))
+        ? [
+            step(
+              'etcd also renames a sound .snap file that it may not read. So first stop etcd, remove .broken from the newest name in member/snap, and check again.',
+            ),
+          ]
+        : []),
       ...repairSteps(facts),
     ],
     avoid:
