@@ -148,3 +148,6 @@ export function nearestVersion(version: MinorVersion): Version {
 export function traitsOf(version: MinorVersion): Traits {
   return TRAITS[nearestVersion(version)];
 }
+
+/** Returns whether a cluster version is the one that a new cluster has until all of its members have connected. */
+export const isProvisional = (version: MinorVersion | undefined): boolean => version?.minor === 0;

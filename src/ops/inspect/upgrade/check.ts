@@ -17,7 +17,7 @@ import type { MemberState } from '../../../member/member-state.ts';
 import type { InputKind } from '../../../member/paths.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../../member/upgrade.ts';
-import { parseVersion, type Version, VERSIONS } from '../../../store/versions.ts';
+import { isProvisional, parseVersion, type Version, VERSIONS } from '../../../store/versions.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from './input.ts';
@@ -106,7 +106,7 @@ async function checkOpened(
   const situation: Situation = { path, input, walDir, from: from ?? (older ? VERSIONS[0]! : to), to, canFix };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && clusterOf(whole.state).members.length;
-  const isAgreed = !whole || parseVersion(clusterOf(whole.state).clusterVersion ?? '')?.minor !== 0;
+  const isAgreed = !whole || !isProvisional(parseVersion(clusterOf(whole.state).clusterVersion ?? ''));
   const ask = (other: Version): string => `etcdkit upgrade check ${pathArgument(path)} --to ${other}`;
   const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });
   const isStopped = lasting.some(({ severity }) => severity === 'fatal');
