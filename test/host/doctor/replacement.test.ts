@@ -116,3 +116,15 @@ for (const [values, isSuspected] of [
     assert.equal(causes[0]!.id, 'member-removed');
     assert.equal(JSON.stringify(causes).includes('its keys differ'), isSuspected);
   });
+
+for (const [values, expected] of [
+  [[7, 8], /no comparable hash of c, so the majority is unknown/],
+  [[7, 8, 9], /No majority shows/],
+] as const)
+  test(`judges the majority of three voters with the hashes ${values.join(', ')}`, async (t) => {
+    const hashes = new Map(
+      values.map((hash, at) => [BigInt(at + 1), { hash, hashRevision: 5, compactRevision: -1 }]),
+    );
+    const { causes } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, hashes });
+    assert.match(JSON.stringify(causes), expected);
+  });

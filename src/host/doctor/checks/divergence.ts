@@ -19,6 +19,7 @@ import {
 import type { HostFacts } from '../facts.ts';
 import {
   conditionalStep,
+  doctorCommand,
   remainingStep,
   type RemedyStep,
   restartSteps,
@@ -100,8 +101,20 @@ function majoritySteps(facts: HostFacts, suspects: string, differs: boolean): Re
   return [...underCondition(condition, restartSteps(facts)), step(next)];
 }
 
-const NO_MAJORITY =
-  'No majority shows the right data. Run etcdkit doctor on any other member that is down. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare, and follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.';
+/** Returns the step for hashes without a majority. A voter that has sent none could still complete one. */
+function noMajorityStep(facts: HostFacts, unheard: readonly bigint[]): RemedyStep {
+  const lacking = (ownClusterOf(facts)?.peers ?? []).flatMap(({ member }) =>
+    !member!.isLearner && unheard.includes(member!.id) ? nameOfMember(member!) : [],
+  );
+  if (lacking.length > 0)
+    return step(
+      `There is no comparable hash of ${joinWithAnd(lacking)}, so the majority is unknown. Check again with more time. If that does not help, use etcdkit ctl endpoint hashkv`,
+      `${doctorCommand(facts)} --timeout 60s`,
+    );
+  return step(
+    'No majority shows the right data. Run etcdkit doctor on any other member that is down. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare, without any data from before a restore. Follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.',
+  );
+}
 
 export const checkDivergence: HostCheck = (facts) => {
   const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
@@ -149,7 +162,7 @@ export const checkDivergence: HostCheck = (facts) => {
   const advice =
     hasMajority && !suspects.includes(ownId!)
       ? majoritySteps(facts, joinWithAnd(suspects.map(nameOf)), differs)
-      : [step(NO_MAJORITY)];
+      : [noMajorityStep(facts, unheard)];
   const disarm = conditionalStep(
     'The hashes agree now. If the member that raised the alarm was replaced, clear it',
     `${voterCommand(facts)} alarm disarm`,

@@ -89,7 +89,7 @@ export const checkDoubledManifest: HostCheck = (facts) => {
       ? keep
       : [
           step(
-            'They use different data directories. Keep the one with the current data, and move the others out of that directory. etcdkit compare shows which data is newer.',
+            'They use different data directories. Keep the one with the current data, and move the others out of that directory. After a restore, that is the restored data, even if the old data has a longer WAL or a higher revision.',
           ),
         ],
     avoid: 'Do not keep copies of a manifest in its directory.',
