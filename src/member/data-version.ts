@@ -5,6 +5,7 @@ import {
   compareVersions,
   DEFAULT_VERSION,
   formatMinor,
+  isProvisional,
   knownVersion,
   parseVersion,
   type Version,
@@ -41,7 +42,6 @@ export function unsupportedVersionOf(
   const versions = [schema?.clusterVersion, inWal].flatMap((mark) => parseVersion(mark ?? '') ?? []);
   const newest = versions.sort(compareMinor).at(-1);
   const hasNewerFields = schema?.term !== undefined || schema?.storageVersion !== undefined;
-  // A new cluster of any version is at minor version 0 until all of its members have connected.
-  if (!newest?.minor || hasNewerFields) return undefined;
+  if (!newest || isProvisional(newest) || hasNewerFields) return undefined;
   return compareMinor(newest, parseVersion(VERSIONS[0]!)!) < 0 ? formatMinor(newest) : undefined;
 }

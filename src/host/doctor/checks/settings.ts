@@ -4,6 +4,7 @@ import { pathArgument } from '../../../bytes/text/shell.ts';
 import { isNewer } from '../../../member/upgrade.ts';
 import {
   formatMinor,
+  isProvisional,
   isSupportedVersion,
   knownVersion,
   parseVersion,
@@ -293,9 +294,8 @@ export const checkSettings: HostCheck = (facts) => {
   const isCurrent = hasLoadedError(facts);
   const hints = fatal?.flatMap(({ hint }) => hint ?? []) ?? [];
   const stored = parseVersion(facts.data.schema?.clusterVersion ?? '');
-  // A new cluster is at minor version 0 until all of its members have connected.
   const rollback =
-    changes && stored?.minor && facts.version!.minor > stored.minor + 1
+    changes && stored && !isProvisional(stored) && facts.version!.minor > stored.minor + 1
       ? [
           step(
             `Go back to etcd ${formatMinor(stored)}, which has written the data. Upgrade one minor version at a time, as in docs/upgrade.md.`,
