@@ -44,16 +44,11 @@ export function compareText(report: CompareReport): string {
 }
 
 /** Returns the heading of the ranking. The runbooks take the member to keep from a line that begins with `Keep`. */
-function recommendationText({ isForked, ranking, agreement }: CompareReport): string {
-  if (isForked)
-    return 'Choose the member to keep: these have different histories, as after a wipe or a restore';
-  const best = ranking.filter(({ rank }) => rank === 1).map(({ member }) => member);
-  return `Keep ${listed(best, 'or')}${isContested(best, agreement) ? ': the correct data cannot be determined' : ''}`;
-}
-
-function isContested(best: readonly ComparedMember[], agreement: Agreement | undefined): boolean {
-  const hashes = agreement?.groups.filter(({ members }) => members.some((member) => best.includes(member)));
-  return hashes !== undefined && hashes.length > 1;
+function recommendationText({ isForked, recommended }: CompareReport): string {
+  if (recommended.length > 0) return `Keep ${listed(recommended, 'or')}`;
+  return isForked
+    ? 'Choose the member to keep: these may have different histories, as after a wipe or a restore'
+    : 'Choose the member to keep: their data differs, and no majority shows which is right';
 }
 
 function completenessText({ isComplete, reason }: NonNullable<CompareReport['completeness']>): string {
@@ -189,6 +184,7 @@ export function compareDocument(report: CompareReport): Report {
     entries: [
       [
         { json: 'members', value: members },
+        { json: 'recommended', value: paths(report.recommended) },
         { json: 'clusters', value: clusters.map(paths) },
         {
           json: 'data',

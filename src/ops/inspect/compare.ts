@@ -26,8 +26,10 @@ export interface CompareReport {
   divergences: MemberDivergence[];
   /** Pairs of undamaged members that cannot be of one history. */
   conflicts: Conflict[];
-  /** Whether members come from different raft logs. No member is then recommended. */
+  /** Whether members differ, and are not known to come from one raft log. */
   isForked: boolean;
+  /** The members of the first rank. Empty if members differ, and nothing shows which data is right. */
+  recommended: ComparedMember[];
   /** Members from best to worst. Empty if there are several clusters. */
   ranking: RankedMember[];
   /** Whether the best-ranked member has every acknowledged write. Undefined if there is no WAL to decide this from. */
@@ -67,15 +69,23 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
       agreement: undefined,
       conflicts: [],
       isForked: false,
+      recommended: [],
       divergences: [],
       ranking: [],
       completeness: undefined,
     };
   }
-  const { conflicts, continued } = await findRelations(members, inputs, open);
+  const { conflicts, continued, unlinked } = await findRelations(members, inputs, open);
   const agreement = await findAgreement(members, conflicts, open, context);
-  const isForked = conflicts.some(({ kind }) => kind === 'entries' || kind === 'keys');
+  const differ = (pair: Conflict['members']): boolean => haveOtherData(pair, conflicts, agreement);
+  const isForked =
+    conflicts.some(({ kind }) => kind === 'entries' || kind === 'keys') || unlinked.some(differ);
   const ranking = rankMembers(members, agreement, { isForked });
+  // The position in raft does not show which of two versions of the data is right.
+  const unsuspected = ranking.flatMap(({ member, isSuspect }) => (isSuspect ? [] : member));
+  const best = ranking.flatMap(({ member, rank }) => (rank === 1 ? member : []));
+  const isContested = best.some((one) => [...best, ...unsuspected].some((other) => differ([one, other])));
+  const recommended = isForked || isContested ? [] : best;
   const divergences = agreement ? await findDivergences(agreement, ranking, open, context) : [];
   const versions = agreement?.groups.filter((group) =>
     group.members.some(({ damageCount }) => damageCount === 0),
@@ -86,7 +96,30 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
       (member) => !continued.some((pair) => pair.includes(member) && pair.includes(ranking[0]!.member)),
     ),
   });
-  return { members, clusters, agreement, conflicts, isForked, divergences, ranking, completeness };
+  return {
+    members,
+    clusters,
+    agreement,
+    conflicts,
+    isForked,
+    recommended,
+    divergences,
+    ranking,
+    completeness,
+  };
+}
+
+function haveOtherData(
+  pair: Conflict['members'],
+  conflicts: readonly Conflict[],
+  agreement: Agreement | undefined,
+): boolean {
+  const hashes = pair.flatMap(
+    (one) => agreement?.groups.find(({ members }) => members.includes(one))?.hash ?? [],
+  );
+  return (
+    new Set(hashes).size > 1 || conflicts.some(({ members }) => members.every((one) => pair.includes(one)))
+  );
 }
 
 /**

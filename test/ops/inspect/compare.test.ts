@@ -321,3 +321,33 @@ test('finds a difference between two members, although a third lags behind it', 
   const { agreement } = await compare(files);
   assert.deepEqual([agreement?.revision, agreement?.groups.length], [5, 2]);
 });
+
+describe('members with different data', () => {
+  /** Returns a member that has written `value`, and then `count` other keys. */
+  async function memberWith(t: TestContext, value: string, count: number): Promise<SimulatedMember> {
+    const member = await SimulatedMember.start(t);
+    member.apply({ put: { key: Buffer.from('order'), value: Buffer.from(value) } }, ...puts(count));
+    return member;
+  }
+
+  test('are ranked by the majority only if their WALs share a request', async (t) => {
+    const [many, one] = [await memberWith(t, 'open', 20), await memberWith(t, 'paid', 5)];
+    const minority = await one.directory({ firstIndex: 5 });
+    for (const [firstIndex, recommendedCount] of [
+      [5, 2],
+      [15, 0],
+    ] as const) {
+      const majority = [await many.directory({ firstIndex }), await many.directory({ firstIndex })];
+      assert.equal((await compare([minority, ...majority])).recommended.length, recommendedCount);
+    }
+  });
+
+  test('are not recommended for a later entry alone', async (t) => {
+    const [ahead, behind] = [await memberWith(t, 'open', 20), await memberWith(t, 'paid', 5)];
+    const report = await compare([
+      await ahead.directory({ firstIndex: 5 }),
+      await behind.directory({ firstIndex: 5 }),
+    ]);
+    assert.match(compareText(report), /^Choose the member to keep: their data differs/);
+  });
+});

@@ -46,6 +46,8 @@ export interface Relations {
   conflicts: Conflict[];
   /** Pairs in which the entries of one member lead from the other's state to its own. */
   continued: Array<Conflict['members']>;
+  /** Pairs of data directories whose WALs have no request in common, or were not read. */
+  unlinked: Array<Conflict['members']>;
 }
 
 /** Compares each pair of undamaged members. `inputs` has the same order as `members`. */
@@ -54,7 +56,7 @@ export async function findRelations(
   inputs: readonly OpenedInput[],
   open: OpenMember,
 ): Promise<Relations> {
-  const { conflicts, continued }: Relations = { conflicts: [], continued: [] };
+  const { conflicts, continued, unlinked }: Relations = { conflicts: [], continued: [], unlinked: [] };
   const seen: Witness[] = [];
   for (const [i, member] of members.entries()) {
     if (member.damageCount > 0) continue;
@@ -66,23 +68,25 @@ export async function findRelations(
     const witness = { member, wal };
     for (const other of seen) {
       const pair: Conflict['members'] = [other.member, member];
-      if (haveOtherEntries(other, witness)) conflicts.push({ members: pair, kind: 'entries' });
+      const relation = other.wal && wal ? compareWals(other.wal, wal) : 'unknown';
+      if (relation !== 'same' && other.member.last && member.last) unlinked.push(pair);
+      if (relation === 'different' || haveOtherTerms(other, witness))
+        conflicts.push({ members: pair, kind: 'entries' });
       const kind = await compareStates(other, witness, { open, pacer });
-      if (kind === 'continued') continued.push(pair);
-      else if (kind) conflicts.push({ members: pair, kind });
+      if (kind === 'continued' && relation === 'same') continued.push(pair);
+      else if (kind && kind !== 'continued') conflicts.push({ members: pair, kind });
       else if (await haveOtherKeys(pair, { open, pacer, disk: context.disk }))
         conflicts.push({ members: pair, kind: 'keys' });
     }
     seen.push(witness);
   }
-  return { conflicts, continued };
+  return { conflicts, continued, unlinked };
 }
 
-function haveOtherEntries(a: Witness, b: Witness): boolean {
+function haveOtherTerms(a: Witness, b: Witness): boolean {
   if (!a.wal || !b.wal) return false;
   if (hasEarlyTerm(a, b) || hasEarlyTerm(b, a)) return true;
-  if (lacksCommitted(a.wal, b.wal) || lacksCommitted(b.wal, a.wal)) return true;
-  return compareWals(a.wal, b.wal) === 'different';
+  return lacksCommitted(a.wal, b.wal) || lacksCommitted(b.wal, a.wal);
 }
 
 /**
@@ -154,8 +158,7 @@ async function compareStates(
     if (replay.revision !== b.revision) return 'revisions';
   }
   const difference = isIndexExact && (await findDifferentRow(rows, reached.rows, ACCESS_BUCKETS, pacer));
-  if (difference) return 'access';
-  return earlier.wal && wal && compareWals(earlier.wal, wal) === 'same' ? 'continued' : undefined;
+  return difference ? 'access' : 'continued';
 }
 
 /** Compares two members that cannot be hashed, because one is compacted beyond the revision of the other. */

@@ -15,6 +15,8 @@ export interface RankedMember {
   member: ComparedMember;
   /** Reasons for the rank, most important first. */
   reasons: string[];
+  /** Whether it is damaged, has the alarm CORRUPT, or differs from the majority. */
+  isSuspect: boolean;
 }
 
 interface Judged extends Omit<RankedMember, 'rank'> {
@@ -30,9 +32,9 @@ export function rankMembers(
 ): RankedMember[] {
   const judged = members.map((member) => judge(member, members, agreement, isForked));
   judged.sort((a, b) => compareMerits(b.merits, a.merits));
-  return judged.map(({ member, reasons, merits }) => {
+  return judged.map(({ merits, ...rest }) => {
     const rank = judged.findIndex((other) => compareMerits(other.merits, merits) === 0) + 1;
-    return { rank, member, reasons };
+    return { rank, ...rest };
   });
 }
 
@@ -60,6 +62,7 @@ function judge(
   return {
     member,
     reasons,
+    isSuspect: damageCount > 0 || isAccused || vote?.isLost === true,
     merits: [
       damageCount > 0 ? 0 : 1,
       isAccused ? 0 : 1,
