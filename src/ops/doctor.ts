@@ -38,7 +38,7 @@ import {
 } from '../host/doctor/diagnosis.ts';
 import { gatherFacts, type GatherOptions, type HostFacts, metricsUrlOf } from '../host/doctor/facts.ts';
 import { readMachine } from '../host/doctor/machine.ts';
-import { accessOf, askHashes } from '../host/doctor/peers.ts';
+import { accessOf, askHashes, type Peer } from '../host/doctor/peers.ts';
 import { askCurrentRevision, askMetrics, type HashPoint } from '../host/doctor/probes.ts';
 import {
   askPeerStep,
@@ -237,13 +237,24 @@ async function askIsCurrent(facts: HostFacts, options: GatherOptions): Promise<b
 const largestDatabaseBytes = ({ data }: HostFacts, { peers }: ClusterView): number =>
   Math.max(data.sizeBytes ?? 0, ...peers.map(({ metrics }) => metrics?.sizeBytes ?? 0));
 
+/** Returns the peers to ask for a hash. A leader with another history stalls all reads, so stalled peers are asked last if this member fails too. */
+function peersToHash({ own }: HostFacts, { peers }: ClusterView): Peer[] {
+  const failsToo = own.metrics?.hasLeader && !own.health?.isHealthy;
+  return [
+    ...peers.filter(({ stall }) => !stall),
+    ...peers.filter(({ stall, metrics }) => failsToo && metrics && stall === 'read'),
+  ];
+}
+
 /** Returns the highest revision that all members have reached, or undefined if none has reported one. */
-function commonPoint({ id, peers }: ClusterView, ownRevision: number | undefined): HashPoint | undefined {
-  const revisions = [ownRevision, ...peers.map(({ metrics, stall }) => !stall && metrics?.revision)].flatMap(
-    (one) => one || [],
-  );
+function commonPoint(facts: HostFacts, cluster: ClusterView): HashPoint | undefined {
+  const ownRevision = facts.own.metrics?.revision ?? facts.data.revision;
+  const revisions = [
+    ownRevision,
+    ...peersToHash(facts, cluster).map(({ metrics }) => metrics?.revision),
+  ].flatMap((one) => one || []);
   if (revisions.length === 0) return undefined;
-  return { clusterId: id, revision: Math.min(...revisions), isLatest: new Set(revisions).size === 1 };
+  return { clusterId: cluster.id, revision: Math.min(...revisions), isLatest: new Set(revisions).size === 1 };
 }
 
 interface HashRequest {
@@ -265,7 +276,7 @@ async function collectHashes(
   const known = typeof own === 'object' ? [[id, own] as const] : [];
   const sources = [
     ...(typeof own === 'string' ? [{ id, url: own, access: { ...access, authorities: undefined } }] : []),
-    ...cluster.peers.flatMap(({ member, url, stall }) => (stall ? [] : { id: member!.id, url, access })),
+    ...peersToHash(facts, cluster).map(({ member, url }) => ({ id: member!.id, url, access })),
   ];
   const ask = async (): Promise<Map<bigint, RevisionHash>> => {
     const { hashes, droppedUrl } = await askHashes(sources, point);
@@ -312,7 +323,7 @@ async function addHashes(
   const isLarge = largestDatabaseBytes(facts, cluster) > HASHED_BYTES_MAX;
   const isNeeded = isPromotable || !facts.isRunning || hasAlarm(facts, 'corrupt');
   if (isLarge && !isNeeded) return;
-  const point = commonPoint(cluster, facts.own.metrics?.revision ?? facts.data.revision);
+  const point = commonPoint(facts, cluster);
   if (!point) return;
   const { url, members } = facts.own.peer ?? {};
   const own = facts.isRunning ? members && url : await hashStored(facts, point.revision, context);

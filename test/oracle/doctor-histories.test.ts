@@ -364,3 +364,28 @@ test('replaces no member beside a restored voter and an empty one', { skip }, as
   wipe(b);
   assert.match((await examine(b)).text, /hashes of the other members differ/);
 });
+
+for (const isLeftOut of [true, false])
+  test(
+    `compares a member with new certificates before it meets ${isLeftOut ? 'restored' : 'its'} peers`,
+    { skip },
+    async (t) => {
+      const site = await Site.start(t, 'kubeadm', '3.6');
+      const [a, b, c] = site.nodes;
+      await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+      await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
+      for (const node of isLeftOut ? [b, c] : [])
+        await restore(node, site.initialCluster, backupOf(site), BUMP);
+      for (const name of ['server', 'peer', 'healthcheck-client'])
+        await a.issue(name, { from: -2, until: -1 });
+      await startAll(b, c);
+      a.deleteLog();
+      a.start();
+      await a.untilLogged(/starting a new election/);
+      await runAsPrinted(a, (await printedOn(a)).replace(/^ +etcdkit doctor.*/m, ''));
+      assert.deepEqual((await examine(a)).causes, [isLeftOut ? 'diverged' : 'manifest-moved']);
+      if (isLeftOut) return;
+      await runAsPrinted(a, await printedOn(a));
+      await site.assertHealthy();
+    },
+  );

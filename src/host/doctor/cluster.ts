@@ -7,6 +7,7 @@ import { evidenceOfOtherEntries, isAbsentFounder } from '../../member/history.ts
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { compareMinor, type MinorVersion, parseVersion } from '../../store/versions.ts';
+import { isValidAt } from '../certificates.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import type { HostFacts } from './facts.ts';
 import type { Peer } from './peers.ts';
@@ -239,6 +240,20 @@ export function hasBareQuorum(facts: HostFacts): boolean {
     ({ member, metrics, stall }) => !member!.isLearner && metrics?.hasLeader !== false && !stall,
   );
   return members.filter((one) => !one.isLearner).length > 1 && voters.length < quorumOf(members);
+}
+
+/** Returns whether a quorum of the voters has current certificates, and rejects this host or has a CA that it lacks. */
+export function isRejectedByQuorum(facts: HostFacts): boolean {
+  const members = knownMembersOf(facts);
+  const rejecting = facts.peers.flatMap(({ url, failure, certificate = failure?.certificate, distrust }) =>
+    (failure?.kind === 'rejected' || distrust) && certificate && isValidAt(certificate, facts.nowMs)
+      ? url
+      : [],
+  );
+  const voters = members.filter(
+    ({ isLearner, peerUrls }) => !isLearner && peerUrls.some((url) => rejecting.includes(url)),
+  );
+  return voters.length >= quorumOf(members);
 }
 
 /** Returns the stalled voters that the quorum needs. They can confirm a read, and still store no write. */

@@ -1,5 +1,5 @@
 /** The table of checks, and the verdict that follows from it. docs/doctor.md lists the ids. */
-import { type Host, lacksSettings } from '../host.ts';
+import { type Host, isRancher, lacksSettings } from '../host.ts';
 import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
 import { checkDivergence } from './checks/divergence.ts';
@@ -10,9 +10,10 @@ import * as settings from './checks/settings.ts';
 import * as tlsFiles from './checks/tls-files.ts';
 import * as tls from './checks/tls.ts';
 import * as urls from './checks/urls.ts';
-import { evidenceOfBeingAhead, findNeededStalls, ownClusterOf } from './cluster.ts';
+import { evidenceOfBeingAhead, findNeededStalls, isRejectedByQuorum, ownClusterOf } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import {
+  doctorCommand,
   guardQuorum,
   guardStop,
   holdSteps,
@@ -265,9 +266,7 @@ export function diagnose(facts: HostFacts): Diagnosis {
   const diagnosis = runChecks(facts);
   const [first, ...later] = diagnosis.causes;
   if (!first) return diagnosis;
-  const steps = keepsHistoriesApart(facts, first.id)
-    ? [...stopSteps(facts), remainingStep(facts)]
-    : firstSteps(facts, later);
+  const steps = firstSteps(facts, first.id, later);
   return {
     ...diagnosis,
     causes: [{ ...first, steps }, ...later.map(postponed)],
@@ -275,22 +274,38 @@ export function diagnose(facts: HostFacts): Diagnosis {
   };
 }
 
-/** Returns whether this member would win the next election with another history, once the fault is gone. */
-function keepsHistoriesApart(facts: HostFacts, id: CauseId): boolean {
+/** Returns why this member could win an election with another history, once the fault is gone. */
+function reasonToKeepApart(facts: HostFacts, id: CauseId): string | undefined {
+  if (facts.data.wal !== 'used' || facts.own.metrics?.hasLeader || UNSAVED.includes(id) || isReplaced(id))
+    return undefined;
   const cluster = ownClusterOf(facts);
-  if (!cluster || !facts.isRunning || facts.own.metrics?.hasLeader || UNSAVED.includes(id) || isReplaced(id))
-    return false;
-  return evidenceOfBeingAhead(facts, cluster) !== undefined;
+  if (cluster) return evidenceOfBeingAhead(facts, cluster);
+  // k3s and RKE2 issue their certificates only at a start. Without a service, a stopped etcd is not found again.
+  const canWait =
+    facts.host.service && !isRancher(facts.host) && (TLS_FILES as readonly string[]).includes(id);
+  return canWait && isRejectedByQuorum(facts)
+    ? 'they reject this host, so a restore without it would not show'
+    : undefined;
 }
 
-function firstSteps(facts: HostFacts, later: readonly Cause[]): RemedyStep[] {
-  const isReplacedLater = later.some(({ id }) => isReplaced(id));
-  const isStartDeferred = isReplacedLater || later.some(({ id }) => mayEndEtcd(id));
-  const hold = isReplacedLater || isStartUnsafe(facts) ? holdSteps(facts) : [];
+function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): RemedyStep[] {
+  const reason = reasonToKeepApart(facts, id);
+  const isHeld = reason !== undefined || later.some((one) => isReplaced(one.id));
+  const isStartDeferred = isHeld || later.some((one) => mayEndEtcd(one.id));
+  const hold =
+    reason && facts.isRunning ? stopSteps(facts) : isHeld || isStartUnsafe(facts) ? holdSteps(facts) : [];
   const { host } = facts;
-  const held = hold.length > 0 ? { ...host, service: { ...host.service!, stop: [] } } : host;
-  const { id, steps } = runChecks({ ...facts, host: held, isStartDeferred }).causes[0]!;
-  return [...hold, ...(isReplaced(id) || isReplacedLater ? [] : reconnectionSteps(facts)), ...steps];
+  const held = hold.length > 0 && host.service ? { ...host, service: { ...host.service, stop: [] } } : host;
+  const { steps } = runChecks({ ...facts, host: held, isStartDeferred }).causes[0]!;
+  if (reason === undefined)
+    return [...hold, ...(isReplaced(id) || isHeld ? [] : reconnectionSteps(facts)), ...steps];
+  const checksAgain = steps.some(({ commands }) => commands.includes(doctorCommand(facts)));
+  return [
+    step(`Keep etcd stopped until its data is compared with that of the others: ${reason}.`),
+    ...hold,
+    ...steps,
+    ...(checksAgain ? [] : [remainingStep(facts)]),
+  ];
 }
 
 /** Returns whether the remedy for a cause is to replace the member. */

@@ -201,6 +201,7 @@ export function issueSteps(
 ): RemedyStep[] {
   const { kind, service } = facts.host;
   const restart = facts.isRunning ? [] : restartSteps(facts);
+  const reload = facts.isRunning && !facts.isStartDeferred ? '. A running etcd loads them by itself' : '';
   // A new peer pair lets etcd join and open its client port. It exits if the server pair is missing at that moment.
   const ordered = pairs.toSorted((a, b) => Number(b.role === 'server') - Number(a.role === 'server'));
   const unique = [...new Map(ordered.map((pair) => [pair.path, pair])).values()];
@@ -226,10 +227,7 @@ export function issueSteps(
   }
   if (kind !== 'kubeadm') {
     const files = unique.map(({ path }) => path).join(' and ');
-    return [
-      step(`Issue ${files} again from the CA of the cluster. A running etcd loads the new files by itself.`),
-      ...restart,
-    ];
+    return [step(`Issue ${files} again from the CA of the cluster${reload}.`), ...restart];
   }
   const correction = putBackCaStep(facts, pairs[0]?.authorities);
   if (correction) return [correction];
@@ -257,12 +255,7 @@ export function issueSteps(
           `kubeadm needs a ca.key that fits the first certificate in the ca.crt of etcd, and this host has none. If the key fits a later one, put that first. Otherwise copy the key from ${hasPeers(facts) ? 'another member' : 'a backup of this host'}, and keep any present ca.key under another name. If the CA is external, issue the files there instead.`,
         ),
       ];
-  const steps = [
-    ...external,
-    step('Issue the certificates again. A running etcd loads them by itself', ...commands),
-    ...restart,
-    ...api,
-  ];
+  const steps = [...external, step(`Issue the certificates again${reload}`, ...commands), ...restart, ...api];
   if (!changesCa(facts, unique)) return steps;
   return underCondition(
     `kubeadm would sign with ca.key, which has not signed the certificates in use. If that CA is wrong, copy ca.crt and ca.key from ${hasPeers(facts) ? 'another member' : 'a backup of this host'} instead. Go on only if every member and API server has it, and has restarted since.`,

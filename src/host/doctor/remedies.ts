@@ -16,6 +16,7 @@ import { isSwitchedOn, settingText } from '../settings/launch.ts';
 import {
   absenteesOf,
   endpointsOfOthers,
+  findNeededStalls,
   hasBareQuorum,
   nameOfMember,
   ownClusterOf,
@@ -232,6 +233,8 @@ export function guardQuorum(facts: HostFacts, steps: RemedyStep[]): RemedyStep[]
   const revisions = (ownClusterOf(facts)?.peers ?? []).map(({ metrics }) => metrics?.revision ?? 0);
   if (!hasBareQuorum(facts) || Math.max(ownRevisionOf(facts), ...revisions) <= EMPTY_STORE_REVISION)
     return steps;
+  const isOutage = !facts.own.health?.isHealthy && findNeededStalls(facts).length > 0;
+  if (isOutage && absenteesOf(facts).length === 0) return steps;
   const condition =
     'The other members that answer here are not a quorum without this one. If one is down, repair it first, and check again. Go on only to accept an outage.';
   return guardStop(facts, steps, condition);

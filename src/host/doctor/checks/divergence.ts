@@ -101,6 +101,22 @@ function majoritySteps(facts: HostFacts, suspects: string, differs: boolean): Re
   return [...underCondition(condition, restartSteps(facts)), step(next)];
 }
 
+/** Returns the steps for a member that the majority contradicts. As a leader, it can stall the others, which prevents its replacement. */
+function minoritySteps(facts: HostFacts): RemedyStep[] {
+  const cluster = ownClusterOf(facts);
+  if (
+    facts.own.metrics?.isLeader &&
+    !facts.own.health?.isHealthy &&
+    cluster?.peers.some(({ stall }) => stall === 'read')
+  )
+    return [
+      step('This member leads, and the cluster does not serve. The majority may serve without it.'),
+      ...stopSteps(facts),
+      remainingStep(facts),
+    ];
+  return replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : UNPROVEN_DAMAGE);
+}
+
 /** Returns the step for hashes without a majority. A voter that has sent none could still complete one. */
 function noMajorityStep(facts: HostFacts, unheard: readonly bigint[]): RemedyStep {
   const lacking = (ownClusterOf(facts)?.peers ?? []).flatMap(({ member }) =>
@@ -112,7 +128,7 @@ function noMajorityStep(facts: HostFacts, unheard: readonly bigint[]): RemedySte
       `${doctorCommand(facts)} --timeout 60s`,
     );
   return step(
-    'No majority shows the right data. Run etcdkit doctor on any other member that is down. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare, without any data from before a restore. Follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.',
+    'No majority shows the right data. Run etcdkit doctor on any other member that is down. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare. Follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.',
   );
 }
 
@@ -178,9 +194,7 @@ export const checkDivergence: HostCheck = (facts) => {
         ([id, { hash, hashRevision }]) => `${nameOf(id)} has hash ${hash} at revision ${hashRevision}`,
       ),
     ],
-    steps: minority.includes(ownId!)
-      ? replaceSteps(facts, cluster, facts.isProvenCorrupt ? undefined : UNPROVEN_DAMAGE)
-      : next,
+    steps: minority.includes(ownId!) ? minoritySteps(facts) : next,
     avoid: 'Do not only clear the alarm or turn the check off: clients would read wrong data.',
   };
 };
