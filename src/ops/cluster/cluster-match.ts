@@ -98,7 +98,7 @@ async function findMemberMismatch(
       mismatchOf(data, header?.clusterId, members) ??
       (hasMissedJoin(paths, data, members)
         ? 'it is the only member in its data, and has never seen the others join'
-        : await findOtherEntries(client, data));
+        : await findOtherEntries(client, data, header?.raftTerm ?? 0));
     if (reason === undefined) return undefined;
     const { revision } = await readKeys(client, [Uint8Array.of(0)]);
     return {
@@ -111,17 +111,21 @@ async function findMemberMismatch(
   });
 }
 
-/** Returns the evidence that the member is ahead of the cluster in raft. A user who may not call Status gets none. */
-async function findOtherEntries(client: Client, data: MemberSummary): Promise<string | undefined> {
+/** Returns the evidence that the member is ahead of the cluster in raft. Without the right to call Status, only the term is known. */
+async function findOtherEntries(
+  client: Client,
+  data: MemberSummary,
+  term: number,
+): Promise<string | undefined> {
+  const cluster = { term, index: 0 };
   try {
     await readKeys(client, [Uint8Array.of(0)]);
-    const { raftTerm, raftIndex } = await client.call('Status', {});
-    const evidence = evidenceOfOtherEntries(data, { term: raftTerm, index: raftIndex });
-    return evidence && `${evidence}, ${OWN_WRITES}`;
+    cluster.index = (await client.call('Status', {})).raftIndex;
   } catch (error) {
-    if (isEtcdError(error, 'permission denied')) return undefined;
-    throw error;
+    if (!isEtcdError(error, 'permission denied')) throw error;
   }
+  const evidence = evidenceOfOtherEntries(data, cluster);
+  return evidence && `${evidence}, ${OWN_WRITES}`;
 }
 
 function mismatchOf(
