@@ -75,6 +75,8 @@ const POD_START_MS_MAX = 60_000;
 const HASHED_BYTES_MAX = 256 << 20;
 /** Speed of a hash on a slow disk, 10 MB/s. It extends the timeout of that request. */
 const HASHED_BYTES_PER_MS = 10_000;
+/** Number of further requests for the hashes, after a compaction has made them incomparable. */
+const HASH_RETRY_COUNT = 2;
 
 export interface DoctorOptions extends HostOptions {
   /** Deadline of each request to a member, in milliseconds. Defaults to 2 s. */
@@ -278,14 +280,37 @@ async function collectHashes(
     ...(typeof own === 'string' ? [{ id, url: own, access: { ...access, authorities: undefined } }] : []),
     ...peersToHash(facts, cluster).map(({ member, url }) => ({ id: member!.id, url, access })),
   ];
-  const ask = async (): Promise<Map<bigint, RevisionHash>> => {
-    const { hashes, droppedUrl } = await askHashes(sources, point);
+  const ask = async (at: HashPoint, retryCount: number): Promise<Map<bigint, RevisionHash>> => {
+    const { hashes, hasFailed, droppedUrl } = await askHashes(sources, at);
     facts.peers = facts.peers.map((peer) => (peer.url === droppedUrl ? { ...peer, stall: 'hash' } : peer));
-    return new Map([...known, ...hashes]);
+    const compactions = new Set([...hashes.values()].map(({ compactRevision }) => compactRevision));
+    const isOvertaken =
+      !hasFailed && known.length === 0 && (hashes.size < sources.length || compactions.size > 1);
+    const later =
+      isOvertaken && retryCount > 0 ? await askLaterPoint(facts, { cluster, point: at }, options) : undefined;
+    const retried = later && (await ask(later, retryCount - 1));
+    return retried && retried.size >= hashes.size ? retried : new Map([...known, ...hashes]);
   };
-  const first = await ask();
+  const first = await ask(point, HASH_RETRY_COUNT);
   // A compaction that is still running changes the hash of some versions.
-  return new Set([...first.values()].map(({ hash }) => hash)).size > 1 ? await ask() : first;
+  return new Set([...first.values()].map(({ hash }) => hash)).size > 1
+    ? await ask(point, HASH_RETRY_COUNT)
+    : first;
+}
+
+/** Returns the current revision of the voters, if a compaction can have passed the point since they answered. */
+async function askLaterPoint(
+  facts: HostFacts,
+  { cluster, point }: HashRequest,
+  options: GatherOptions,
+): Promise<HashPoint | undefined> {
+  const voters = ledVotersOf(cluster).flatMap(({ metrics, stall }) => (stall ? [] : metrics!));
+  if (voters.length === 0 || voters.some(({ compactRevision }) => compactRevision > point.revision))
+    return undefined;
+  const access = accessOf(facts.pairs, options).client;
+  const revisions = await Promise.all(voters.map(({ clientUrl }) => askCurrentRevision(clientUrl, access)));
+  const revision = Math.min(...revisions.map((one) => one ?? 0));
+  return revision > point.revision ? { ...point, revision, isLatest: false } : undefined;
 }
 
 /** Compares the other members before a replacement or a start, which can copy the data of their leader. */

@@ -231,12 +231,12 @@ interface HashSource {
 export async function askHashes(
   members: readonly HashSource[],
   point: HashPoint,
-): Promise<{ hashes: Map<bigint, RevisionHash>; droppedUrl?: string }> {
+): Promise<{ hashes: Map<bigint, RevisionHash>; hasFailed?: true; droppedUrl?: string }> {
   const hashes = new Map<bigint, RevisionHash>();
   for (const { id, url, access } of members) {
     const answer = await askHash(url, point, access);
     if (answer && 'kind' in answer)
-      return answer.kind === 'rejected' ? { hashes, droppedUrl: url } : { hashes };
+      return { hashes, hasFailed: true, ...(answer.kind === 'rejected' && { droppedUrl: url }) };
     if (answer) hashes.set(id, answer);
   }
   return { hashes };

@@ -4,7 +4,7 @@ import type { CauseId } from '../../../src/host/doctor/diagnosis.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { parseVersion } from '../../../src/store/versions.ts';
-import { commandsOf, diagnoseCluster, MEMBERS, pod, unit } from '../../support/doctor-facts.ts';
+import { commandsOf, diagnoseCluster, MEMBERS, METRICS, pod, unit } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
 const WIPED = { hasLeader: false, isRunning: false, own: {}, data: { wal: 'absent' } } as const;
@@ -128,3 +128,19 @@ for (const [values, expected] of [
     const { causes } = await diagnoseCluster(t, (peer) => peer, { hasLeader: true, hashes });
     assert.match(JSON.stringify(causes), expected);
   });
+
+test('stops an outvoted leader that stalls the others', async (t) => {
+  const hashes = new Map(
+    [7, 8, 8].map((hash, at) => [BigInt(at + 1), { hash, hashRevision: 5, compactRevision: -1 }]),
+  );
+  const metrics = { ...METRICS, id: 1n, hasLeader: true, isLeader: true };
+  const answer = (peer: Peer): Peer => ({
+    ...peer,
+    stall: 'read',
+    metrics: { ...peer.metrics!, isLeader: false },
+  });
+  const { causes } = await diagnoseCluster(t, answer, { hasLeader: true, hashes, own: { metrics } });
+  assert.equal(causes[0]!.id, 'diverged');
+  assert.match(commandsOf(causes[0]), /^mv .*etcd.yaml/);
+  assert.doesNotMatch(JSON.stringify(causes), /member remove/);
+});
