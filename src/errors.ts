@@ -281,6 +281,7 @@ export const CODES = {
     'call',
     'the member list in the database is wrong, and the target version relies on it',
   ],
+  'upgrade.marked-removed': ['call', 'a current member is marked as removed, or the upgrade would mark it'],
   'upgrade.learners': ['call', 'there are more learners than the target version allows'],
   'upgrade.engine': ['call', 'the database is a LevelDB, which no etcd reads'],
   'upgrade.order': ['call', 'the upgrade skips a minor version'],

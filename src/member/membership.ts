@@ -41,6 +41,15 @@ export function membershipDifferences(member: MemberState): MembershipDifference
   return differences;
 }
 
+/** Returns the members of raft that a store lists and also marks as removed. A server that reads that store rejects their calls. */
+export function findMarkedMembers(
+  member: MemberState,
+  store: Pick<V2Store, 'members' | 'removedMembers'> = member.schema,
+): bigint[] {
+  const marked = store.members.map(({ id }) => id).filter((id) => store.removedMembers.includes(id));
+  return marked.filter((id) => replayedCluster(member)?.members.some((one) => one.id === id));
+}
+
 /** Formats differences as a comma-separated list, such as `4d is missing, 4e is a voter`. */
 export function describeDifferences(differences: readonly MembershipDifference[]): string {
   return differences

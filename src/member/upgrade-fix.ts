@@ -16,7 +16,7 @@ import { CLUSTER_VERSION, DOWNGRADE } from '../store/schema/buckets.ts';
 import { setRow } from '../store/schema/migrate.ts';
 import type { MinorVersion } from '../store/versions.ts';
 import type { MemberState } from './member-state.ts';
-import { clusterOf, describeDifferences, membershipDifferences } from './membership.ts';
+import { clusterOf, describeDifferences, findMarkedMembers, membershipDifferences } from './membership.ts';
 import type { Snap } from './snap-reader.ts';
 import type { SnapPoint } from './start.ts';
 import { clusterVersionFor } from './upgrade.ts';
@@ -46,7 +46,9 @@ export interface Fix {
  */
 export function planFix(target: MinorVersion, member: MemberState, nodeId: bigint): Fix {
   const point = appliedPoint(member);
-  const cluster = clusterOf(member);
+  const found = clusterOf(member);
+  const marked = findMarkedMembers(member, found);
+  const cluster = { ...found, removedMembers: found.removedMembers.filter((id) => !marked.includes(id)) };
   if (!cluster.members.some(({ id }) => id === nodeId)) {
     throw new RefusedError(
       'migrate.blocked',
@@ -64,6 +66,7 @@ export function planFix(target: MinorVersion, member: MemberState, nodeId: bigin
     ...lowerVersion(target, member, edits),
     ...cancelDowngrade(member, edits),
     ...correctMembers(member, cluster, edits),
+    ...unmarkMembers(member, cluster, edits),
     ...(commit === undefined ? [] : [`commit index ${member.commit} → ${commit} in the WAL`]),
     `snapshot of the membership at entry ${point.index} of term ${point.term}${version === undefined ? '' : `, with cluster version ${version}`}`,
   ];
@@ -135,6 +138,18 @@ function correctMembers(member: MemberState, { members, removedMembers }: V2Stor
       setRow(edits, 'members_removed', formatId(id), Buffer.from('removed'));
   }
   return [`members corrected: ${describeDifferences(differences)}`];
+}
+
+function unmarkMembers(
+  { schema }: MemberState,
+  { members, removedMembers }: V2Store,
+  edits: Edits,
+): string[] {
+  const marked = members.filter(
+    ({ id }) => schema.removedMembers.includes(id) && !removedMembers.includes(id),
+  );
+  for (const { id } of marked) setRow(edits, 'members_removed', formatId(id), undefined);
+  return marked.map(({ id }) => `member ${formatId(id)} is no longer marked as removed`);
 }
 
 /** Returns the member's state after the fix is written. */

@@ -27,7 +27,13 @@ import {
 } from '../store/versions.ts';
 import type { ClusterEvent, ClusterLog } from './cluster-log.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
-import { clusterOf, describeDifferences, learnersOf, membershipDifferences } from './membership.ts';
+import {
+  clusterOf,
+  describeDifferences,
+  findMarkedMembers,
+  learnersOf,
+  membershipDifferences,
+} from './membership.ts';
 import type { Snap } from './snap-reader.ts';
 
 export type ObstacleKind =
@@ -44,6 +50,8 @@ export type ObstacleKind =
   /** Data of the v2 API, which would become inaccessible. */
   | 'v2-content'
   | 'membership'
+  /** A current member that is also marked as removed. */
+  | 'marked-removed'
   | 'learners'
   | 'storage-version';
 
@@ -79,7 +87,18 @@ export function obstaclesTo(
   const obstacles = traitsOf(target).usesV2Store
     ? obstaclesToV2Store(target, start, member)
     : obstaclesToBuckets(target, start, member, limits);
-  return [...obstacles, newerEntry(target, start, member)].filter((obstacle) => obstacle !== undefined);
+  return [...obstacles, newerEntry(target, start, member), markedMembers(target, start, member)].filter(
+    (obstacle) => obstacle !== undefined,
+  );
+}
+
+/** etcd 3.5 ignores a mark in the database, but 3.6 copies it to the .snap file. */
+function markedMembers(target: MinorVersion, start: number, member: MemberState): Obstacle | undefined {
+  const store = traitsOf(target).usesV2Store ? snapAt(start, member)?.store : member.schema;
+  const ids = store ? findMarkedMembers(member, store) : [];
+  if (ids.length === 0) return undefined;
+  const message = `current members are marked as removed (${ids.map(formatId).join(', ')}): they exit when they call etcd ${formatMinor(target)} with this mark, which can end the quorum`;
+  return { kind: 'marked-removed', severity: 'lossy', message };
 }
 
 /** Returns the obstacles that etcd `target` meets if it starts on the files as they are, without a migration. */

@@ -120,17 +120,27 @@ interface Cluster {
   servers: EtcdServer[];
 }
 
-async function makeCluster(t: TestContext, version: Target, name: string): Promise<Cluster> {
+async function makeCluster(
+  t: TestContext,
+  version: Target | '3.4',
+  name: string,
+  writeCount = 40,
+): Promise<Cluster> {
   const members: Cluster['members'] = [];
   for (const id of ['a', 'b', 'c']) {
     const ports = await freeMemberPorts();
-    members.push({ name: id, dataDir: join(folder, `${name}-${id}`), ports, snapshotCount: 10 });
+    members.push({
+      name: id,
+      dataDir: join(folder, `${name}-${id}`),
+      ports,
+      ...(writeCount > 10 && { snapshotCount: 10 }),
+    });
   }
   const initialCluster = members.map((one) => `${one.name}=${peerUrlOf(one.ports!)}`).join(',');
   const placed = members.map((one) => ({ ...one, initialCluster, env: { ETCD_VERIFY: '' } }));
   const servers = await startCluster(version, placed);
   t.after(() => Promise.all(servers.map((server) => server.kill())));
-  for (let i = 0; i < 40; i++) await ask(servers[0]!, ['put', `k${i}`, 'x']);
+  for (let i = 0; i < writeCount; i++) await ask(servers[0]!, ['put', `k${i}`, 'x']);
   return { members: placed, servers };
 }
 
@@ -167,3 +177,40 @@ test('no server keeps running on the directory of a removed member', { skip }, a
   assert.match(findings[0]!.message, /which the cluster has removed/);
   await assert.rejects(async () => (await startEtcd('3.7', members[2]!)).kill());
 });
+
+for (const hasWrite of [false, true])
+  test(
+    `foresees whether 3.5 marks members of 3.4 as removed, ${hasWrite ? 'with' : 'without'} a write since they joined`,
+    { skip: skip || skipReason('3.4') },
+    async (t) => {
+      const { members, servers } = await makeCluster(t, '3.4', `marked-${hasWrite}`, Number(hasWrite));
+      const assertMarked = async (to: Target, isMarked: boolean): Promise<void> => {
+        for (const { dataDir } of members) {
+          const { findings } = await verdictOn(dataDir, to);
+          assert.equal(
+            findings.some(({ code }) => code === 'upgrade.marked-removed'),
+            isMarked,
+            to,
+          );
+        }
+      };
+      const readAndStop = async (running: EtcdServer[]): Promise<void> => {
+        t.after(() => Promise.all(running.map((server) => server.kill())));
+        for (const server of running) await ask(server, ['get', 'k0']);
+        for (const server of running) await server.stop();
+      };
+      await readAndStop(servers);
+      await assertMarked('3.5', !hasWrite);
+      // A raft snapshot supersedes the v2 requests that /health of 3.4 has written.
+      await readAndStop(
+        await startCluster(
+          '3.5',
+          members.map((one) => ({ ...one, snapshotCount: 1 })),
+        ),
+      );
+      await assertMarked('3.6', !hasWrite);
+      for (const { dataDir } of members) await runMigrate(dataDir, '3.6', { fixClusterVersion: true });
+      await assertMarked('3.6', false);
+      await readAndStop(await startCluster('3.6', members));
+    },
+  );

@@ -31,7 +31,8 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
   // That fix corrects the member rows for later versions too.
-  const versions: Version[] = kind === 'membership' ? [to, FIRST_WITHOUT_V2] : [to];
+  const versions: Version[] =
+    kind === 'membership' || kind === 'marked-removed' ? [to, FIRST_WITHOUT_V2] : [to];
   const fixed = versions.find((version) => situation.canFix(version));
   if (isMigratable && fixed === undefined) ways.push(rebuildSteps(to));
   else if (isMigratable)

@@ -5,9 +5,11 @@
 import { type Finding, ToolError } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_NAMES, type AlarmMember } from '../../../format/proto/rpcpb.ts';
+import { CONF_CHANGE_TYPE } from '../../../format/proto/raftpb.ts';
+import type { ClusterEvent } from '../../../member/cluster-log.ts';
 import { clusterOf } from '../../../member/membership.ts';
 import type { Downgrade } from '../../../store/schema/state.ts';
-import { compareMinor, parseVersion, traitsOf, type Version } from '../../../store/versions.ts';
+import { compareMinor, parseVersion, TRAITS, traitsOf, type Version } from '../../../store/versions.ts';
 import type { UpgradeInput } from './input.ts';
 
 interface Goal {
@@ -24,6 +26,7 @@ export function judgeState(
 ): Finding[] {
   return [
     ...judgeOwner(input),
+    ...judgeReplayedJoins(input, to),
     ...judgeDowngrade(input, to),
     ...judgeAlarms(alarms, to),
     ...judgeSize(input, quotaBytes),
@@ -36,8 +39,9 @@ export function judgeState(
  */
 function judgeOwner({ member }: UpgradeInput): Finding[] {
   if (member === undefined || member instanceof ToolError) return [];
-  const { members } = clusterOf(member.state);
-  if (members.length === 0 || members.some(({ id }) => id === member.nodeId)) return [];
+  const { members, removedMembers } = clusterOf(member.state);
+  // A new member is not listed until it has applied its own addition.
+  if (!removedMembers.includes(member.nodeId) || members.some(({ id }) => id === member.nodeId)) return [];
   return [
     {
       code: 'upgrade.membership',
@@ -48,6 +52,41 @@ function judgeOwner({ member }: UpgradeInput): Finding[] {
     },
   ];
 }
+
+/**
+ * etcd 3.4 stores a new member without advancing its consistent index. etcd 3.5 applies the entries after that index again,
+ * and after each marks the rows that it does not know yet as removed. Source: etcd v3.5.35 CleanupZombieMembersIfNeeded.
+ */
+function judgeReplayedJoins({ member, schema }: UpgradeInput, to: Version): Finding[] {
+  if (member === undefined || member instanceof ToolError) return [];
+  if (!TRAITS[to].usesV2Store || !TRAITS[to].storesTerm) return [];
+  const known = clusterOf(member.state).members;
+  const [, ...later] = member.state.log.events.filter(
+    (event) =>
+      event.index > (schema.consistentIndex ?? 0) &&
+      (event.kind === 'change' || (event.kind === 'attributes' && event.id === member.nodeId)),
+  );
+  const joined = schema.members.filter(
+    ({ id }) =>
+      (!schema.consistentIndex || known.every((one) => one.id !== id)) &&
+      later.some((event) => isAdditionOf(id, event)),
+  );
+  if (joined.length === 0) return [];
+  return [
+    {
+      code: 'upgrade.marked-removed',
+      severity: 'lossy',
+      where: {},
+      message: `no key was written since members joined (${joined.map(({ id }) => formatId(id)).join(', ')}): etcd ${to} can mark them as removed, and they exit after the next upgrade`,
+      hint: 'write any key while the old version runs, then check again',
+    },
+  ];
+}
+
+const isAdditionOf = (id: bigint, event: ClusterEvent): boolean =>
+  event.kind === 'change' &&
+  event.change.nodeId === id &&
+  (event.change.type === CONF_CHANGE_TYPE.addNode || event.change.type === CONF_CHANGE_TYPE.addLearnerNode);
 
 /**
  * Checks for an unfinished downgrade. etcd 3.6 and later can start in that state, but they do not raise the cluster
