@@ -37,6 +37,8 @@ const START = /"msg":"Running: "|etcdmain: etcd Version: /;
 const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
 const FATAL =
   /"level":"(?:fatal|panic)"|level=fatal|failed to verify flags|result 'oom-kill'|code=killed, status=9\/KILL|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
+/** The server stops itself with this warning, as after a removal. All later errors follow from it. */
+const SERVER_ERROR = /"msg":"server error"/;
 /** Go repeats the message of this line, but not its error. */
 const LOGGED_PANIC = /"level":"panic".*"error":"/;
 /** The lines of systemd: a failure before etcd runs, any failed exit, a start that takes too long, and the end of a run. */
@@ -142,7 +144,7 @@ function splitRuns(lines: readonly string[]): string[][] {
 
 function summaryOf(lines: readonly string[]): LoggedRun {
   const lastOf = (pattern: RegExp): string | undefined => lines.findLast((line) => pattern.test(line));
-  const fatal = lastOf(LOGGED_PANIC) ?? lastOf(FATAL) ?? lastOf(UNIT_FAILURE);
+  const fatal = lastOf(SERVER_ERROR) ?? lastOf(LOGGED_PANIC) ?? lastOf(FATAL) ?? lastOf(UNIT_FAILURE);
   const timeout = lastOf(UNIT_TIMEOUT);
   const signalAt = lines.findIndex((line) => SIGNAL.test(line));
   const isStopped = START.test(lines[0]!) && signalAt >= 0 && fatal === undefined;

@@ -12,6 +12,10 @@ const FATAL_LINES: ReadonlyArray<[line: string, shown?: string]> = [
     '{"level":"panic","msg":"failed to open","error":"timeout"}\npanic: failed to open',
     'failed to open: timeout',
   ],
+  [
+    '{"level":"warn","msg":"server error","error":"removed"}\n{"level":"fatal","msg":"listener failed"}',
+    'server error: removed',
+  ],
   ['panic: cannot use https://user:hunter2@proxy:3128', 'panic: cannot use https://***@proxy:3128'],
 ];
 

@@ -128,6 +128,7 @@ const CHECKS = [
   ['copied-data', 'cause', membership.checkCopiedData, ...SETUP],
   ['other-cluster', 'cause', membership.checkClusterId, ...SETUP, 'copied-data'],
   ['member-removed', 'start', membership.checkRemoval, ...SETUP, 'other-cluster'],
+  ['marked-removed', 'start', data.checkRemovalMark, 'member-removed'],
   ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
   ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
   ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],

@@ -39,7 +39,7 @@ export interface Peer extends PeerAnswer {
   isDowngrading?: boolean | undefined;
   /** Whether its client port has rejected the credentials of this process. */
   hasRejectedClient?: boolean;
-  /** Set if it has the id of this member's cluster, but does not list this member. False if it has never known it. */
+  /** Set if it has the id of this member's cluster, but does not accept this member. False if it has never known it. */
   hasRemoved?: boolean | undefined;
 }
 
@@ -180,13 +180,15 @@ async function askIdentity(
 
 async function askFurther(
   answer: PeerAnswer,
-  { clusterId, memberId }: MemberSummary,
+  { clusterId, memberId, schema }: MemberSummary,
   access: Access,
 ): Promise<Peer> {
   const member = answer.members?.find(({ peerUrls }) => peerUrls.includes(answer.url));
-  const omitsOwn = answer.clusterId === clusterId && answer.members?.every(({ id }) => id !== memberId);
+  const isInDoubt =
+    answer.clusterId === clusterId &&
+    (answer.members?.every(({ id }) => id !== memberId) || schema?.removedMembers.includes(memberId!));
   const [relation, ...all] = await Promise.all([
-    omitsOwn && memberId !== undefined ? askRelation(answer, memberId, access.peer) : undefined,
+    isInDoubt && memberId !== undefined ? askRelation(answer, memberId, access.peer) : undefined,
     ...(member?.clientUrls ?? [])
       .map((url) => atHostOf(answer.url, url))
       .map(async (clientUrl) => ({

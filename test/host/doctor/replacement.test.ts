@@ -144,3 +144,12 @@ test('stops an outvoted leader that stalls the others', async (t) => {
   assert.match(commandsOf(causes[0]), /^mv .*etcd.yaml/);
   assert.doesNotMatch(JSON.stringify(causes), /member remove/);
 });
+
+test('replaces no member that its peers list and reject as removed', async (t) => {
+  const { causes } = await diagnoseCluster(t, (peer) => ({ ...peer, hasRemoved: true }), {
+    hasLeader: false,
+    isRunning: false,
+    own: {},
+  });
+  assert.deepEqual([causes[0]!.id, commandsOf(causes[0])], ['marked-removed', '']);
+});

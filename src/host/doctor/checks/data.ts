@@ -296,6 +296,27 @@ export const checkStartObstacle: HostCheck = (facts) => {
   };
 };
 
+/** A peer that lists this member and rejects it as removed has a wrong mark. docs/upgrade.md describes its origin. */
+export const checkRemovalMark: HostCheck = (facts) => {
+  const { data, host } = facts;
+  const rejecting = (ownClusterOf(facts)?.peers ?? []).filter(
+    ({ hasRemoved, members }) => hasRemoved && members!.some(({ id }) => id === data.memberId),
+  );
+  if (rejecting.length === 0) return undefined;
+  const names = rejecting.map(({ member }) => nameOfMember(member!));
+  return {
+    summary: 'this member is wrongly marked as removed',
+    proof: names.map((name) => `${name} lists this member, but rejects its calls as those of a removed one`),
+    steps: [
+      step(
+        `On ${joinWithAnd(names)}, run etcdkit upgrade check with the version of that etcd as --to. Stop that etcd, follow the hint, and start it. The cluster may have no quorum meanwhile.`,
+      ),
+      step(`Do the same for ${dataDirOf(host)}, and for each other member at its upgrade.`),
+    ],
+    avoid: 'Do not wipe or remove this member: etcd rejects the removal of a marked member.',
+  };
+};
+
 /** Returns the usage of the member that is nearest to its quota. Any member can raise the alarm for all. */
 function usageOf(facts: HostFacts): { sizeBytes: number; quotaBytes: number; line: string } {
   const { own, data, host } = facts;
