@@ -12,7 +12,7 @@ import { pemBlocks } from '../format/tls/pem.ts';
 import { readRevokedSerials, serialOf } from '../format/tls/revocation.ts';
 import { allowsUsage } from '../format/tls/trust.ts';
 import { addressOf } from '../format/urls.ts';
-import { dataDirOf, type Host, settingPath } from './host.ts';
+import { dataDirOf, type Host, localPathIn, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { isSwitchedOn, settingList } from './settings/launch.ts';
 
@@ -241,6 +241,16 @@ export const withListenHost = (listenUrl: string, host: string): string =>
 /** Returns the URL at which this machine reaches a listener. */
 export const dialUrlOf = (listenUrl: string): string => withListenHost(listenUrl, '127.0.0.1');
 
+/** Returns the URLs at which this machine reaches these listeners. Sockets count only if there is no port, because a pod may hide them. */
+export function dialUrlsOf({ settings, view }: Host, ...flags: ServeFlag[]): string[] {
+  const urls = flags.flatMap((flag) => settingList(settings, flag));
+  const ofPorts = urls.filter((url) => addressOf(url).kind === 'tcp');
+  if (ofPorts.length > 0) return ofPorts.map(dialUrlOf);
+  return urls.map((url) =>
+    url.replace(/:(?:\/\/)?(.*)/, (_, path: string) => `://${localPathIn(view, path)}`),
+  );
+}
+
 /**
  * Returns the endpoint and the TLS files for a client on the host. It verifies the server, unless etcd has made its own
  * certificate. Throws `host.unresolved` if the settings are unreadable.
@@ -266,13 +276,14 @@ export function hostConnectionOf(
   const [pairs, nowMs] = [readPairFiles(host), Date.now()];
   const server = pairs.find(({ role }) => role === 'server');
   const [leaf] = server?.certificates ?? [];
-  const listened = settingList(settings, 'listen-client-urls').map(dialUrlOf);
+  const listened = dialUrlsOf(host, 'listen-client-urls');
   const named = listened.map((url) => url.replace('//127.0.0.1:', '//localhost:'));
   const urls = [...listened, ...named, ...settingList(settings, 'advertise-client-urls')];
   const fits = (url: string): boolean =>
     !isSecure(url) || !leaf || isForHost(leaf, URL.parse(url)?.hostname ?? '');
   const endpoint = urls.find(fits) ?? urls[0]!;
-  if (!pairs.some(({ role }) => role === 'server'))
+  // With TLS files, a client would use TLS on a plain socket too.
+  if (!server || endpoint.startsWith('unix:'))
     return { endpoint, skipsVerify: isSecure(endpoint) && isSwitchedOn(settings, 'auto-tls') };
   const client =
     clientPairsOf(pairs, nowMs)[0] ?? pairs.find(({ role, isHidden }) => isHidden && role !== 'peer');

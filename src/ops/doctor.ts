@@ -10,7 +10,6 @@ import { verifyWal } from '../check/verify-wal.ts';
 import { verify } from '../check/verify.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
-import { dialUrlOf } from '../host/certificates.ts';
 import {
   clusterToJoin,
   type ClusterView,
@@ -36,7 +35,7 @@ import {
   isReplaced,
   unexplainedErrorOf,
 } from '../host/doctor/diagnosis.ts';
-import { gatherFacts, type GatherOptions, type HostFacts, metricsUrlOf } from '../host/doctor/facts.ts';
+import { gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
 import { readMachine } from '../host/doctor/machine.ts';
 import { accessOf, askHashes, type Peer } from '../host/doctor/peers.ts';
 import { askCurrentRevision, askMetrics, type HashPoint } from '../host/doctor/probes.ts';
@@ -60,7 +59,7 @@ import {
   lacksSettings,
   settingPath,
 } from '../host/host.ts';
-import { settingList, settingText } from '../host/settings/launch.ts';
+import { settingText } from '../host/settings/launch.ts';
 import type { Context } from '../input/context.ts';
 import { openInput } from '../input/input.ts';
 import type { RevisionHash } from '../store/mvcc/hash.ts';
@@ -194,9 +193,11 @@ function withoutKeys<T>(value: T): T {
 
 /** Asks each member with a leader that seems to be behind another one for its current revision. Lag then ends, also under load. */
 async function addRevisionGap(facts: HostFacts, options: GatherOptions): Promise<void> {
-  const { settings } = facts.loaded?.host ?? facts.host;
-  const ownUrl = dialUrlOf(settingList(settings, 'listen-client-urls')[0] ?? '');
-  const own = { name: ownNameOf(facts), revision: ownRevisionOf(facts), clientUrl: ownUrl };
+  const own = {
+    name: ownNameOf(facts),
+    revision: ownRevisionOf(facts),
+    clientUrl: facts.own.urls?.client ?? '',
+  };
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   if (!cluster) return;
   // Any other member depends only on the voters.
@@ -231,8 +232,7 @@ async function askIsCurrent(facts: HostFacts, options: GatherOptions): Promise<b
   if (revision >= wanted) return true;
   // The hashes at this revision would cover no key.
   if (revision <= EMPTY_STORE_REVISION) return false;
-  const { settings } = facts.loaded?.host ?? facts.host;
-  const current = await askMetrics(metricsUrlOf(settings), accessOf(facts.pairs, options).client);
+  const current = await askMetrics(facts.own.urls!.metrics, accessOf(facts.pairs, options).client);
   return 'revision' in current && current.revision >= wanted;
 }
 

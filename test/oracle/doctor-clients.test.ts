@@ -198,3 +198,17 @@ test('joins two members that have the same name', { skip }, async (t) => {
   await runAsPrinted(a, await printedOn(a));
   await site.assertHealthy();
 });
+
+test('reaches a member whose first listeners are sockets', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a] = site.nodes;
+  await a.restartAfter(() =>
+    a.configure({
+      'listen-client-urls': `unix://${site.folder}/client.sock,${a.clientUrl}`,
+      'listen-metrics-urls': `unix://${site.folder}/metrics.sock`,
+    }),
+  );
+  await a.untilServing();
+  await assertNoAlarm(a);
+  assert.equal((await a.shell(`etcdkit ctl --host --root ${a.root} put a b`)).code, 0);
+});

@@ -6,7 +6,6 @@ import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import { isSameFile } from '../../bytes/disk/open-file-holders.ts';
@@ -14,7 +13,6 @@ import { openFile } from '../../bytes/disk/source.ts';
 import { ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import { alarmName } from '../../format/proto/rpcpb.ts';
 import { findStrayEntry, memberDatabaseOf } from '../../member/paths.ts';
 import {
   hasMissedJoin,
@@ -26,51 +24,24 @@ import {
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { EMPTY_STORE_REVISION, hasWriteAfter } from '../../store/mvcc/newest-revision.ts';
 import type { RevisionHash } from '../../store/mvcc/hash.ts';
-import { isSupportedVersion, knownVersion, type MinorVersion } from '../../store/versions.ts';
-import {
-  chainTo,
-  dialUrlOf,
-  type PairFile,
-  readPairFiles,
-  readSigningCa,
-  type RevocationList,
-} from '../certificates.ts';
+import type { MinorVersion } from '../../store/versions.ts';
+import { type PairFile, readPairFiles, readSigningCa, type RevocationList } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
 import { type LoggedRun, readRuns } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
-import { isKnownTo } from '../settings/known-flags.ts';
-import {
-  type EtcdSettings,
-  initialMembersOf,
-  isSwitchedOn,
-  settingList,
-  settingText,
-} from '../settings/launch.ts';
+import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import { movedUrlsOf, peerListenUrlsOf } from './listeners.ts';
 import {
   findOutdatedProcess,
-  HEALTH_FLAGS,
   type MachineFacts,
   readHostVersion,
   readMachine,
   readRunningHost,
-  urlsOnInterfaces,
   withLoadedPorts,
 } from './machine.ts';
+import { askOwn, askOwnPeerPort, type OwnAnswers, pollUntil } from './own-member.ts';
 import { accessOf, askPeers, findAnswering, findLedMembers, type Peer, urlsOf } from './peers.ts';
-import {
-  type ProbeAccess,
-  askChainFault,
-  askClientPort,
-  askHealth,
-  askHealthByRead,
-  askMetrics,
-  askPeer,
-  type MemberHealth,
-  type MemberMetrics,
-  type PeerAnswer,
-  type ProbeFailure,
-} from './probes.ts';
+import type { PeerAnswer } from './probes.ts';
 import {
   type Denial,
   type DiskSpace,
@@ -91,9 +62,6 @@ import {
 
 /** Time after which a member that keeps starting and ending counts as stopped. */
 const REPEAT_MS_MAX = 3000;
-/** Time for which a state that may be transient is watched. */
-const WATCH_MS = 6000;
-const POLL_MS = 250;
 
 /** A restored member that lies one directory too deep or too high in the data directory, and has never run. */
 export interface NestedMember {
@@ -159,22 +127,7 @@ export interface HostFacts {
   ownUrls: string[];
   /** The peer URLs of all members that the data names. */
   storedUrls: string[];
-  /** The answers of this member. */
-  own: {
-    peer?: PeerAnswer | undefined;
-    metrics?: MemberMetrics | undefined;
-    health?: MemberHealth | undefined;
-    /** The advertised client URLs that do not answer. */
-    clientFailures?: Array<ProbeFailure & { url: string }>;
-    /** The URLs of the API server that answer, although no socket listens there, as with a redirection. */
-    redirectedUrls?: string[];
-    /** The reason why a client that trusts the CA of the server still rejects its chain. */
-    chainFault?: string | undefined;
-    /** Whether a further slow sync has ended during the check. The metrics alone also count those of the past. */
-    hasNewSlowSync?: boolean;
-    /** The reason why there are no metrics. */
-    failure?: ProbeFailure | undefined;
-  };
+  own: OwnAnswers;
   /** The answers at all other known peer URLs. */
   peers: Peer[];
   /** Whether this member is alone in its data, and peers with its cluster id list a member that it has never known. */
@@ -218,19 +171,6 @@ export interface GatherOptions {
   /** Further peer URLs to ask. */
   peerUrls?: readonly string[] | undefined;
   signal: AbortSignal | undefined;
-}
-
-/** Returns the first value that is settled, or the last one at the end of the watch. */
-async function pollUntil<T>(
-  read: () => Promise<T>,
-  isSettled: (value: T) => boolean,
-  { startMs, signal }: Pick<GatherOptions, 'signal'> & { startMs: number },
-): Promise<T> {
-  for (;;) {
-    const value = await read();
-    if (isSettled(value) || signal?.aborted || Date.now() > startMs + WATCH_MS) return value;
-    await sleep(POLL_MS);
-  }
 }
 
 /** Gathers again while etcd starts or ends meanwhile, because the facts would mix two of its runs. */
@@ -344,7 +284,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     machine ? findLedMembers(data, access.client) : [],
     findAnswering(machine?.deadClientUrls.urls ?? [], access.client),
   ]);
-  const answers: HostFacts['own'] = { ...own, redirectedUrls, peer: await ownPeer };
+  const answers: OwnAnswers = { ...own, redirectedUrls, peer: await ownPeer };
   delays.disable();
   const isIdentified =
     answers.metrics !== undefined && answers.metrics.id === (data.memberId ?? answers.metrics.id);
@@ -444,90 +384,6 @@ function findOtherOwner({ settings }: Host, { schema, memberId }: MemberSummary)
   // etcd ignores its name and its advertised peer URLs once it has a WAL.
   const isOwn = owner?.peerUrls.some((url) => listened.includes(url));
   return owner && !isOwn && !isThisHost(owner) && schema!.members.some(isThisHost) ? owner : undefined;
-}
-
-/** etcd rejects a peer whose certificate is not for the address from which it calls, and that may exclude the loopback. */
-async function askOwnPeerPort(
-  { settings }: Host,
-  { addresses }: MachineFacts,
-  access: ProbeAccess,
-): Promise<PeerAnswer> {
-  const listened = settingList(settings, 'listen-peer-urls');
-  const ask = (url: string): Promise<PeerAnswer> => askPeer(url, { ...access, authorities: undefined });
-  const first = await ask(dialUrlOf(listened[0] ?? ''));
-  if (first.members || first.failure?.kind === 'silent') return first;
-  const urls = new Set(listened.flatMap((url) => urlsOnInterfaces(url, addresses)));
-  urls.delete(first.url);
-  return (await Promise.all([...urls].map(ask))).find(({ members }) => members) ?? first;
-}
-
-/** The port of the metrics answers even while the client port waits for a quorum. */
-async function askOwn(
-  { settings }: Host,
-  { data, pairs, loaded }: Pick<HostFacts, 'data' | 'pairs' | 'loaded'>,
-  access: ProbeAccess,
-): Promise<HostFacts['own']> {
-  const url = metricsUrlOf(settings);
-  const advertised = settingList(settings, 'advertise-client-urls').map(dialUrlOf);
-  const [listened = ''] = settingList(settings, 'listen-client-urls').map(dialUrlOf);
-  // The other pairs of the host must not hide that the one client which matters is rejected.
-  const ofApiServer = pairs.filter(({ role, pem }) => role === 'API server' && pem);
-  const asClient = ofApiServer.length > 0 ? { ...access, pairs: ofApiServer } : access;
-  const startMs = Date.now();
-  const asked = askMetrics(url, access);
-  const askSafely = async (): Promise<MemberHealth | undefined> => {
-    const answer = await asked;
-    if (!('hasLeader' in answer)) return undefined;
-    const [stored] = data.schema?.alarms ?? [];
-    return answer.isFromStatus || mayHealthWrite(answer, loaded?.host.settings ?? settings)
-      ? await askHealthByRead(listened, stored && alarmName(stored.alarm).toLowerCase(), access)
-      : await askHealth(url, access);
-  };
-  const served = (loaded?.pairs ?? pairs).find(({ role }) => role === 'server')?.certificates ?? [];
-  const authorities = pairs
-    .map((pair) => pair.authorities)
-    .find((file) => served.length > 0 && file && chainTo(served, file.certificates, Date.now()));
-  const [metrics, reported, chainFault, ofListener, ...failures] = await Promise.all([
-    asked,
-    askSafely(),
-    askChainFault(listened, { ...access, authorities }),
-    askClientPort(listened, access),
-    ...advertised.map((one) => askClientPort(one, asClient)),
-  ]);
-  // A member that cannot publish itself to its cluster serves no client, although it reports good health.
-  const isBlocked = reported?.isHealthy === true && ofListener?.kind === 'silent';
-  const health = isBlocked
-    ? { ...reported, isHealthy: false, reason: `${listened}: ${ofListener.reason}` }
-    : reported;
-  const clientFailures = advertised.flatMap((one, at) => (failures[at] ? { url: one, ...failures[at] } : []));
-  if (!('hasLeader' in metrics)) return { failure: metrics, health };
-  // An idle member has no next sync, so one slow sync is not worth the wait if reads work.
-  const wasSlow = metrics.syncs.some(({ slowCount }) => slowCount > (health?.isHealthy ? 1 : 0));
-  const hasNewSlowSync = wasSlow && (await awaitSlowSync(url, metrics, { ...access, startMs }));
-  return { metrics, health, clientFailures, chainFault, hasNewSlowSync };
-}
-
-/** Returns the URL at which this machine reaches `/metrics` and `/health` of its member. */
-export const metricsUrlOf = (settings: Host['settings']): string =>
-  dialUrlOf(HEALTH_FLAGS.flatMap((flag) => settingList(settings, flag))[0] ?? '');
-
-/** Returns whether a file that has been slow is slow again. A sync is in the metrics only once it has ended. */
-async function awaitSlowSync(
-  url: string,
-  { syncs }: MemberMetrics,
-  access: ProbeAccess & { startMs: number },
-): Promise<boolean> {
-  const hasGrown = (now: MemberMetrics | ProbeFailure, key: 'count' | 'slowCount'): boolean =>
-    'syncs' in now && now.syncs.some((one, at) => one.slowCount > 0 && one[key] > syncs[at]![key]);
-  const isSettled = (now: MemberMetrics | ProbeFailure): boolean => 'kind' in now || hasGrown(now, 'count');
-  return hasGrown(await pollUntil(() => askMetrics(url, access), isSettled, access), 'slowCount');
-}
-
-/** With the v2 API, `/health` sends a request through raft, at which a later etcd can panic. etcd 3.4 always does that. */
-function mayHealthWrite({ release = '' }: MemberMetrics, settings: EtcdSettings): boolean {
-  const version = knownVersion(release);
-  if (!version || !isSupportedVersion(version)) return true;
-  return isKnownTo(version, 'enable-v2') && isSwitchedOn(settings, 'enable-v2');
 }
 
 /** Returns whether etcd is meant to run as a v2 proxy, which owns `proxy/`. */

@@ -199,7 +199,11 @@ export function issueSteps(
   pairs: readonly PairFile[],
   how: 'renew' | 'create',
 ): RemedyStep[] {
-  const { kind, service } = facts.host;
+  const { kind, service, clients } = facts.host;
+  const isOfShell = ({ role, path }: PairFile): boolean =>
+    role === 'operator' && clients.find(({ certFile }) => certFile === path)?.isGiven === true;
+  if (pairs.length > 0 && pairs.every(isOfShell))
+    return [step('Correct or unset ETCDCTL_CERT and ETCDCTL_KEY, which name that pair.')];
   const restart = facts.isRunning ? [] : restartSteps(facts);
   const reload = facts.isRunning && !facts.isStartDeferred ? '. A running etcd loads them by itself' : '';
   // A new peer pair lets etcd join and open its client port. It exits if the server pair is missing at that moment.

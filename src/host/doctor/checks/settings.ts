@@ -313,7 +313,7 @@ export const checkSettings: HostCheck = (facts) => {
           ...(isCurrent ? [step('Restart etcd, which still runs with that setting.')] : []),
           step('Check again', doctorCommand(facts)),
         ],
-    avoid: 'Do not touch the data: it is not the cause.',
+    avoid: 'Do not delete the data: that does not correct a setting.',
     isCurrent,
   };
 };

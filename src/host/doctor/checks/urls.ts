@@ -252,7 +252,13 @@ export const checkClientUrls: HostCheck = (facts) => {
   };
 };
 
-export const checkProbes: HostCheck = ({ host }) => {
+export const checkProbes: HostCheck = ({ host, own: { silentMetricsPort: silent } }) => {
+  if (silent && host.probeUrls?.some((url) => isServedBy(url, silent.url)))
+    return {
+      summary: 'the kubelet probes a URL that does not answer, so it may stop etcd',
+      proof: [`${silent.url}: ${silent.reason}`],
+      steps: [step('Check the firewall of this host.')],
+    };
   const listened = HEALTH_FLAGS.flatMap((flag) => settingList(host.settings, flag));
   const failing = (host.probeUrls ?? []).filter((url) => !listened.some((one) => isServedBy(url, one)));
   if (failing.length === 0) return undefined;
