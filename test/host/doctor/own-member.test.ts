@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { askOwn } from '../../../src/host/doctor/own-member.ts';
 import { accessOf } from '../../../src/host/doctor/peers.ts';
 import { findHost } from '../../../src/host/find.ts';
-import { pod } from '../../support/doctor-facts.ts';
+import { diagnoseCluster, pod } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
 const CLOSED = 'http://127.0.0.1:1';
@@ -28,4 +28,22 @@ test('asks the client port if the metrics port does not answer', async (t) => {
   const { client } = accessOf([], { timeoutMs: 60_000, signal: undefined });
   const own = await askOwn(host, { data: { wal: 'used' }, pairs: [], loaded: undefined }, client);
   assert.deepEqual([own.health?.isHealthy, own.silentMetricsPort?.url], [true, CLOSED]);
+});
+
+test('warns of a silent metrics port only if the kubelet probes it', async (t) => {
+  const found = findHost({ root: hostTree(t, pod('--name=a', `--listen-metrics-urls=${CLOSED}`)) });
+  const silentMetricsPort = {
+    url: CLOSED,
+    kind: 'silent',
+    reason: 'no answer',
+    isAboutCertificate: false,
+  } as const;
+  for (const probeUrls of [[], [CLOSED]]) {
+    const { warnings } = await diagnoseCluster(t, (peer) => peer, {
+      hasLeader: true,
+      host: { ...found, probeUrls },
+      own: { silentMetricsPort },
+    });
+    assert.equal(warnings.filter(({ id }) => id === 'probe-failing').length, probeUrls.length);
+  }
 });
