@@ -6,6 +6,7 @@ import { setMaxListeners } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { UsageError } from '../errors.ts';
+import { withoutBrokenBlocks } from '../format/tls/pem.ts';
 import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import { Channel, type ChannelOptions, CONNECT_TIMEOUT_MS, parseEndpoint } from './channel.ts';
@@ -250,7 +251,7 @@ function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: Connecti
 function read(path: string | undefined): string | undefined {
   if (path === undefined) return undefined;
   try {
-    return readFileSync(path, 'utf8');
+    return withoutBrokenBlocks(readFileSync(path));
   } catch (error) {
     throw ioError(error, { operation: 'open', path });
   }

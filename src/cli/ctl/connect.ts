@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { ioError } from '../../bytes/disk/io-error.ts';
 import type { Client, ClientOptions } from '../../client/client.ts';
 import { isInaccessible, ToolError } from '../../errors.ts';
+import { withoutBrokenBlocks } from '../../format/tls/pem.ts';
 import { type FlagValues, flagText } from '../flags.ts';
 import { writeError } from '../output.ts';
 import { CtlError, ctlErrorText } from './exit.ts';
@@ -70,7 +71,10 @@ async function checkKeyPair({ cert, key }: Settings): Promise<void> {
   if (cert === undefined || key === undefined) throw new CtlError('badArguments', `${pair} must both be set`);
   const { createSecureContext } = await import('node:tls');
   try {
-    createSecureContext({ cert: readFileSync(cert), key: readFileSync(key) });
+    createSecureContext({
+      cert: withoutBrokenBlocks(readFileSync(cert)),
+      key: withoutBrokenBlocks(readFileSync(key)),
+    });
   } catch (cause) {
     const { path } = cause as NodeJS.ErrnoException;
     const error = path === undefined ? (cause as Error) : ioError(cause, { operation: 'open', path });

@@ -15,3 +15,10 @@ test('reads blocks of any type with headers and CRLF, and ignores surrounding te
   );
   assert.deepEqual(pemBlocks(Buffer.alloc(100)), []);
 });
+
+test('skips a block that is cut off or is not base64', () => {
+  const [begin, end] = ['-----BEGIN CERTIFICATE-----\n', '-----END CERTIFICATE-----\n'];
+  const sound = `${begin}AA==\n${end}`;
+  for (const broken of [`${begin}BBBB\n`, `${begin}BBB\n${end}`, `${begin}B!BB\n${end}`])
+    assert.deepEqual(pemBlocks(Buffer.from(broken + sound + broken)), [{ type: 'CERTIFICATE', text: sound }]);
+});
