@@ -294,7 +294,7 @@ export function obstacleToReplacing(cluster: ClusterView | undefined): string | 
   const voters = cluster.members.filter(({ id, isLearner }) => id !== cluster.own?.id && !isLearner);
   for (const voter of voters) {
     const peer = cluster.peers.find(({ member }) => member!.id === voter.id);
-    if (!peer) return `${nameOfMember(voter)} has not answered`;
+    if (!peer) return `${nameOfMember(voter)} has not answered for this cluster`;
     if (!peer.metrics)
       return peer.hasRejectedClient
         ? `the client port of ${nameOfMember(voter)} rejects this host, and may need ETCDCTL_CERT and ETCDCTL_KEY`

@@ -153,3 +153,16 @@ test('replaces no member that its peers list and reject as removed', async (t) =
   });
   assert.deepEqual([causes[0]!.id, commandsOf(causes[0])], ['marked-removed', '']);
 });
+
+test('does not rebuild a cluster from a member that has no WAL yet', async (t) => {
+  const own = {
+    peer: { url: MEMBERS[0]!.peerUrls[0]!, members: MEMBERS },
+    metrics: { ...METRICS, id: 1n, hasLeader: false },
+  };
+  const { causes } = await diagnoseCluster(t, ({ url }) => ({ url }), {
+    hasLeader: false,
+    data: { wal: 'absent' },
+    own,
+  });
+  assert.match(JSON.stringify(causes), /has no keys, so do not restore/);
+});

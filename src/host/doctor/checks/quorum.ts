@@ -131,7 +131,11 @@ export const checkIsolation: HostCheck = (facts) => {
 
 /** Returns the conditional steps that make a new cluster from the data of the remaining members. */
 function rebuildSteps(facts: HostFacts): RemedyStep[] {
-  if (hasNeverHadKeys(facts))
+  const { wal, revision = 0, isDatabaseUnreadable } = facts.data;
+  // A wiped member that has just started has no WAL yet.
+  const isEmpty =
+    (wal === 'absent' || wal === 'unused') && !isDatabaseUnreadable && revision <= EMPTY_STORE_REVISION;
+  if (isEmpty || hasNeverHadKeys(facts))
     return [
       step(
         'This member has no keys, so do not restore from it. If no other host has the data either, follow docs/recovery/all-members-gone.md.',
@@ -144,7 +148,9 @@ function rebuildSteps(facts: HostFacts): RemedyStep[] {
   // Another survivor can have writes that this member lacks. `recover` fails until its copy is there.
   const survivors = withDistinctNames(
     facts,
-    remaining.filter(({ id }) => id !== ownIdOf(facts)),
+    remaining.filter(
+      ({ id, peerUrls }) => id !== ownIdOf(facts) && !peerUrls.some((url) => facts.ownUrls.includes(url)),
+    ),
   );
   const others = survivors.map(nameOfMember);
   const copies = others.map((name) => `copy-of-${name}`);
