@@ -76,7 +76,7 @@ export class Attempts {
             STATUS.deadlineExceeded,
             `${link.endpoint.name} received the request, but did not answer`,
           )
-        : (rejection?.error ?? this.#lastError);
+        : (rejection?.error ?? this.#lastError ?? this.#pool.pendingError());
     this.#over.abort(new RpcError(STATUS.deadlineExceeded, 'context deadline exceeded', cause));
   }
 

@@ -77,6 +77,11 @@ class Endpoint {
     return this.link?.channel.isClosed ? undefined : this.link;
   }
 
+  /** Whether a connection, a login or a probe waits for its answer. */
+  get isPending(): boolean {
+    return (this.#opening ?? this.#probing) !== undefined;
+  }
+
   /** Connects and logs in as far as necessary. Concurrent callers share the work. */
   async open(): Promise<Link> {
     return this.openLink ?? (this.#opening ??= this.#open().finally(() => (this.#opening = undefined)));
@@ -165,6 +170,14 @@ export class Pool {
 
   get size(): number {
     return this.#endpoints.length;
+  }
+
+  /** Returns an error that names the endpoints which are not ready yet, if there are any. */
+  pendingError(): UnsentError | undefined {
+    const texts = this.#endpoints.flatMap(({ name, isPending }) =>
+      isPending ? `${name} did not answer` : [],
+    );
+    return texts.length > 0 ? new UnsentError(texts.join('; ')) : undefined;
   }
 
   /** Signal that aborts when the pool is closed. */

@@ -354,3 +354,11 @@ test('retries a stream only before its first response', async (t) => {
   await assert.rejects(stream.next(), { message: NO_LEADER.message });
   assert.equal(member.calls.length, 2);
 });
+
+test('names a member that is still silent at the deadline', async (t) => {
+  const silent = await fakeMember(t, {});
+  silent.freeze();
+  await assert.rejects(clientOf(t, [silent]).call('Range', {}, { timeoutMs: 50 }), ({ cause }: Error) =>
+    /:\d+ did not answer$/.test(String(cause)),
+  );
+});
