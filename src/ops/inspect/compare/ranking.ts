@@ -111,7 +111,9 @@ function describePlace(member: ComparedMember, members: readonly ComparedMember[
   const furthest = members.map(placeOf).reduce((a, b) => (comparePlaces(b, a) > 0 ? b : a));
   const what = member.last ? 'its WAL' : 'its database';
   const at = placeText(place);
-  if (comparePlaces(place, furthest) === 0) return `${what} goes furthest, to ${at}`;
+  const isTied = members.some((other) => other !== member && comparePlaces(placeOf(other), place) === 0);
+  if (comparePlaces(place, furthest) === 0)
+    return isTied ? `${what} reaches ${at}` : `${what} goes furthest, to ${at}`;
   return `${what} ends at ${at}, but another member reaches ${placeText(furthest)}`;
 }
 
