@@ -69,6 +69,18 @@ export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun
   }
 }
 
+/** Drops the last run of a crash loop if it began after a time, and has not logged its end yet. */
+export function withoutPendingRun(runs: readonly LoggedRun[], sinceMs: number): LoggedRun[] {
+  const [previous, last] = runs.slice(-2);
+  const isPending =
+    previous?.isFatal &&
+    last &&
+    last.startedMs > sinceMs &&
+    !last.isFatal &&
+    last.stoppedAfterMs === undefined;
+  return runs.slice(0, isPending ? -1 : undefined);
+}
+
 /** Returns the existing files in `log-outputs`. */
 export const logFilesOf = (host: Host): string[] => logPathsOf(host).filter(isFile);
 

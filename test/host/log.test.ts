@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findHost } from '../../src/host/find.ts';
-import { readRuns } from '../../src/host/log.ts';
+import { readRuns, withoutPendingRun } from '../../src/host/log.ts';
 import { unit } from '../support/doctor-facts.ts';
 import { hostTree } from '../support/host-trees.ts';
 
@@ -56,4 +56,17 @@ test('keeps a request for a vote only until a leader is elected', async (t) => {
   };
   assert.deepEqual(await requestIn(sent), { memberId: 0x1dn, sentMs: 1000 });
   assert.equal(await requestIn(`${sent}raft.node: a elected leader a at term 4\n`), undefined);
+});
+
+test('drops a run of a crash loop only if it has begun during the check', () => {
+  const pending = {
+    startedMs: 9,
+    stoppedAfterMs: undefined,
+    lastError: undefined,
+    isFatal: false,
+    foreignRequestMs: 0,
+  };
+  const failed = { ...pending, startedMs: 1, isFatal: true };
+  assert.deepEqual(withoutPendingRun([failed, pending], 8), [failed]);
+  assert.deepEqual(withoutPendingRun([failed, pending], 10), [failed, pending]);
 });

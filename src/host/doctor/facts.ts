@@ -27,7 +27,7 @@ import type { RevisionHash } from '../../store/mvcc/hash.ts';
 import type { MinorVersion } from '../../store/versions.ts';
 import { type PairFile, readPairFiles, readSigningCa, type RevocationList } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
-import { type LoggedRun, readRuns } from '../log.ts';
+import { type LoggedRun, readRuns, withoutPendingRun } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import { movedUrlsOf, peerListenUrlsOf } from './listeners.ts';
@@ -187,7 +187,8 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
     if (!after.isPeerPortIdle) facts.machine!.isPeerPortIdle = false;
     // A change of segments leaves etcd without a next one for a moment.
     if (!after.lacksNextSegment) facts.machine!.lacksNextSegment = false;
-    if (haveSameProcesses(facts.machine!, after)) return facts;
+    const runs = withoutPendingRun(facts.runs, startMs);
+    if (haveSameProcesses(facts.machine!, after)) return facts.isRunning ? facts : { ...facts, runs };
     if (Date.now() < startMs + REPEAT_MS_MAX && !options.signal?.aborted) continue;
     const machine = {
       ...after,
@@ -197,7 +198,7 @@ export async function gatherFacts(host: Host, options: GatherOptions): Promise<H
       detached: [],
       replacedVolumes: [],
     };
-    return { ...facts, machine, isRunning: false, own: {} };
+    return { ...facts, machine, runs, isRunning: false, own: {} };
   }
 }
 
