@@ -348,6 +348,10 @@ export const checkFullDisk: HostCheck = (facts) => {
       holdsWal ? freeBytes + spareBytes < SEGMENT_SIZE + GROWTH_BYTES : freeBytes < GROWTH_BYTES,
     );
   if (!full) return undefined;
+  const least = humanizeBytes(
+    (facts.data.wal === 'absent' ? 2 : 1) * SEGMENT_SIZE + GROWTH_BYTES + awaitedBytes,
+  );
+  const ample = humanizeBytes(RESERVE_BYTES + (awaitedBytes || (facts.data.sizeBytes ?? 0)));
   const mount = `"$(df --output=target ${pathArgument(full.path)} | tail -1)"`;
   return {
     summary: 'the disk of etcd is full',
@@ -363,7 +367,7 @@ export const checkFullDisk: HostCheck = (facts) => {
         `du -xh${full.lacksInodes ? ' --inodes' : ''} -d 3 ${mount} | sort -h | tail`,
       ),
       step(
-        `${full.lacksInodes ? 'Remove files' : `Free at least ${humanizeBytes(RESERVE_BYTES + (awaitedBytes || (facts.data.sizeBytes ?? 0)))}`} outside of member/, such as logs or images, or enlarge the volume. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,
+        `${full.lacksInodes ? 'Remove files' : `Free at least ${least}, and if possible ${ample},`} outside of member/, such as logs or images, or enlarge the volume. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,
       ),
       ...resumeSteps(facts),
     ],
