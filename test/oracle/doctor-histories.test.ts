@@ -5,7 +5,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
-import { doctorOf, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
+import {
+  assertNoAlarm,
+  doctorOf,
+  examine,
+  printedOn,
+  runAsPrinted,
+  withConditionsMet,
+} from './doctor-runs.ts';
 import { type Node, Site } from './host-site.ts';
 import { wipe } from './host-faults.ts';
 import { freePorts } from './server.ts';
@@ -389,3 +396,28 @@ for (const isLeftOut of [true, false])
       await site.assertHealthy();
     },
   );
+
+test('does not blame a restored cluster for an old member that starts again', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
+  await restore(a, `a=${a.peerUrl}`, backupOf(site), BUMP);
+  a.configure({ 'initial-cluster': site.initialCluster });
+  await startAll(a);
+  const startOldMember = async (): Promise<void> => {
+    c.deleteLog();
+    c.start();
+    await c.untilLogged(/cluster ID mismatch/);
+    await assertNoAlarm(a, ['old-cluster']);
+  };
+  await startOldMember();
+  b.configure({ 'initial-cluster': site.initialCluster });
+  wipe(b);
+  const { text } = await examine(b);
+  assert.match(text, /intended restore, stop etcd on c/);
+  assert.doesNotMatch(text, /quorum-lost/);
+  await c.stop();
+  await runAsPrinted(b, withConditionsMet(await printedOn(b)));
+  await startOldMember();
+});

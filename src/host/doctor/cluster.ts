@@ -33,6 +33,10 @@ export const hasStarted = ({ clientUrls }: Member): boolean => clientUrls.length
 
 export const nameOfMember = ({ name, id }: Member): string => name || formatId(id);
 
+/** Returns the names of the members that have answered, as a phrase. */
+export const peerNamesOf = ({ peers }: Pick<ClusterView, 'peers'>): string =>
+  joinWithAnd(peers.map(({ member }) => nameOfMember(member!)));
+
 /**
  * Returns the other members with names that fit into an `initial-cluster` beside this member. A cluster allows equal
  * names, but etcd reads them there as one member.
@@ -533,5 +537,5 @@ export function namesWithoutClientPort(facts: HostFacts, { needsTrust = false } 
   const silent = (ownClusterOf(facts)?.peers ?? []).filter(
     ({ metrics }) => !metrics || (needsTrust && metrics.distrust),
   );
-  return joinWithAnd(silent.map(({ member }) => nameOfMember(member!)));
+  return peerNamesOf({ peers: silent });
 }

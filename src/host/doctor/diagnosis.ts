@@ -193,10 +193,12 @@ const CHECKS = [
   ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
   ['slow-disk', 'cause', machine.checkSlowDisk],
   ['killed', 'cause', data.checkKills],
+  ['old-cluster', 'warning', quorum.checkOldCluster, ...IDENTITY],
   [
     'new-cluster',
     'warning',
     membership.checkNewCluster,
+    'old-cluster',
     'data-detached',
     ...IDENTITY,
     ...DAMAGE,
@@ -276,8 +278,10 @@ export function diagnose(facts: HostFacts): Diagnosis {
 }
 
 /** Returns why this member could win an election with another history, once the fault is gone. */
-function reasonToKeepApart(facts: HostFacts, id: CauseId): string | undefined {
-  if (facts.data.wal !== 'used' || facts.own.metrics?.hasLeader || UNSAVED.includes(id) || isReplaced(id))
+function reasonToKeepApart(facts: HostFacts, id: CauseId, later: readonly Cause[]): string | undefined {
+  // A stop would lose that data.
+  const isUnsaved = [{ id }, ...later].some((one) => UNSAVED.includes(one.id));
+  if (facts.data.wal !== 'used' || facts.own.metrics?.hasLeader || isUnsaved || isReplaced(id))
     return undefined;
   const cluster = ownClusterOf(facts);
   if (cluster) return evidenceOfBeingAhead(facts, cluster);
@@ -289,23 +293,32 @@ function reasonToKeepApart(facts: HostFacts, id: CauseId): string | undefined {
     : undefined;
 }
 
-function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): RemedyStep[] {
-  const reason = reasonToKeepApart(facts, id);
-  const isHeld = reason !== undefined || later.some((one) => isReplaced(one.id));
-  const isStartDeferred = isHeld || later.some((one) => mayEndEtcd(one.id));
-  const hold =
-    reason && facts.isRunning ? stopSteps(facts) : isHeld || isStartUnsafe(facts) ? holdSteps(facts) : [];
+/** Returns the steps that stop etcd, and then the remedy of the first cause without a stop of its own. */
+function stepsAfterHold(facts: HostFacts, hold: RemedyStep[], isStartDeferred: boolean): RemedyStep[] {
   const { host } = facts;
   const held = hold.length > 0 && host.service ? { ...host, service: { ...host.service, stop: [] } } : host;
-  const { steps } = runChecks({ ...facts, host: held, isStartDeferred }).causes[0]!;
-  if (reason === undefined)
-    return [...hold, ...(isReplaced(id) || isHeld ? [] : reconnectionSteps(facts)), ...steps];
+  return [...hold, ...runChecks({ ...facts, host: held, isStartDeferred }).causes[0]!.steps];
+}
+
+function keepApartSteps(facts: HostFacts, reason: string): RemedyStep[] {
+  const steps = stepsAfterHold(facts, facts.isRunning ? stopSteps(facts) : holdSteps(facts), true);
   const checksAgain = steps.some(({ commands }) => commands.includes(doctorCommand(facts)));
   return [
     step(`Keep etcd stopped until its data is compared with that of the others: ${reason}.`),
-    ...hold,
     ...steps,
     ...(checksAgain ? [] : [remainingStep(facts)]),
+  ];
+}
+
+function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): RemedyStep[] {
+  const reason = reasonToKeepApart(facts, id, later);
+  if (reason !== undefined) return keepApartSteps(facts, reason);
+  if (later.some((one) => isReplaced(one.id))) return stepsAfterHold(facts, holdSteps(facts), true);
+  const hold = isStartUnsafe(facts) ? holdSteps(facts) : [];
+  const isStartDeferred = later.some((one) => mayEndEtcd(one.id));
+  return [
+    ...(isReplaced(id) ? [] : reconnectionSteps(facts)),
+    ...stepsAfterHold(facts, hold, isStartDeferred),
   ];
 }
 

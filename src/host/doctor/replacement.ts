@@ -24,6 +24,7 @@ import {
   ledVotersOf,
   mayBeFoundedEmpty,
   nameOfMember,
+  peerNamesOf,
   obstacleToReplacing,
   oldestVersionOf,
   ownNameOf,
@@ -55,6 +56,7 @@ import {
   underCondition,
   walParentSteps,
 } from './remedies.ts';
+import { findRivals } from './rivals.ts';
 import type { DiskSpace } from './storage.ts';
 
 const LACKING_KEYS = '"If the new member lacks keys" in docs/recovery/corrupt-member.md';
@@ -112,12 +114,27 @@ function keepText(facts: HostFacts, { peers }: ClusterView): string {
   return `Keeping its data instead loses ${loss}. For that, save a backup of the others, stop them, and follow docs/recovery/quorum-lost.md here.`;
 }
 
-/** Returns the steps that make this host a new member of the cluster, or that say why it must wait. A `doubt` makes them conditional. */
-export function replaceSteps(
-  facts: HostFacts,
-  cluster: ClusterView | undefined,
-  doubt?: string,
-): RemedyStep[] {
+/** Returns the steps for two clusters on the same hosts. A restore beside them would make a third one. */
+function rivalSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | undefined {
+  const peers = findRivals(facts, cluster);
+  if (peers.length === 0) return undefined;
+  const revision = Math.max(0, ...peers.map(({ metrics }) => metrics?.revision ?? 0));
+  const [others, old] = [{ peers }, cluster].map(peerNamesOf);
+  return [
+    step(
+      `Keep the files of this member. Another cluster runs on ${others}${revision > 0 ? `, at revision ${revision}` : ''}, beside that of ${old}, which reports no leader.`,
+    ),
+    step(
+      revision === EMPTY_STORE_REVISION
+        ? `Stop etcd on ${others}: that cluster has no keys.`
+        : `If the cluster of ${others} has the right data, as after an intended restore, stop etcd on ${old}. Otherwise stop it on ${others}.`,
+    ),
+    remainingStep(facts),
+  ];
+}
+
+/** Returns the steps for a state in which the fault may lie with other members. */
+function refusalSteps(facts: HostFacts, cluster: ClusterView | undefined): RemedyStep[] | undefined {
   if (hasMemberOnPorts(facts.machine))
     return [
       step('Keep this member in the cluster: the etcd on its ports may be this member, with other files.'),
@@ -130,6 +147,17 @@ export function replaceSteps(
         `Do not promote this learner. It has applied its entries correctly, so the others have keys from elsewhere. See ${LACKING_KEYS}.`,
       ),
     ];
+  return cluster && rivalSteps(facts, cluster);
+}
+
+/** Returns the steps that make this host a new member of the cluster, or that say why it must wait. A `doubt` makes them conditional. */
+export function replaceSteps(
+  facts: HostFacts,
+  cluster: ClusterView | undefined,
+  doubt?: string,
+): RemedyStep[] {
+  const refusal = refusalSteps(facts, cluster);
+  if (refusal) return refusal;
   const later = cluster && evidenceOfLaterWrites(facts, cluster);
   // The revision of a member that was restored without the others can be a mere bump.
   const mayBeBump =

@@ -1,6 +1,6 @@
 /** Checks of the identity of this member, against what its peers know. */
 import { join } from 'node:path';
-import { joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
+import { plural } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { clusterId, formatId, memberId } from '../../../format/ids.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
@@ -19,6 +19,7 @@ import {
   knownMembersOf,
   misplacedDataDirOf,
   nameOfMember,
+  peerNamesOf,
   obstacleToReplacing,
   ownClusterOf,
   ownIdOf,
@@ -48,14 +49,12 @@ import {
   underCondition,
 } from '../remedies.ts';
 import { promoteStep, replaceSteps } from '../replacement.ts';
+import { findOldMembers } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
 /** The kubelet starts a new manifest within this time. */
 const FIRST_START_MS_MAX = 10 * 60_000;
-
-const namesOf = ({ peers }: ClusterView): string =>
-  joinWithAnd(peers.map(({ member }) => nameOfMember(member!)));
 
 /** Returns the reason why the peers could not be compared with, or undefined if there are none. */
 function withoutPeers(facts: HostFacts): CheckResult {
@@ -82,6 +81,7 @@ export const checkClusterId: HostCheck = (facts) => {
   const other = clustersOf(facts).find((one) => !isOwn(one) && (one.own || (isWaiting && isAwaited(one))));
   const allies = clustersOf(facts).find(isOwn)?.peers.length ?? 0;
   if (id === undefined || !other || allies >= other.peers.length) return withoutPeers(facts);
+  if (findOldMembers(facts).includes(other.peers[0]!)) return undefined;
   // A cluster that waits for this member's first start may be the new, empty one.
   const isEmpty = isWaiting && ownRevisionOf(facts) <= EMPTY_STORE_REVISION;
   const isEstablished =
@@ -95,7 +95,7 @@ export const checkClusterId: HostCheck = (facts) => {
     summary: 'this member belongs to another cluster than its peers',
     proof: [
       `its WAL is of cluster ${formatId(id)}${facts.data.revision === undefined ? '' : `, at revision ${Math.max(1, facts.data.revision)}`}`,
-      `${namesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which ${other.own ? 'lists' : 'does not list'} ${other.own?.peerUrls[0] ?? facts.ownUrls[0]} as a member`,
+      `${peerNamesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which ${other.own ? 'lists' : 'does not list'} ${other.own?.peerUrls[0] ?? facts.ownUrls[0]} as a member`,
     ],
     steps:
       !isEstablished && !hasNeverHadKeys(facts)
@@ -312,7 +312,7 @@ export const checkRemoval: HostCheck = (facts) => {
     summary: 'this member was removed from its cluster',
     proof: [
       isUnlisted
-        ? `${namesOf(cluster!)} ${cluster!.peers.length > 1 ? 'have' : 'has'} recorded the removal of its id ${formatId(id)}`
+        ? `${peerNamesOf(cluster!)} ${cluster!.peers.length > 1 ? 'have' : 'has'} recorded the removal of its id ${formatId(id)}`
         : `its database lists its own id ${formatId(id)} as removed`,
     ],
     steps: replaceSteps(facts, cluster),
@@ -350,7 +350,7 @@ export const checkWipedData: HostCheck = (facts) => {
       : 'the data of this member is missing',
     proof: [
       `${hostWalDirOf(host)} has no ${data.wal === 'absent' ? 'WAL' : 'entry from a leader'}`,
-      `${namesOf(cluster)} ${cluster.peers.length > 1 ? 'know' : 'knows'} ${cluster.own!.peerUrls[0]} as the started member ${nameOfMember(cluster.own!)}`,
+      `${peerNamesOf(cluster)} ${cluster.peers.length > 1 ? 'know' : 'knows'} ${cluster.own!.peerUrls[0]} as the started member ${nameOfMember(cluster.own!)}`,
     ],
     steps: [
       step(
@@ -415,7 +415,7 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
     problems.push('initial-cluster-state is existing, but initial-cluster names no other member');
   if (!cluster) return problems;
   if (!cluster.own)
-    return [...problems, `the cluster of ${namesOf(cluster)} has no member with ${advertised}`];
+    return [...problems, `the cluster of ${peerNamesOf(cluster)} has no member with ${advertised}`];
   if (isNew)
     return initialClusterId(facts) === cluster.id && (!own || initialMemberId(facts) === cluster.own.id)
       ? problems

@@ -39,6 +39,7 @@ import {
   timestampOf,
   underCondition,
 } from '../remedies.ts';
+import { findOldMembers } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
@@ -268,7 +269,9 @@ export const checkSplit: HostCheck = (facts) => {
     others.every(({ name }) => !initialMembersOf(host.settings).has(name));
   const separate = [...peers, ...guessed]
     .filter(({ url, distrust }) => named.includes(url) || (hasOwnCa && distrust === undefined))
-    .filter(({ url }) => !urlsOf(members).includes(url))
+    .filter(
+      ({ url }) => !urlsOf(members).includes(url) && findOldMembers(facts).every((one) => one.url !== url),
+    )
     .filter(({ members: others }) =>
       others?.every((one) => !members.map(identityOf).includes(identityOf(one))),
     );
@@ -310,6 +313,26 @@ export const checkSplit: HostCheck = (facts) => {
         !separate.some(
           ({ url, members: others }) => named.includes(url) && others!.length >= members.length,
         )),
+  };
+};
+
+export const checkOldCluster: HostCheck = (facts) => {
+  const old = findOldMembers(facts);
+  if (old.length === 0) return undefined;
+  return {
+    summary: 'a former cluster of these hosts still runs, without a quorum',
+    proof: old.map(
+      ({ url, clusterId }) => `${url} is of cluster ${formatId(clusterId!)}, which lists a host of this one`,
+    ),
+    steps: [
+      step(
+        'If this cluster was restored to replace that one, stop etcd on all old hosts. Then run etcdkit doctor on each, for the commands to join.',
+      ),
+      step(
+        'Otherwise stop this cluster and its clients, and run etcdkit doctor on the old hosts. Only they may have the last writes.',
+      ),
+    ],
+    avoid: 'Do not start further old members meanwhile: with a quorum, they would take writes of their own.',
   };
 };
 

@@ -1,0 +1,54 @@
+/** Judges two clusters that claim the same hosts, as after a restore for a lost quorum. */
+import { settingText } from '../settings/launch.ts';
+import {
+  clustersOf,
+  type ClusterView,
+  knownMembersOf,
+  ledVotersOf,
+  ownRevisionOf,
+  quorumOf,
+} from './cluster.ts';
+import type { HostFacts } from './facts.ts';
+import { type Peer, urlsOf } from './peers.ts';
+
+/**
+ * Returns the running members of a cluster that this one has replaced. That cluster lists hosts of this one, cannot
+ * elect a leader, and shows no later data. A cluster that was founded empty replaces none.
+ */
+export function findOldMembers(facts: HostFacts): Peer[] {
+  const { own, data, host, peers, guessed } = facts;
+  const members = knownMembersOf(facts);
+  const isFounder = members.length === 1 || settingText(host.settings, 'initial-cluster-state') === 'new';
+  if (!own.health?.isHealthy || (data.isBootstrapped !== false && isFounder)) return [];
+  const taken = [...urlsOf(members), ...facts.ownUrls];
+  const answers = [...new Map<string, Peer>([...guessed, ...peers].map((one) => [one.url, one])).values()];
+  const isDown = (url: string): boolean =>
+    answers.some((one) => one.url === url && one.failure?.kind === 'silent');
+  return answers.filter(({ url, clusterId, members: listed = [] }) => {
+    if (
+      clusterId === data.clusterId ||
+      taken.includes(url) ||
+      !urlsOf(listed).some((one) => taken.includes(one))
+    )
+      return false;
+    const running = answers.filter((one) => one.clusterId === clusterId);
+    const mayVote = (at: string): boolean =>
+      running.some((one) => one.url === at) || !(taken.includes(at) || isDown(at));
+    return (
+      listed.filter(({ isLearner, peerUrls }) => !isLearner && peerUrls.some(mayVote)).length <
+        quorumOf(listed) &&
+      !running.some(
+        ({ metrics }) => metrics && (metrics.hasLeader || metrics.revision > ownRevisionOf(facts)),
+      )
+    );
+  });
+}
+
+/** Returns the members of other clusters that answer at the peer URLs of a cluster without a leader. */
+export function findRivals(facts: HostFacts, cluster: ClusterView): Peer[] {
+  if (ledVotersOf(cluster).length > 0) return [];
+  return clustersOf(facts)
+    .filter(({ id, hasOtherHistory }) => id !== cluster.id || hasOtherHistory !== cluster.hasOtherHistory)
+    .flatMap(({ peers }) => peers)
+    .filter(({ url }) => urlsOf(cluster.members).includes(url));
+}
