@@ -15,6 +15,7 @@ import type { HostFacts } from './facts.ts';
 import {
   doctorCommand,
   guardQuorum,
+  guardRevival,
   guardStop,
   holdSteps,
   isStartUnsafe,
@@ -269,7 +270,10 @@ export function diagnose(facts: HostFacts): Diagnosis {
   const diagnosis = runChecks(facts);
   const [first, ...later] = diagnosis.causes;
   if (!first) return diagnosis;
-  const steps = firstSteps(facts, first.id, later);
+  const remedy = firstSteps(facts, first.id, later);
+  // These remedies weigh the other cluster by themselves, or begin with an urgent backup.
+  const isGuarded = first.id === 'no-quorum' || isReplaced(first.id) || UNSAVED.includes(first.id);
+  const steps = isGuarded ? remedy : guardRevival(facts, remedy);
   return {
     ...diagnosis,
     causes: [{ ...first, steps }, ...later.map(postponed)],

@@ -131,12 +131,22 @@ export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[]
 export const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
-/** Returns the members whose hosts run another cluster, if a start of this member could bring its own back beside that. */
+/** Returns the members whose hosts run another cluster, if this member could bring its own back beside that. */
 function rivalsOf(facts: HostFacts): string[] {
-  const isLive = facts.isRunning || ownClusterOf(facts)?.peers.some(({ metrics }) => metrics?.hasLeader);
+  const isLive = [facts.own, ...(ownClusterOf(facts)?.peers ?? [])].some(({ metrics }) => metrics?.hasLeader);
   return isLive
     ? []
     : absenteesOf(facts).flatMap(({ hasAnswered, member }) => (hasAnswered ? nameOfMember(member) : []));
+}
+
+/** Makes the repair of a running member conditional if it could restore the quorum of a cluster that was replaced. */
+export function guardRevival(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
+  const rivals = joinWithAnd(rivalsOf(facts));
+  if (!rivals || !facts.isRunning) return steps;
+  return underCondition(
+    `Another cluster runs in the place of ${rivals}, and this repair can bring a second one back. If that cluster has the right data, stop etcd here, and check again. Otherwise stop that cluster, and only then go on.`,
+    steps,
+  );
 }
 
 /** Returns whether the next start would make a further cluster, or could drop or overwrite the other members of this one. */
