@@ -400,11 +400,7 @@ for (const isLeftOut of [true, false])
 test('does not blame a restored cluster for an old member that starts again', { skip }, async (t) => {
   const site = await Site.start(t, 'systemd', '3.6');
   const [a, b, c] = site.nodes;
-  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
-  await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
-  await restore(a, `a=${a.peerUrl}`, backupOf(site), BUMP);
-  a.configure({ 'initial-cluster': site.initialCluster });
-  await startAll(a);
+  await rescueFirstNode(site);
   const startOldMember = async (): Promise<void> => {
     c.deleteLog();
     c.start();
@@ -420,4 +416,43 @@ test('does not blame a restored cluster for an old member that starts again', { 
   await c.stop();
   await runAsPrinted(b, withConditionsMet(await printedOn(b)));
   await startOldMember();
+});
+
+/** Stops all members, and starts a restore of the first one alone. Its old data stays beside the new. */
+async function rescueFirstNode(site: Site): Promise<void> {
+  const [a] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
+  renameSync(join(a.dataDir, 'member'), a.path('/old'));
+  await restore(a, `a=${a.peerUrl}`, backupOf(site), BUMP);
+  renameSync(a.path('/old'), join(a.dataDir, 'member.old'));
+  await startAll(a);
+}
+
+test('repairs a running member of a replaced cluster only under a condition', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [, b, c] = site.nodes;
+  await rescueFirstNode(site);
+  await b.issue('peer', { from: -2, until: -1 });
+  for (const node of [b, c]) {
+    node.deleteLog();
+    node.start();
+    await node.untilLogged(/starting a new election/);
+  }
+  const printed = await printedOn(b);
+  assert.match(printed, /# kubeadm certs renew/);
+  assert.doesNotMatch(printed, UNCONDITIONAL_COMMAND);
+});
+
+test('names both sides if the old majority returns beside a restore that has grown', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b, c] = site.nodes;
+  await rescueFirstNode(site);
+  await succeeded(a.etcdctl('member', 'add', 'd', '--learner', '--peer-urls=https://127.0.0.1:1'));
+  await a.stop('SIGTERM');
+  await startAll(a, b, c);
+  assert.deepEqual((await examine(a)).causes, ['other-cluster']);
+  assert.deepEqual((await examine(b)).causes, ['split-cluster']);
+  for (const node of [b, c]) await node.stop('SIGTERM');
+  assert.match(await printedOn(b), /# etcdkit doctor .* --peer/);
 });

@@ -267,14 +267,11 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const serving = withLoadedPorts(host, local.loaded?.host);
   const ownPeer = mayRun ? askOwnPeerPort(serving, machine, access.peer) : undefined;
   const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
-  const namesNoPeer = initialMembersOf(host.settings).size === 1;
-  const { callerUrls = [], neighbourUrls = [] } = machine ?? {};
-  const guessedUrls = isAlone
-    ? [...formerUrls, ...callerUrls, ...(namesNoPeer ? neighbourUrls : [])]
-    : undefined;
+  const guessedUrls =
+    isAlone || mayRun ? [...formerUrls, ...guessUrls({ host, machine, storedUrls }, isAlone)] : [];
   const listenUrls = peerListenUrlsOf({ host, machine });
   const movedUrls = movedUrlsOf({ host, machine }, listenUrls);
-  const known = { host, data, ownUrls, movedUrls, listenUrls, storedUrls, guessedUrls, ownPeer };
+  const known = { host, data, ownUrls, movedUrls, listenUrls, storedUrls, guessedUrls, isAlone, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
   const [version, runs, own, answered, ledMembers, redirectedUrls] = await Promise.all([
@@ -310,6 +307,17 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     runs,
     wasStalled: delays.max / 1e6 > options.timeoutMs / 4,
   };
+}
+
+/** Returns the URLs at which the connections of this machine suggest unknown peers. */
+function guessUrls(
+  { host, machine, storedUrls }: Pick<HostFacts, 'host' | 'machine' | 'storedUrls'>,
+  isAlone: boolean,
+): string[] {
+  const { callerUrls = [], neighbourUrls = [] } = machine ?? {};
+  if (isAlone) return [...callerUrls, ...(initialMembersOf(host.settings).size === 1 ? neighbourUrls : [])];
+  const knownHosts = storedUrls.map((url) => URL.parse(url)?.hostname);
+  return callerUrls.filter((url) => !knownHosts.includes(URL.parse(url)?.hostname));
 }
 
 const readSummaryAt = (memberDir: string): MemberSummary =>

@@ -76,13 +76,15 @@ interface Known {
   /** The listen URLs at which the cluster may list this member, because its advertised URLs are out of date. */
   movedUrls: readonly string[];
   storedUrls: readonly string[];
-  /** URLs at which former peers may listen. Undefined if the data names peers. */
-  guessedUrls: readonly string[] | undefined;
+  /** URLs at which former peers may listen. */
+  guessedUrls: readonly string[];
+  /** Whether the data names no peers. */
+  isAlone: boolean;
   ownPeer: Promise<PeerAnswer> | undefined;
 }
 
 export async function askPeers(
-  { host, data, ownUrls, movedUrls, listenUrls, storedUrls, guessedUrls, ownPeer }: Known,
+  { host, data, ownUrls, movedUrls, listenUrls, storedUrls, guessedUrls, isAlone, ownPeer }: Known,
   access: Access,
   givenUrls: readonly string[],
 ): Promise<{ peers: Peer[]; registered: PeerAnswer[]; guessed: PeerAnswer[]; ownUrls: string[] }> {
@@ -115,16 +117,19 @@ export async function askPeers(
   const initial = host.settings.values.has('initial-cluster')
     ? [...initialMembersOf(host.settings).values()].flat()
     : ownUrls;
-  const seeds = [...storedUrls, ...(guessedUrls ? initial : []), ...givenUrls];
+  const seeds = [...storedUrls, ...(isAlone ? initial : []), ...givenUrls];
   const guessed: PeerAnswer[] = [];
   const askGuessed = async (url: string): Promise<unknown> => {
     const answer = addMovedUrls(await askPeer(dialUrlOf(url), access.peer));
     guessed.push(answer);
-    return guessedUrls && urlsOf(answer.members).some((one) => knownUrls.has(one)) && askListed(answer);
+    const mayBeRival = ownPeer !== undefined && answer.clusterId !== data.clusterId;
+    return (
+      (isAlone || mayBeRival) && urlsOf(answer.members).some((one) => knownUrls.has(one)) && askListed(answer)
+    );
   };
   await Promise.all([
     ...seeds.map((url) => ask(url).then(askListed)),
-    ...[...new Set(guessedUrls ?? initial)]
+    ...[...new Set([...initial, ...guessedUrls])]
       .filter((url) => !seeds.includes(url))
       .slice(0, GUESSES_MAX)
       .map(askGuessed),

@@ -3,6 +3,7 @@ import { settingText } from '../settings/launch.ts';
 import {
   clustersOf,
   type ClusterView,
+  hasStarted,
   knownMembersOf,
   ledVotersOf,
   ownRevisionOf,
@@ -26,7 +27,7 @@ export function findOldMembers(facts: HostFacts): Peer[] {
     answers.some((one) => one.url === url && one.failure?.kind === 'silent');
   return answers.filter(({ url, clusterId, members: listed = [] }) => {
     if (
-      clusterId === data.clusterId ||
+      clusterId === (own.peer?.clusterId ?? data.clusterId) ||
       taken.includes(url) ||
       !urlsOf(listed).some((one) => taken.includes(one))
     )
@@ -51,4 +52,19 @@ export function findRivals(facts: HostFacts, cluster: ClusterView): Peer[] {
     .filter(({ id, hasOtherHistory }) => id !== cluster.id || hasOtherHistory !== cluster.hasOtherHistory)
     .flatMap(({ peers }) => peers)
     .filter(({ url }) => urlsOf(cluster.members).includes(url));
+}
+
+/**
+ * Returns another cluster with a leader that may have writes which this one lacks. Either it lists a host of this one,
+ * or it runs in the place of a member at a higher revision. A member that has begun anew after a wipe does neither.
+ */
+export function findServingRival(facts: HostFacts): ClusterView | undefined {
+  const urls = urlsOf(knownMembersOf(facts).filter(hasStarted));
+  const claimsHost = ({ members, peers }: ClusterView): boolean =>
+    urlsOf(members).some((url) => urls.includes(url) && peers.every((one) => one.url !== url));
+  const isAhead = ({ url, metrics }: Peer): boolean =>
+    urls.includes(url) && metrics!.revision > ownRevisionOf(facts);
+  return clustersOf(facts)
+    .filter((one) => one.id !== (facts.own.peer?.clusterId ?? facts.data.clusterId) || one.hasOtherHistory)
+    .find((one) => ledVotersOf(one).some((peer) => claimsHost(one) || isAhead(peer)));
 }

@@ -66,7 +66,7 @@ function withoutPeers(facts: HostFacts): CheckResult {
 
 function stopUnlessIntended(facts: HostFacts): RemedyStep[] {
   const condition =
-    'Unless this member was meant to begin anew, stop it now. It misleads clients, and can make its peers exit.';
+    'Unless this member was restored on purpose or meant to begin anew, stop it now. It misleads clients, and can make its peers exit.';
   return facts.isRunning ? underCondition(condition, stopSteps(facts)) : [];
 }
 
@@ -110,7 +110,7 @@ export const checkClusterId: HostCheck = (facts) => {
             ...(mayBeIntended
               ? [
                   step(
-                    'If this member was restored to replace that cluster, skip the other steps. On each old host, stop etcd, rename member/, and run etcdkit doctor.',
+                    'If this member was restored to replace that cluster, skip the other steps. Stop etcd on all old hosts, and then run etcdkit doctor on each.',
                   ),
                 ]
               : []),
@@ -212,7 +212,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       avoid,
     };
   if (former) return former;
-  if (host.kind !== 'kubeadm' || !data.isBootstrapped) return undefined;
+  if (host.kind !== 'kubeadm' || !data.isBootstrapped || data.schema?.removedMembers.length) return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
     (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
   );

@@ -12,6 +12,7 @@ import {
   type Absentee,
   absenteesOf,
   clientDistrustOf,
+  type ClusterView,
   hasAnsweringLeader,
   hasNeverHadKeys,
   hasStarted,
@@ -19,6 +20,8 @@ import {
   nameOfMember,
   ownClusterOf,
   ownIdOf,
+  ownRevisionOf,
+  peerNamesOf,
   quorumOf,
   STALLS,
   withDistinctNames,
@@ -39,7 +42,7 @@ import {
   timestampOf,
   underCondition,
 } from '../remedies.ts';
-import { findOldMembers } from '../rivals.ts';
+import { findOldMembers, findServingRival } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
@@ -54,11 +57,10 @@ function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
 
 /** Returns the conditional steps after which `doctor` prints a join of the cluster at `url`. */
 const giveUpSteps = (facts: HostFacts, cluster: string, url: string): RemedyStep[] =>
-  underCondition(`Only if ${cluster} has the right data, give up that of this member, and join it.`, [
-    ...stopSteps(facts),
-    ...moveAsideSteps(facts),
-    remainingStep({ ...facts, givenUrls: [url] }),
-  ]);
+  underCondition(
+    `Only if ${cluster} has the right data, give up that of this member, and join it. It can lack writes of this one even at a higher revision, so compare them with etcdkit diff.`,
+    [...stopSteps(facts), ...moveAsideSteps(facts), remainingStep({ ...facts, givenUrls: [url] })],
+  );
 
 interface LostQuorum {
   voterCount: number;
@@ -253,10 +255,40 @@ export const checkQuorum: HostCheck = (facts) => {
 /** Separate restores give equal ids to all members, so only their names and client URLs tell them apart. */
 const identityOf = ({ id, name, clientUrls }: Member): string => [id, name, ...clientUrls].join(' ');
 
+const NO_MIXED_CLIENTS = 'Do not let clients use several of them: they do not share their writes.';
+
+const backupCommand = (facts: HostFacts): string =>
+  `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`;
+
+function servingRivalFault(facts: HostFacts, rival: ClusterView): CheckResult {
+  const revision = Math.max(...rival.peers.map(({ metrics }) => metrics?.revision ?? 0));
+  return {
+    summary: 'two clusters claim the same hosts, and both have a leader',
+    proof: [
+      `the cluster of this member is at revision ${ownRevisionOf(facts)}`,
+      `cluster ${formatId(rival.id)} runs on ${peerNamesOf(rival)}, at revision ${revision}`,
+    ],
+    steps: [
+      step(
+        'If both are intended, remove each shared host from the cluster that it has left, and skip the other steps.',
+      ),
+      step(
+        'Otherwise stop the clients, and save a backup of each cluster. For this one',
+        backupCommand(facts),
+      ),
+      step('Compare them with etcdkit diff. A restore can raise the revision without adding a write.'),
+      step('Stop all members of the wrong cluster. Then run etcdkit doctor on their hosts.'),
+    ],
+    avoid: NO_MIXED_CLIENTS,
+  };
+}
+
 export const checkSplit: HostCheck = (facts) => {
   const { host, own, peers, guessed, pairs, givenUrls } = facts;
   const members = knownMembersOf(facts);
   if (members.length === 0 || !own.metrics?.hasLeader) return undefined;
+  const rival = findServingRival(facts);
+  if (rival) return servingRivalFault(facts, rival);
   const initial = [...initialMembersOf(host.settings).values()].flat();
   const named = [...initial, ...givenUrls];
   // kubeadm creates a CA for each cluster.
@@ -300,13 +332,10 @@ export const checkSplit: HostCheck = (facts) => {
           ? 'If that is intended, name only the current members in initial-cluster, and skip the other steps.'
           : 'If that is intended, skip the other steps.',
       ),
-      step(
-        'Otherwise stop the clients, and save a backup on each host',
-        `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`,
-      ),
+      step('Otherwise stop the clients, and save a backup on each host', backupCommand(facts)),
       ...merge,
     ],
-    avoid: 'Do not let clients use several of them: they do not share their writes.',
+    avoid: NO_MIXED_CLIENTS,
     isWarning:
       separate.every(isReused) ||
       (!larger &&
