@@ -296,6 +296,8 @@ test('joins a stopped member to a restored one under a condition', { skip }, asy
   const printed = await printedOn(b);
   assert.doesNotMatch(printed, /^ +(?:mv|systemctl start)/m);
   await runAsPrinted(b, withConditionsMet(printed).replace(/^ +etcdkit doctor.*/m, ''));
+  // A reboot between the two remedies must found no cluster.
+  await b.failToStart(/member count is unequal/);
   await runAsPrinted(b, withConditionsMet(await printedOn(b)));
   await b.untilServing();
   assert.equal((await succeeded(b.etcdctl('get', 'from-a', '--print-value-only'))).stdout, '2\n');

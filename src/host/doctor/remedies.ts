@@ -321,6 +321,10 @@ export const timestampOf = ({ nowMs }: HostFacts): string =>
 export const suffixOf = (facts: HostFacts): string => `.old-${timestampOf(facts)}`;
 export const rescuedNameOf = (facts: HostFacts): string => `rescued-${timestampOf(facts)}.db`;
 
+/** Returns how to give up the data by hand. Without the setting, any start would then found a cluster. */
+export const giveUpText = ({ host }: HostFacts): string =>
+  `stop etcd, set ${isRancher(host) ? 'server to the URL of another server' : 'initial-cluster-state to existing'}, and only then rename ${dataDirOf(host)}/member`;
+
 /** Renames the data within its file system. etcd ignores other names in its data directory. */
 export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
   const { host, data } = facts;

@@ -3,10 +3,12 @@ import { dirname } from 'node:path';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { compareMinor, formatMinor } from '../../store/versions.ts';
 import { hostConnectionOf } from '../certificates.ts';
+import type { SettingChanges } from '../edit.ts';
 import { dataDirOf, isRancher } from '../host.ts';
 import type { ServeFlag } from '../settings/flags.ts';
 import { settingList } from '../settings/launch.ts';
@@ -42,6 +44,7 @@ import {
   conditionalStep,
   ctlCommand,
   doctorCommand,
+  giveUpText,
   isUnusedRestore,
   loginSteps,
   moveAsideSteps,
@@ -203,7 +206,7 @@ export function replaceSteps(
   const { own } = cluster!;
   if (own && !newPeerUrls(facts, own.peerUrls).some((url) => own.peerUrls.includes(url)))
     return underCondition(
-      `This removes the member at ${own.peerUrls.join(', ')}, which is not the peer URL of this host. Go on only if that member is gone for good. To add this host beside it, stop etcd, rename ${dataDirOf(facts.host)}/member, and check again.`,
+      `This removes the member at ${own.peerUrls.join(', ')}, which is not the peer URL of this host. Go on only if that member is gone for good. To add this host beside it, ${giveUpText(facts)}. Then check again.`,
       steps,
     );
   const [{ member, metrics }] = cluster!.peers as [Peer];
@@ -378,17 +381,17 @@ function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   ];
 }
 
-/** The settings change before the data moves. The first node of kubeadm would otherwise found a cluster at any start. */
-function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
-  if (!facts.host.service) return [step('Replace this member as in docs/recovery/corrupt-member.md.')];
-  if (facts.isWalParentClosed) return walParentSteps(facts);
+/**
+ * Returns the settings with which this member joins the others. They must change before the data moves: any start in
+ * between would otherwise found a cluster, or vote in the former one.
+ */
+function joinChange(
+  facts: HostFacts,
+  others: readonly Member[],
+  urls: readonly string[],
+): { text: string; changes: SettingChanges } {
   const { settings } = facts.host;
   const name = ownNameOf(facts);
-  const urls = newPeerUrls(facts, cluster.own?.peerUrls ?? facts.ownUrls);
-  const { own } = cluster;
-  const isWaiting =
-    own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
-  const others = cluster.members.filter((one) => one !== own);
   const listed = [
     ...withDistinctNames(facts, others).flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)),
     ...urls.map((url) => `${name}=${url}`),
@@ -402,7 +405,29 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   // etcd rejects a discovery together with initial-cluster.
   for (const flag of ['force-new-cluster', 'discovery', 'discovery-srv', 'discovery-endpoints'] as const)
     if (settings.values.has(flag)) changes.set(flag, undefined);
+  return { text: 'Make it join the cluster at its next start', changes };
+}
 
+/** Returns the conditional steps after which `doctor` prints a join of the cluster of a peer. `label` names that cluster. */
+export function giveUpSteps(facts: HostFacts, label: string, { url, members = [] }: Peer): RemedyStep[] {
+  const urls = newPeerUrls(facts, facts.ownUrls);
+  const others = members.filter(({ peerUrls }) => !peerUrls.some((one) => urls.includes(one)));
+  const asking = { ...facts, givenUrls: [url] };
+  return underCondition(
+    `Only if ${label} has the right data, give up that of this member, and join it. It can lack writes of this one even at a higher revision, so compare them with etcdkit diff.`,
+    changeSteps(asking, joinChange(facts, others, urls), [...moveAsideSteps(facts), remainingStep(asking)]),
+  );
+}
+
+function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
+  if (!facts.host.service) return [step('Replace this member as in docs/recovery/corrupt-member.md.')];
+  if (facts.isWalParentClosed) return walParentSteps(facts);
+  const name = ownNameOf(facts);
+  const urls = newPeerUrls(facts, cluster.own?.peerUrls ?? facts.ownUrls);
+  const { own } = cluster;
+  const isWaiting =
+    own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
+  const others = cluster.members.filter((one) => one !== own);
   const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   // By default, a cluster admits one learner at a time.
   const isLearner = own?.isLearner || (!isWaiting && others.every((one) => !one.isLearner));
@@ -423,7 +448,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
       : []),
     ...loginSteps(facts),
     ...handOverSteps(facts, cluster),
-    ...changeSteps(facts, { text: 'Make it join the cluster at its next start', changes }, [
+    ...changeSteps(facts, joinChange(facts, others, urls), [
       ...(register.length > 0
         ? [
             step(

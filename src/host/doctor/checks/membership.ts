@@ -36,6 +36,7 @@ import {
   askPeerStep,
   conditionalStep,
   doctorCommand,
+  giveUpText,
   remainingStep,
   isUnusedRestore,
   loginSteps,
@@ -103,7 +104,7 @@ export const checkClusterId: HostCheck = (facts) => {
             step(
               other.own
                 ? 'The other cluster is new. If all members are being restored, restore this one too. Otherwise stop the others: this member may have the only copy of the data.'
-                : `If all members are being restored, restore the others too. To join their cluster instead, stop etcd, rename ${dataDirOf(facts.host)}/member, and check again.`,
+                : `If all members are being restored, restore the others too. To join their cluster instead, ${giveUpText(facts)}. Then check again.`,
             ),
           ]
         : [
@@ -177,7 +178,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       ],
       steps: [
         step(
-          `If that host has the right data, stop etcd on all other hosts, and rename member/ in their data directories. Then run etcdkit doctor on each, first on that of ${nameOfMember(ahead.member!)}.`,
+          `If that host has the right data, do this on all other hosts: ${giveUpText(facts)}. Then run etcdkit doctor on each, first on that of ${nameOfMember(ahead.member!)}.`,
         ),
       ],
       avoid,
@@ -288,7 +289,7 @@ export const checkDuplicate: HostCheck = (facts) => {
       proof: [`${found.url} answers as that member, and is not a process of these settings`],
       steps: [
         step(
-          `To make this host a further member, stop its etcd, and move any data out of ${dataDirOf(facts.host)}. It needs its own name and URLs in ${settingsPlace(facts.host)}.`,
+          `To make this host a further member, ${giveUpText(facts)}. It needs its own name and URLs in ${settingsPlace(facts.host)}.`,
         ),
         remainingStep(facts),
       ],

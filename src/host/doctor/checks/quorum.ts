@@ -30,9 +30,7 @@ import type { HostFacts } from '../facts.ts';
 import { type Peer, urlsOf } from '../peers.ts';
 import {
   ctlCommand,
-  moveAsideSteps,
   recoverSteps,
-  remainingStep,
   type RemedyStep,
   rescuedNameOf,
   restartSteps,
@@ -42,6 +40,7 @@ import {
   timestampOf,
   underCondition,
 } from '../remedies.ts';
+import { giveUpSteps } from '../replacement.ts';
 import { findOldMembers, findServingRival } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
@@ -54,13 +53,6 @@ function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
   const names = others.map(({ member }) => member.name || member.peerUrls[0]!);
   return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${joinWithAnd(names)}.`;
 }
-
-/** Returns the conditional steps after which `doctor` prints a join of the cluster at `url`. */
-const giveUpSteps = (facts: HostFacts, cluster: string, url: string): RemedyStep[] =>
-  underCondition(
-    `Only if ${cluster} has the right data, give up that of this member, and join it. It can lack writes of this one even at a higher revision, so compare them with etcdkit diff.`,
-    [...stopSteps(facts), ...moveAsideSteps(facts), remainingStep({ ...facts, givenUrls: [url] })],
-  );
 
 interface LostQuorum {
   voterCount: number;
@@ -226,7 +218,8 @@ export const checkQuorum: HostCheck = (facts) => {
   const wasEnded =
     facts.runs.at(-1)?.hasTimedOut ||
     facts.runs.slice(-2).filter(({ stoppedAfterMs }) => stoppedAfterMs !== undefined).length === 2;
-  const rivalRevision = facts.peers.find(({ url }) => rival?.peerUrls.includes(url))?.metrics?.revision ?? 0;
+  const answer = facts.peers.find(({ url }) => rival?.peerUrls.includes(url));
+  const rivalRevision = answer?.metrics?.revision ?? 0;
   return {
     summary: `this member reaches no quorum: ${absent.length} of ${plural(voterCount, 'voter')} ${absent.length > 1 ? 'do' : 'does'} not take part`,
     proof: absent.map(({ text }) => text),
@@ -238,7 +231,7 @@ export const checkQuorum: HostCheck = (facts) => {
           ),
           ...(isRancher(facts.host) || rivalRevision <= EMPTY_STORE_REVISION
             ? []
-            : giveUpSteps(facts, `that cluster, at revision ${rivalRevision},`, rival.peerUrls[0]!)),
+            : giveUpSteps(facts, `that cluster, at revision ${rivalRevision},`, answer!)),
         ]
       : [
           step(
@@ -309,13 +302,14 @@ export const checkSplit: HostCheck = (facts) => {
     );
   if (separate.length === 0) return undefined;
   const larger = separate.find(({ members: others }) => others!.length > members.length);
-  const merge = larger
-    ? giveUpSteps(facts, 'the larger cluster', larger.url)
-    : [
-        step(
-          'Compare them with etcdkit diff. Restore all members from the right one, with --initial-cluster, as in docs/recovery/all-members-gone.md.',
-        ),
-      ];
+  const merge =
+    larger && !isRancher(host)
+      ? giveUpSteps(facts, 'the larger cluster', larger)
+      : [
+          step(
+            'Compare them with etcdkit diff. Restore all members from the right one, with --initial-cluster, as in docs/recovery/all-members-gone.md.',
+          ),
+        ];
   const namesIn = (list: readonly Member[]): string => joinWithAnd(list.map(nameOfMember));
   return {
     summary: 'the hosts of this cluster run as separate clusters',
