@@ -3,12 +3,16 @@
  * if etcd is down and nothing explains that, it verifies the files and runs the table again. It changes nothing.
  */
 import { setMaxListeners } from 'node:events';
+import { join } from 'node:path';
+import { openFile } from '../bytes/disk/source.ts';
 import { joinWithAnd } from '../bytes/text/humanize.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { verifyWal } from '../check/verify-wal.ts';
 import { verify } from '../check/verify.ts';
 import { ToolError, UsageError } from '../errors.ts';
+import { guessPageSize } from '../format/bolt/page-scan.ts';
+import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { formatId } from '../format/ids.ts';
 import {
   clusterToJoin,
@@ -62,6 +66,8 @@ import {
 import { settingText } from '../host/settings/launch.ts';
 import type { Context } from '../input/context.ts';
 import { openInput } from '../input/input.ts';
+import { memberDatabaseOf } from '../member/paths.ts';
+import { scanLastPosition } from '../state/last-position.ts';
 import type { RevisionHash } from '../store/mvcc/hash.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { formatMinor } from '../store/versions.ts';
@@ -160,11 +166,12 @@ async function gatherWithFiles(host: Host, options: GatherOptions, context: Cont
   if (isRunning || !hasData || (!isUnread && explainsExit(diagnose(facts)))) return facts;
   const checked = await verifyFiles(facts, context);
   const walCommitIndex = checked.facts.logCommit ?? (await readCommitIndex(facts, context));
+  const scannedRevision = checked.damageCount > 0 ? await scanRevision(facts, context) : undefined;
   // etcd can have started meanwhile. Its WAL may only be compared with answers that are later than the check.
   const isStale =
     machine && (peers.some(({ metrics }) => metrics) || (await readMachine(host))?.pid !== undefined);
   const current = isStale ? await gatherFacts(host, options) : facts;
-  return current.isRunning ? current : { ...current, verify: checked, walCommitIndex };
+  return current.isRunning ? current : { ...current, verify: checked, walCommitIndex, scannedRevision };
 }
 
 /** Returns whether a running member fails a read, a write or a hash, and no check shows why. */
@@ -377,6 +384,18 @@ function verifyFiles({ host }: HostFacts, { signal, progress }: Context): Promis
 /** Reads the WAL alone, because the full check ends at a database that it cannot open. */
 async function readCommitIndex({ host }: HostFacts, { signal }: Context): Promise<number | undefined> {
   return (await verifyWal(hostWalDirOf(host), { signal })).facts.logCommit;
+}
+
+/** Reads every page of the database, because damage can hide its last revisions from the tree. */
+async function scanRevision({ host }: HostFacts, { signal }: Context): Promise<number | undefined> {
+  try {
+    using source = openFile(memberDatabaseOf(join(dataDirOf(host), MEMBER_DIRECTORY)));
+    const file = { source, pageSize: guessPageSize(source), pacer: new Pacer({ signal }) };
+    return (await scanLastPosition(file)).revision;
+  } catch (error) {
+    if (error instanceof ToolError && error.code !== 'interrupted') return undefined;
+    throw error;
+  }
 }
 
 async function hashStored(

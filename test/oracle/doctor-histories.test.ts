@@ -1,6 +1,6 @@
 /** Makes the hosts of one cluster of real etcd serve two histories. `doctor` must say so, and must not choose between their writes. */
 import assert from 'node:assert/strict';
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
@@ -14,7 +14,7 @@ import {
   withConditionsMet,
 } from './doctor-runs.ts';
 import { type Node, Site } from './host-site.ts';
-import { wipe } from './host-faults.ts';
+import { databaseOf, wipe } from './host-faults.ts';
 import { freePorts } from './server.ts';
 import { etcdutl, succeeded } from './tools.ts';
 
@@ -458,3 +458,25 @@ test('names both sides if the old majority returns beside a restore that has gro
   for (const node of [b, c]) await node.stop('SIGTERM');
   assert.match(await printedOn(b), /# etcdkit doctor .* --peer/);
 });
+
+test(
+  'keeps a member whose unreadable database has a higher revision than the others',
+  { skip },
+  async (t) => {
+    const site = await Site.start(t, 'systemd', '3.6');
+    const [a, b, c] = site.nodes;
+    const later = join(site.folder, 'later.db');
+    await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+    await write(a, 5);
+    await succeeded(a.etcdctl('snapshot', 'save', later));
+    await Promise.all(site.nodes.map((node) => node.stop()));
+    for (const node of site.nodes) await restore(node, site.initialCluster, node === a ? later : undefined);
+    await startAll(a, b, c);
+    await a.stop('SIGTERM');
+    await b.untilServing();
+    writeFileSync(databaseOf(a), new Uint8Array(8192), { flag: 'r+' });
+    const { text } = await examine(a);
+    assert.match(text, /it is at revision \d+, and the others only/);
+    assert.doesNotMatch(text, /member remove/);
+  },
+);

@@ -459,7 +459,7 @@ export function signOfRestore(facts: HostFacts): string | undefined {
 export function evidenceOfLaterWrites(facts: HostFacts, cluster: ClusterView): string | undefined {
   if (hasNeverHadKeys(facts)) return undefined;
   const { data } = facts;
-  const revision = ownRevisionOf(facts);
+  const revision = Math.max(ownRevisionOf(facts), facts.scannedRevision ?? 0);
   const revisions = cluster.peers.flatMap(({ metrics }) => metrics?.revision ?? []);
   if (revisions.length > 0 && revision > Math.max(...revisions))
     return `it is at revision ${revision}, and the others only at ${Math.max(...revisions)}`;

@@ -163,6 +163,8 @@ export interface HostFacts {
   verify?: VerifyReport;
   /** The last committed entry in the WAL. It is read only with the full check. */
   walCommitIndex?: number | undefined;
+  /** The highest revision in any page of the database. It is read only if the full check finds damage. */
+  scannedRevision?: number | undefined;
 }
 
 export interface GatherOptions {
