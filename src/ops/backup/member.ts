@@ -1,4 +1,5 @@
 /** Chooses the members from which a backup may be taken. */
+import { ConnectionError } from '../../client/client-stream.ts';
 import type { Client } from '../../client/client.ts';
 import { usesTls } from '../../client/pool.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
@@ -110,6 +111,18 @@ export async function withMember<T extends object>(
   });
 }
 
+/** Returns the members of a cluster, or none if the request fails. */
+async function listMembers(
+  server: EndpointOptions,
+  known: HealthyMember,
+  signal: AbortSignal | undefined,
+): Promise<Array<{ id: bigint; clientUrls: string[]; isLearner: boolean }>> {
+  const list = await withMember(server, known, signal, (client) =>
+    client.call('MemberList', {}, { timeoutMs: ANSWER_TIMEOUT_MS }),
+  ).catch(failureOfMember);
+  return list instanceof ToolError ? [] : list.members;
+}
+
 /**
  * Returns the other healthy members of a cluster, at the URLs that they advertise. One member alone
  * cannot show that its data is wrong. These URLs were not asked for, so their failures are not reported.
@@ -119,18 +132,33 @@ async function probeOthers(
   known: HealthyMember,
   signal: AbortSignal | undefined,
 ): Promise<HealthyMember[]> {
-  const list = await withMember(server, known, signal, (client) =>
-    client.call('MemberList', {}, { timeoutMs: ANSWER_TIMEOUT_MS }),
-  ).catch(failureOfMember);
   // The password of a user must not leave TLS.
   const scheme = usesTls(known.endpoint, server) ? 'https://' : 'http://';
-  const urls = (list instanceof ToolError ? [] : list.members)
+  const urls = (await listMembers(server, known, signal))
     .filter(({ id }) => id !== known.memberId)
     .flatMap(({ clientUrls }) => clientUrls.filter((url) => url.startsWith(scheme)));
   const answers = await Promise.all(
     urls.map((endpoint) => probeMember({ ...server, endpoint }, [], signal).catch(failureOfMember)),
   );
   return answers.flatMap((one) => (one instanceof ToolError || one.clusterId !== known.clusterId ? [] : one));
+}
+
+/** Returns whether a voter is down, and the quorum needs all that remain. */
+async function isDegraded(
+  server: EndpointOptions,
+  members: HealthyMember[],
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  const voterCount = (await listMembers(server, members[0]!, signal)).filter((one) => !one.isLearner).length;
+  const isBare = (list: readonly HealthyMember[]): boolean => {
+    const { size } = new Set(list.map(({ memberId }) => memberId));
+    return size < voterCount && size - 1 <= voterCount / 2;
+  };
+  if (!isBare(members)) return false;
+  // Several endpoints need not name all members.
+  return (
+    !server.fallbacks?.length || isBare([...members, ...(await probeOthers(server, members[0]!, signal))])
+  );
 }
 
 /** The errors after which another member may succeed. */
@@ -187,10 +215,22 @@ export async function chooseMembers(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
     );
   if (new Set(members.map(({ memberId }) => memberId)).size <= 1) return { members, errors, unhealthy };
-  const { ranked, rivals, confirmed } = await rankByAgreement(server, members, signal);
+  const skipsHashes = await isDegraded(server, members, signal);
+  const { samples, dropped } = await sampleMembers(server, members, { skipsHashes, signal });
+  const { ranked, rivals, confirmed } = rankByAgreement(samples);
+  if (dropped)
+    errors.push(
+      new ToolError(
+        'backup.unhealthy',
+        `${dropped.endpoint} has dropped the request for its hash, so its database may be damaged`,
+      ),
+    );
   for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
-  const hint = 'compare all members: etcdkit ctl endpoint hashkv --cluster';
+  const hint =
+    skipsHashes || dropped
+      ? 'a member has failed, and a hash could end the quorum; run etcdkit doctor on each host'
+      : 'compare all members: etcdkit ctl endpoint hashkv --cluster';
   if (rivals.length === 0 && confirmed.length > 0) return { members: confirmed, errors, unhealthy };
   if (rivals.length === 0) {
     const unknown = `the hash of ${ranked[0]!.endpoint} could not be compared with that of another member, so nothing was pruned`;
@@ -228,14 +268,16 @@ function compareSamples(a: Sample, b: Sample): 'same' | 'different' | 'unknown' 
 }
 
 /**
- * Returns the members that most others confirm first. Drops one that differs from a majority, unless all do. `rivals` are
- * the remaining members that differ from the first, and `confirmed` those that have the hash of a majority.
+ * Asks for the revisions and the hashes. A hash reads every page, and etcd exits at a damaged one. So the members are asked
+ * one at a time, and none after one has `dropped` the request.
  */
-async function rankByAgreement(
+async function sampleMembers(
   server: EndpointOptions,
   members: HealthyMember[],
-  signal: AbortSignal | undefined,
-): Promise<Record<'ranked' | 'rivals' | 'confirmed', HealthyMember[]>> {
+  { skipsHashes, signal }: { skipsHashes: boolean; signal: AbortSignal | undefined },
+): Promise<{ samples: Sample[]; dropped: HealthyMember | undefined }> {
+  let dropped: HealthyMember | undefined;
+  const mayHash = (): boolean => !skipsHashes && !dropped;
   let commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
   const sampleOf = async (member: HealthyMember): Promise<Sample> => {
     const sample: Sample = { member, revision: undefined, hashed: undefined };
@@ -243,9 +285,17 @@ async function rankByAgreement(
       sample.revision = (
         await client.call('Range', { key: Uint8Array.of(0), countOnly: true })
       ).header?.revision;
+      if (!mayHash()) return sample;
+      const onFailure = (error: unknown): void => {
+        if (error instanceof ConnectionError) dropped = member;
+      };
       // For the revision of a compaction, etcd returns the hash from that time. Only 0, the latest, reads the keys again.
       const asked = sample.revision === Number(commonRevision) ? 0n : commonRevision;
-      const { hash, compactRevision, header } = await client.call('HashKV', { revision: asked });
+      const { hash, compactRevision, header } = await client.call(
+        'HashKV',
+        { revision: asked },
+        { onFailure, failsFast: true },
+      );
       sample.hashed = {
         hash,
         compactRevision,
@@ -255,11 +305,17 @@ async function rankByAgreement(
     }).catch(failureOfMember);
     return sample;
   };
+  const sampleAll = async (): Promise<Sample[]> => {
+    const all: Sample[] = [];
+    for (const member of members) all.push(await sampleOf(member));
+    return all;
+  };
+  let samples = await sampleAll();
   const endMs = performance.now() + ANSWER_TIMEOUT_MS;
-  let samples = await Promise.all(members.map(sampleOf));
   // A compaction can come between the hashes, or remove their revision.
   for (
     let count = 1;
+    mayHash() &&
     count < SAMPLES_MAX &&
     performance.now() < endMs &&
     samples.some((one) => compareSamples(one, samples[0]!) === 'unknown');
@@ -268,8 +324,18 @@ async function rankByAgreement(
     const revisions = samples.map(({ revision, member }) => revision ?? member.revision);
 
     commonRevision = BigInt(Math.min(...revisions));
-    samples = await Promise.all(members.map(sampleOf));
+    samples = await sampleAll();
   }
+  return { samples, dropped };
+}
+
+/**
+ * Returns the members that most others confirm first. Drops one that differs from a majority, unless all do. `rivals` are
+ * the remaining members that differ from the first, and `confirmed` those that have the hash of a majority.
+ */
+function rankByAgreement(
+  samples: readonly Sample[],
+): Record<'ranked' | 'rivals' | 'confirmed', HealthyMember[]> {
   const distinct = [...new Map(samples.map((one) => [one.member.memberId, one])).values()];
   const countOf = (own: Sample, wanted: 'same' | 'different'): number =>
     distinct.filter(
