@@ -218,7 +218,7 @@ async function fetchFromAny(
   { directory, warnings }: { directory: string; warnings: string[] },
   context: Context,
 ): Promise<Fetched> {
-  const { members, errors, unhealthy, dispute } = await chooseMembers(options, context.signal);
+  const { members, errors, unhealthy, dispute } = await chooseMembers(options, context);
   let damaged: Fetched | undefined;
   for (const [index, member] of members.entries()) {
     const { endpoint, alarms } = member;

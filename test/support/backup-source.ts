@@ -23,6 +23,10 @@ export interface BackupSource {
   isCorrupt: boolean;
   /** The other members in its member list. */
   others: BackupSource[];
+  /** Runs before its answer to HashKV. */
+  beforeHashing: () => void;
+  /** Name of its first key. */
+  firstKey: string;
   /** Runs after the state for a backup is fixed, and before it is sent. */
   beforeSending: () => Promise<unknown>;
 }
@@ -41,6 +45,8 @@ export async function startBackupSource(
     isDamaged: false,
     isCorrupt: false,
     others: [] as BackupSource[],
+    beforeHashing: () => {},
+    firstKey: 'a',
     beforeSending: async () => {},
     ...over,
   };
@@ -52,7 +58,7 @@ export async function startBackupSource(
   const { server, endpoint } = await startSnapshotServer(
     async (stream) => {
       const { revision, isDamaged } = source;
-      const records = [put(2, 'a'), put(3, 'b', { modRevision: isDamaged ? 4 : 3 })];
+      const records = [put(2, source.firstKey), put(3, 'b', { modRevision: isDamaged ? 4 : 3 })];
       for (let main = 4; main <= revision; main++) records.push(put(main, `k${main}`));
       const backup = sealed(
         buildDatabase({
@@ -72,8 +78,10 @@ export async function startBackupSource(
         }),
       '/etcdserverpb.Maintenance/Alarm': () =>
         alarmResponse.encode({ alarms: [{ memberId: 1n, alarm: ALARM_TYPE.corrupt }] }),
-      '/etcdserverpb.Maintenance/HashKV': () =>
-        hashKvResponse.encode({ hash: source.hash, compactRevision: source.compactRevision }),
+      '/etcdserverpb.Maintenance/HashKV': () => {
+        source.beforeHashing();
+        return hashKvResponse.encode({ hash: source.hash, compactRevision: source.compactRevision });
+      },
       '/etcdserverpb.Cluster/MemberList': () =>
         memberListResponse.encode({
           members: source.others.map((one) => ({ id: one.memberId, clientUrls: [one.endpoint] })),

@@ -2,10 +2,13 @@
 import { ConnectionError } from '../../client/client-stream.ts';
 import type { Client } from '../../client/client.ts';
 import { usesTls } from '../../client/pool.ts';
+import { isExpiry } from '../../client/retry.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, type ErrorCode, ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import type { Context } from '../../input/context.ts';
+import { hashCopy, type MemberHash } from './copy-hash.ts';
 
 /** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -27,7 +30,7 @@ export interface HealthyMember {
 }
 
 /** The state that a member reports of itself, with or without a leader. */
-export type MemberPosition = Pick<HealthyMember, 'endpoint' | 'clusterId' | 'revision'>;
+export type MemberPosition = Pick<HealthyMember, 'endpoint' | 'clusterId' | 'memberId' | 'revision'>;
 
 /**
  * Returns the facts of a voting member that has a leader and has applied all committed writes. An alarm is no
@@ -42,7 +45,7 @@ function probeMember(
   const options = { timeoutMs: ANSWER_TIMEOUT_MS };
   return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
     const { header: own, leader, isLearner, errors } = await client.call('Status', {}, options);
-    if (own) positions.push({ endpoint: server.endpoint, clusterId: own.clusterId, revision: own.revision });
+    if (own) positions.push({ ...own, endpoint: server.endpoint });
     if (leader === 0n || isLearner)
       throw new ToolError(
         'backup.unhealthy',
@@ -90,7 +93,7 @@ export async function reportsNoLeader(
  */
 export async function withMember<T extends object>(
   server: EndpointOptions,
-  { endpoint, clusterId, memberId }: HealthyMember,
+  { endpoint, clusterId, memberId }: MemberPosition,
   signal: AbortSignal | undefined,
   use: (client: Client) => Promise<T>,
 ): Promise<T> {
@@ -111,16 +114,16 @@ export async function withMember<T extends object>(
   });
 }
 
-/** Returns the members of a cluster, or none if the request fails. */
+/** Returns the members of a cluster, or undefined if the request fails. */
 async function listMembers(
   server: EndpointOptions,
-  known: HealthyMember,
+  known: MemberPosition,
   signal: AbortSignal | undefined,
-): Promise<Array<{ id: bigint; clientUrls: string[]; isLearner: boolean }>> {
+): Promise<Array<{ id: bigint; clientUrls: string[]; isLearner: boolean }> | undefined> {
   const list = await withMember(server, known, signal, (client) =>
     client.call('MemberList', {}, { timeoutMs: ANSWER_TIMEOUT_MS }),
   ).catch(failureOfMember);
-  return list instanceof ToolError ? [] : list.members;
+  return list instanceof ToolError ? undefined : list.members;
 }
 
 /**
@@ -129,12 +132,12 @@ async function listMembers(
  */
 async function probeOthers(
   server: EndpointOptions,
-  known: HealthyMember,
+  known: MemberPosition,
   signal: AbortSignal | undefined,
 ): Promise<HealthyMember[]> {
   // The password of a user must not leave TLS.
   const scheme = usesTls(known.endpoint, server) ? 'https://' : 'http://';
-  const urls = (await listMembers(server, known, signal))
+  const urls = ((await listMembers(server, known, signal)) ?? [])
     .filter(({ id }) => id !== known.memberId)
     .flatMap(({ clientUrls }) => clientUrls.filter((url) => url.startsWith(scheme)));
   const answers = await Promise.all(
@@ -143,21 +146,15 @@ async function probeOthers(
   return answers.flatMap((one) => (one instanceof ToolError || one.clusterId !== known.clusterId ? [] : one));
 }
 
-/** Returns whether a voter is down, and the quorum needs all that remain. */
-async function isDegraded(
+/** Returns whether the healthy members are known to be a quorum without any one of them. */
+async function hasSpareVoter(
   server: EndpointOptions,
   members: HealthyMember[],
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const voterCount = (await listMembers(server, members[0]!, signal)).filter((one) => !one.isLearner).length;
-  const isBare = (list: readonly HealthyMember[]): boolean => {
-    const { size } = new Set(list.map(({ memberId }) => memberId));
-    return size < voterCount && size - 1 <= voterCount / 2;
-  };
-  if (!isBare(members)) return false;
-  // Several endpoints need not name all members.
+  const voters = (await listMembers(server, members[0]!, signal))?.filter((one) => !one.isLearner);
   return (
-    !server.fallbacks?.length || isBare([...members, ...(await probeOthers(server, members[0]!, signal))])
+    voters !== undefined && new Set(members.map(({ memberId }) => memberId)).size - 1 > voters.length / 2
   );
 }
 
@@ -191,10 +188,8 @@ interface MemberChoice {
  * Asks all endpoints. A wiped member can start a cluster of its own, so only the cluster with the most members counts,
  * or else the one with more writes.
  */
-export async function chooseMembers(
-  server: EndpointOptions,
-  signal: AbortSignal | undefined,
-): Promise<MemberChoice> {
+export async function chooseMembers(server: EndpointOptions, context: Context): Promise<MemberChoice> {
+  const { signal } = context;
   const endpoints = [server.endpoint, ...(server.fallbacks ?? [])];
   const positions: MemberPosition[] = [];
   const answers = await Promise.all(
@@ -205,32 +200,29 @@ export async function chooseMembers(
   const healthy = answers.flatMap((answer) => (answer instanceof ToolError ? [] : answer));
   const errors = answers.filter((answer) => answer instanceof ToolError);
   const unhealthy = positions.filter(({ endpoint }) => healthy.every((one) => one.endpoint !== endpoint));
+  if (positions[0] && endpoints.length === 1)
+    healthy.push(...(await probeOthers(server, positions[0], signal)));
   const peersOf = (member: HealthyMember): HealthyMember[] =>
     healthy.filter((one) => one.clusterId === member.clusterId);
   const [best] = healthy.toSorted((a, b) => peersOf(b).length - peersOf(a).length || b.revision - a.revision);
-  if (best && endpoints.length === 1) healthy.push(...(await probeOthers(server, best, signal)));
   const members = best ? peersOf(best).sort((a, b) => Number(a.isCorrupt) - Number(b.isCorrupt)) : [];
   for (const { endpoint, clusterId } of healthy.filter((one) => !members.includes(one)))
     errors.push(
       new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
     );
   if (new Set(members.map(({ memberId }) => memberId)).size <= 1) return { members, errors, unhealthy };
-  const skipsHashes = await isDegraded(server, members, signal);
-  const { samples, dropped } = await sampleMembers(server, members, { skipsHashes, signal });
+  const { samples, dropped } = await sampleMembers(server, members, context);
   const { ranked, rivals, confirmed } = rankByAgreement(samples);
   if (dropped)
     errors.push(
       new ToolError(
         'backup.unhealthy',
-        `${dropped.endpoint} has dropped the request for its hash, so its database may be damaged`,
+        `${dropped.endpoint} has not answered the request for its hash, so its database may be damaged`,
       ),
     );
-  for (const { endpoint } of members.filter((one) => !ranked.includes(one)))
+  for (const { endpoint } of members.filter((one) => one !== dropped && !ranked.includes(one)))
     errors.push(new ToolError('backup.unhealthy', `${endpoint} has other data than most members`));
-  const hint =
-    skipsHashes || dropped
-      ? 'a member has failed, and a hash could end the quorum; run etcdkit doctor on each host'
-      : 'compare all members: etcdkit ctl endpoint hashkv --cluster';
+  const hint = 'run etcdkit doctor on the host of each member';
   if (rivals.length === 0 && confirmed.length > 0) return { members: confirmed, errors, unhealthy };
   if (rivals.length === 0) {
     const unknown = `the hash of ${ranked[0]!.endpoint} could not be compared with that of another member, so nothing was pruned`;
@@ -255,7 +247,7 @@ interface Sample {
   member: HealthyMember;
   /** Revision of a linearizable read, which cannot be below that of any probe. */
   revision: number | undefined;
-  hashed: { hash: number; compactRevision: bigint; revision: bigint } | undefined;
+  hashed: MemberHash | undefined;
 }
 
 /** Returns `unknown` if a request has failed, or a compaction has come between the hashes. */
@@ -269,15 +261,16 @@ function compareSamples(a: Sample, b: Sample): 'same' | 'different' | 'unknown' 
 
 /**
  * Asks for the revisions and the hashes. A hash reads every page, and etcd exits at a damaged one. So the members are asked
- * one at a time, and none after one has `dropped` the request.
+ * one at a time, and only while the quorum can spare one and none has `dropped` the request. Otherwise their backups are hashed.
  */
 async function sampleMembers(
   server: EndpointOptions,
   members: HealthyMember[],
-  { skipsHashes, signal }: { skipsHashes: boolean; signal: AbortSignal | undefined },
+  context: Context,
 ): Promise<{ samples: Sample[]; dropped: HealthyMember | undefined }> {
   let dropped: HealthyMember | undefined;
-  const mayHash = (): boolean => !skipsHashes && !dropped;
+  const { signal } = context;
+  const hasSpare = await hasSpareVoter(server, members, signal);
   let commonRevision = BigInt(Math.min(...members.map(({ revision }) => revision)));
   const sampleOf = async (member: HealthyMember): Promise<Sample> => {
     const sample: Sample = { member, revision: undefined, hashed: undefined };
@@ -285,17 +278,21 @@ async function sampleMembers(
       sample.revision = (
         await client.call('Range', { key: Uint8Array.of(0), countOnly: true })
       ).header?.revision;
-      if (!mayHash()) return sample;
       const onFailure = (error: unknown): void => {
-        if (error instanceof ConnectionError) dropped = member;
+        if (error instanceof ConnectionError || isExpiry(error)) dropped = member;
       };
       // For the revision of a compaction, etcd returns the hash from that time. Only 0, the latest, reads the keys again.
       const asked = sample.revision === Number(commonRevision) ? 0n : commonRevision;
-      const { hash, compactRevision, header } = await client.call(
-        'HashKV',
-        { revision: asked },
-        { onFailure, failsFast: true },
-      );
+      if (!hasSpare || dropped) {
+        sample.hashed = await hashCopy(client, asked, context);
+        return sample;
+      }
+      const { hash, compactRevision, header } = await client
+        .call('HashKV', { revision: asked }, { onFailure, failsFast: true })
+        .catch((error: unknown) => {
+          onFailure(error);
+          throw error;
+        });
       sample.hashed = {
         hash,
         compactRevision,
@@ -307,7 +304,12 @@ async function sampleMembers(
   };
   const sampleAll = async (): Promise<Sample[]> => {
     const all: Sample[] = [];
-    for (const member of members) all.push(await sampleOf(member));
+    for (const member of members) {
+      if (member === dropped) continue;
+      all.push(await sampleOf(member));
+      // Only hashes of one origin are comparable, because the versions of etcd differ in theirs.
+      if (member === dropped) return await sampleAll();
+    }
     return all;
   };
   let samples = await sampleAll();
@@ -315,14 +317,12 @@ async function sampleMembers(
   // A compaction can come between the hashes, or remove their revision.
   for (
     let count = 1;
-    mayHash() &&
     count < SAMPLES_MAX &&
     performance.now() < endMs &&
     samples.some((one) => compareSamples(one, samples[0]!) === 'unknown');
     count++
   ) {
     const revisions = samples.map(({ revision, member }) => revision ?? member.revision);
-
     commonRevision = BigInt(Math.min(...revisions));
     samples = await sampleAll();
   }
