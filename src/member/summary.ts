@@ -6,7 +6,7 @@ import { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import { SNAP_DIRECTORY } from '../format/datadir.ts';
 import { decodeMemberChange, type Member } from '../format/proto/member-json.ts';
-import { confChange, ENTRY_TYPE } from '../format/proto/raftpb.ts';
+import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../format/proto/raftpb.ts';
 import { type RequestName, requestName, requestOf } from '../format/proto/request.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, WalReader } from '../format/wal/reader.ts';
@@ -99,25 +99,40 @@ export async function withRaftMembers(
   return { ...summary, schema: { ...schema, members: [...members], removedMembers: [...removedMembers] } };
 }
 
+interface PastMember extends Member {
+  /** Whether the files have its removal. That entry need not be committed. */
+  isRemoved?: boolean;
+}
+
 /**
  * Returns the members in the raft snapshots and in the WAL, also former ones, some repeatedly. It reads the whole WAL, and
  * is meant for a member whose database is lost.
  */
-export function listPastMembers({ memberDir, walDir }: { memberDir: string; walDir: string }): Member[] {
+export function listPastMembers({ memberDir, walDir }: { memberDir: string; walDir: string }): PastMember[] {
   const members: Member[] = [];
-  const add = (member: Member): void => void members.push(member);
+  const removed: bigint[] = [];
   unlessDamaged(() => {
-    for (const { store } of readUsableSnaps(join(memberDir, SNAP_DIRECTORY), { warn() {} }).snaps)
-      store?.members.forEach(add);
+    for (const { store } of readUsableSnaps(join(memberDir, SNAP_DIRECTORY), { warn() {} }).snaps) {
+      members.push(...(store?.members ?? []));
+      removed.push(...(store?.removedMembers ?? []));
+    }
   });
   unlessDamaged(() => {
     for (const event of new WalReader(listSegments(walDir).segments, { findings() {} }).events())
       if (event.kind === 'entry' && event.type === ENTRY_TYPE.confChange)
-        unlessDamaged(() =>
-          add(decodeMemberChange(confChange.decode(event.data).context ?? new Uint8Array())),
-        );
+        unlessDamaged(() => {
+          const { type, nodeId, context } = confChange.decode(event.data);
+          if (type === CONF_CHANGE_TYPE.removeNode) removed.push(nodeId);
+          else members.push(decodeMemberChange(context ?? new Uint8Array()));
+        });
   });
-  return members;
+  return members.map((member) => ({ ...member, isRemoved: removed.includes(member.id) }));
+}
+
+/** Returns whether removals have left exactly one of the members. */
+export function hasShrunkToOne(members: readonly PastMember[]): boolean {
+  const left = members.filter(({ isRemoved }) => !isRemoved);
+  return left.length < members.length && new Set(left.map(({ id }) => id)).size === 1;
 }
 
 /**

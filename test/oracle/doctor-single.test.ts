@@ -1,6 +1,6 @@
 /** Faults of a cluster with one member, where no peer can show what is wrong. */
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { hostTree, podManifest } from '../support/host-trees.ts';
 import { fullOnly } from '../support/tier.ts';
@@ -167,4 +167,11 @@ test('recovers a member that waits for the vote of a removed one', { skip }, asy
   await a.untilServing();
   assert.match((await succeeded(a.etcdctl('get', 'key-19'))).stdout, /value-19/);
   await assertNoAlarm(a);
+});
+
+test('does not wait for removed members if the database is lost', { skip }, async (t) => {
+  const a = await startSingle(t, 'systemd', '3.6');
+  await a.stop();
+  writeFileSync(databaseOf(a), Buffer.alloc(8192), { flag: 'r+' });
+  assert.match(await printedOn(a), /# etcdkit recover/);
 });

@@ -16,6 +16,7 @@ import type { Member } from '../../format/proto/member-json.ts';
 import { findStrayEntry, memberDatabaseOf } from '../../member/paths.ts';
 import {
   hasMissedJoin,
+  hasShrunkToOne,
   listPastMembers,
   type MemberSummary,
   readMemberSummary,
@@ -127,6 +128,8 @@ export interface HostFacts {
   ownUrls: string[];
   /** The peer URLs of all members that the data names. */
   storedUrls: string[];
+  /** Whether the database is lost, and the other files have the removal of all members but one. */
+  isLastMember?: boolean;
   own: OwnAnswers;
   /** The answers at all other known peer URLs. */
   peers: Peer[];
@@ -301,6 +304,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     isRunning,
     ownUrls,
     storedUrls,
+    isLastMember: hasShrunkToOne(members),
     own: isRunning && (isIdentified || machine?.sharesNetwork !== false) ? answers : {},
     ...answered,
     hasMissedJoin: hasMissedJoin(paths, data, listed),

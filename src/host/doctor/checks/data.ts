@@ -72,7 +72,9 @@ function repairSteps(facts: HostFacts): RemedyStep[] {
   const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
   // The settings can still name former members.
   const seemsAlone =
-    facts.data.schema?.members.length === 1 || (facts.peers.length === 0 && facts.storedUrls.length > 0);
+    facts.data.schema?.members.length === 1 ||
+    facts.isLastMember ||
+    (facts.peers.length === 0 && facts.storedUrls.length > 0);
   if (!cluster && facts.machine && seemsAlone) return recoverAloneSteps(facts);
   if (cluster || facts.peers.length > 0) return replaceSteps(facts, cluster);
   return [askPeerStep(facts), step('If it has none, follow docs/recovery/no-valid-backup.md.')];
