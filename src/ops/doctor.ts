@@ -41,8 +41,8 @@ import {
 } from '../host/doctor/diagnosis.ts';
 import { gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
 import { readMachine } from '../host/doctor/machine.ts';
-import { accessOf, askHashes, type Peer } from '../host/doctor/peers.ts';
-import { askCurrentRevision, askMetrics, type HashPoint } from '../host/doctor/probes.ts';
+import { accessOf, askFurther, askHashes, type Peer } from '../host/doctor/peers.ts';
+import { askCurrentRevision, askMetrics, type HashPoint, type ProbeFailure } from '../host/doctor/probes.ts';
 import {
   askPeerStep,
   doctorCommand,
@@ -81,7 +81,7 @@ const HASHED_BYTES_MAX = 256 << 20;
 /** Speed of a hash on a slow disk, 10 MB/s. It extends the timeout of that request. */
 const HASHED_BYTES_PER_MS = 10_000;
 /** Number of further requests for the hashes, after a compaction has made them incomparable. */
-const HASH_RETRY_COUNT = 2;
+const HASH_RETRY_COUNT = 4;
 
 export interface DoctorOptions extends HostOptions {
   /** Deadline of each request to a member, in milliseconds. Defaults to 2 s. */
@@ -287,22 +287,40 @@ async function collectHashes(
     ...(typeof own === 'string' ? [{ id, url: own, access: { ...access, authorities: undefined } }] : []),
     ...peersToHash(facts, cluster).map(({ member, url }) => ({ id: member!.id, url, access })),
   ];
-  const ask = async (at: HashPoint, retryCount: number): Promise<Map<bigint, RevisionHash>> => {
-    const { hashes, hasFailed, droppedUrl } = await askHashes(sources, at);
-    facts.peers = facts.peers.map((peer) => (peer.url === droppedUrl ? { ...peer, stall: 'hash' } : peer));
-    const compactions = new Set([...hashes.values()].map(({ compactRevision }) => compactRevision));
-    const isOvertaken =
-      !hasFailed && known.length === 0 && (hashes.size < sources.length || compactions.size > 1);
-    const later =
-      isOvertaken && retryCount > 0 ? await askLaterPoint(facts, { cluster, point: at }, options) : undefined;
-    const retried = later && (await ask(later, retryCount - 1));
-    return retried && retried.size >= hashes.size ? retried : new Map([...known, ...hashes]);
-  };
-  const first = await ask(point, HASH_RETRY_COUNT);
-  // A compaction that is still running changes the hash of some versions.
-  return new Set([...first.values()].map(({ hash }) => hash)).size > 1
-    ? await ask(point, HASH_RETRY_COUNT)
-    : first;
+  let [at, best] = [point, new Map<bigint, RevisionHash>()];
+  for (let count = 0, hasDiffered = false; count <= HASH_RETRY_COUNT + Number(hasDiffered); count++) {
+    const { hashes: received, failure } = await askHashes(sources, at);
+    const hashes = new Map([...known, ...received]);
+    // A difference counts only if it is seen again.
+    if (hasDiffered || hashes.size >= best.size) best = hashes;
+    if (failure) {
+      await markIfStalled(facts, failure, options);
+      break;
+    }
+    const differIn = (field: keyof RevisionHash): boolean =>
+      new Set([...hashes.values()].map((one) => one[field])).size > 1;
+    const isOvertaken = known.length === 0 && (hashes.size < sources.length || differIn('compactRevision'));
+    const later = isOvertaken ? await askLaterPoint(facts, { cluster, point: at }, options) : undefined;
+    if (later) at = later;
+    // A compaction that is still running changes the hash of some versions.
+    else if (differIn('hash') && !hasDiffered) hasDiffered = true;
+    else break;
+  }
+  return best;
+}
+
+/** Marks a peer that has dropped the request for its hash. One that has let it time out is asked again, because it may only be slow. */
+async function markIfStalled(
+  facts: HostFacts,
+  { url, kind }: ProbeFailure & { url: string },
+  options: GatherOptions,
+): Promise<void> {
+  const peer = facts.peers.find((one) => one.url === url);
+  if (!peer) return;
+  const isStalled =
+    kind === 'rejected' ||
+    (!peer.stall && (await askFurther(peer, facts.data, accessOf(facts.pairs, options))).stall);
+  if (isStalled) facts.peers = facts.peers.map((one) => (one === peer ? { ...one, stall: 'hash' } : one));
 }
 
 /** Returns the current revision of the voters, if a compaction can have passed the point since they answered. */

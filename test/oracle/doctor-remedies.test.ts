@@ -257,7 +257,7 @@ test('keeps the quorum if two running peers have an unnoticed damaged page', { s
     const at = bytes.indexOf('value-7') & -4096;
     writeFileSync(path, bytes.fill(0, at, at + 4096), { flag: 'r+' });
   }
-  assert.match((await examine(a)).text, /has dropped the request for its hash/);
+  assert.match((await examine(a)).text, /has failed at the request for its hash/);
   await succeeded(a.etcdctl('put', 'still', 'served'));
   await examine(a);
   const writes = await Promise.all(

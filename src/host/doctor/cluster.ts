@@ -278,7 +278,7 @@ export const isHashUnsafe = (facts: HostFacts): boolean =>
 /** Describes a peer that has stalled. */
 export const STALLS = {
   read: 'has not served a read in time',
-  hash: 'has dropped the request for its hash, so its database may be damaged and it may hang now',
+  hash: 'has failed at the request for its hash, so its database may be damaged and it may hang now',
 } as const;
 
 /** Returns the version of the oldest other member that has reported one. The cluster takes it once this member is removed. */

@@ -21,6 +21,7 @@ import {
   type MemberMetrics,
   type PeerAnswer,
   type ProbeAccess,
+  type ProbeFailure,
 } from './probes.ts';
 
 /** Limit on the guessed URLs that are asked. */
@@ -183,7 +184,8 @@ async function askIdentity(
   return { ...answer, isOtherMember: (await askRelation(answer, id!, access)) === 'peer' };
 }
 
-async function askFurther(
+/** Asks the client port of a member that has answered on its peer port. */
+export async function askFurther(
   answer: PeerAnswer,
   { clusterId, memberId, schema }: MemberSummary,
   access: Access,
@@ -233,17 +235,16 @@ interface HashSource {
 
 /**
  * Asks for the hashes. A damaged page makes a member drop the request and stall. So they are asked one at a time, and none
- * after the first that does not answer. `droppedUrl` is the URL of that one, unless it was only too slow.
+ * after the first that does not answer. `failure` describes that one.
  */
 export async function askHashes(
   members: readonly HashSource[],
   point: HashPoint,
-): Promise<{ hashes: Map<bigint, RevisionHash>; hasFailed?: true; droppedUrl?: string }> {
+): Promise<{ hashes: Map<bigint, RevisionHash>; failure?: ProbeFailure & { url: string } }> {
   const hashes = new Map<bigint, RevisionHash>();
   for (const { id, url, access } of members) {
     const answer = await askHash(url, point, access);
-    if (answer && 'kind' in answer)
-      return { hashes, hasFailed: true, ...(answer.kind === 'rejected' && { droppedUrl: url }) };
+    if (answer && 'kind' in answer) return { hashes, failure: { ...answer, url } };
     if (answer) hashes.set(id, answer);
   }
   return { hashes };

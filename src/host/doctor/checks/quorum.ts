@@ -343,7 +343,7 @@ export const checkOldCluster: HostCheck = (facts) => {
   const old = findOldMembers(facts);
   if (old.length === 0) return undefined;
   return {
-    summary: 'a former cluster of these hosts still runs, without a quorum',
+    summary: 'a former cluster of these hosts still runs, and fewer than a quorum answer',
     proof: old.map(
       ({ url, clusterId }) => `${url} is of cluster ${formatId(clusterId!)}, which lists a host of this one`,
     ),
