@@ -241,9 +241,9 @@ async function fetchFromAny(
   throw new ToolError(code, message, { ...(hint && { hint }), cause: errors[0] });
 }
 
-/** Returns the error for a backup that lacks revisions which another member had before the backup was taken. */
+/** Returns the error for a backup that lacks revisions which another member had before. A wipe can have changed the cluster id. */
 function disputeByRevision(fetched: Fetched, others: readonly MemberPosition[]): ToolError | undefined {
-  const ahead = others.find((one) => one.clusterId === fetched.clusterId && one.revision > fetched.revision);
+  const ahead = others.find((one) => one.revision > fetched.revision);
   if (!ahead) return undefined;
   const fact = `${ahead.endpoint} has revision ${ahead.revision}, but the backup of ${fetched.endpoint} only ${fetched.revision}`;
   return new CorruptError('backup.regressed', `${fact}: it may have lost its data, so nothing was pruned`, {

@@ -198,14 +198,18 @@ test('passes over a member without a leader, and one with a damaged database', a
   await assert.rejects(run(first!, scratch(t)), { code: 'backup.unhealthy' });
 });
 
-test('disputes a backup that is behind a member without a leader', async (t) => {
-  const [wiped, ahead] = await Promise.all(
-    [{ revision: 3 }, { revision: 9, leader: 0n }].map((over) => startBackupSource(t, over)),
-  );
-  const { path, failure } = await run(wiped!, scratch(t), { fallbacks: [ahead!.endpoint] });
-  assert.match(path, /\.disputed$/);
-  assert.match(failure!.message, /has revision 9, but the backup of .* only 3/);
-});
+for (const clusterId of [7n, 8n])
+  test(`disputes a backup of cluster ${clusterId} that is behind a member without a leader`, async (t) => {
+    const [wiped, ahead] = await Promise.all(
+      [
+        { revision: 3, clusterId },
+        { revision: 9, leader: 0n },
+      ].map((over) => startBackupSource(t, over)),
+    );
+    const { path, failure } = await run(wiped!, scratch(t), { fallbacks: [ahead!.endpoint] });
+    assert.match(path, /\.disputed$/);
+    assert.match(failure!.message, /has revision 9, but the backup of .* only 3/);
+  });
 
 test('takes the member that the alarm CORRUPT names last', async (t) => {
   const [corrupt, other] = await Promise.all(
