@@ -13,7 +13,7 @@ import {
   runAsPrinted,
   withConditionsMet,
 } from './doctor-runs.ts';
-import { databaseOf, overwrite } from './host-faults.ts';
+import { databaseOf, overwrite, wipe } from './host-faults.ts';
 import { type Layout, type Node, Site } from './host-site.ts';
 import { freePorts } from './server.ts';
 import { runTool, succeeded } from './tools.ts';
@@ -175,3 +175,17 @@ test('does not wait for removed members if the database is lost', { skip }, asyn
   writeFileSync(databaseOf(a), Buffer.alloc(8192), { flag: 'r+' });
   assert.match(await printedOn(a), /# etcdkit recover/);
 });
+
+for (const layout of ['kubeadm', 'systemd'] as const)
+  test(`does not start a wiped first node of ${layout} again after its stop`, { skip }, async (t) => {
+    const [a] = (await Site.start(t, layout, '3.6')).nodes;
+    await a.restartAfter(() => {
+      a.configure({ 'initial-cluster': `${a.name}=${a.peerUrl}`, 'initial-cluster-state': 'new' });
+      wipe(a);
+    });
+    await a.stop();
+    a.deleteLog();
+    const printed = await printedOn(a);
+    assert.match(printed.replaceAll(/\s+/g, ' '), /only if it is meant to be alone: # /);
+    assert.doesNotMatch(printed, /^ +(systemctl start|mv .*manifests\/etcd.yaml$)/m);
+  });

@@ -12,9 +12,10 @@ import { memberDatabaseOf } from '../../member/paths.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
 import { dataDirOf, type Host, hostWalDirOf, isRancher, settingPath } from '../host.ts';
-import { isSwitchedOn, settingText } from '../settings/launch.ts';
+import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
 import {
   absenteesOf,
+  clustersOf,
   endpointsOfOthers,
   findNeededStalls,
   hasBareQuorum,
@@ -57,8 +58,21 @@ function hostFlags(host: Host): string {
     : root;
 }
 
-export const doctorCommand = ({ host, givenUrls }: HostFacts): string =>
-  `etcdkit doctor${hostFlags(host)}${givenUrls.map((url) => ` --peer ${argument(url)}`).join('')}`;
+/** Returns a peer that neither the data nor the settings name. Its calls reveal it only while etcd runs. */
+function discoveredUrlsOf(facts: HostFacts): string[] {
+  const named = [facts.storedUrls, ...initialMembersOf(facts.host.settings).values()].flat();
+  const urls =
+    clustersOf(facts)
+      .find(({ own }) => own)
+      ?.peers.map(({ url }) => url) ?? [];
+  return urls.some((url) => named.includes(url)) ? [] : urls.slice(0, 1);
+}
+
+/** Returns the command that checks this host again, and finds the same peers. */
+export function doctorCommand(facts: HostFacts): string {
+  const urls = facts.givenUrls.length > 0 ? facts.givenUrls : discoveredUrlsOf(facts);
+  return `etcdkit doctor${hostFlags(facts.host)}${urls.map((url) => ` --peer ${argument(url)}`).join('')}`;
+}
 
 export const remainingStep = (facts: HostFacts): RemedyStep =>
   step('Show the remaining steps', doctorCommand(facts));
@@ -67,7 +81,7 @@ export const remainingStep = (facts: HostFacts): RemedyStep =>
 const askPeerText = (facts: HostFacts): string =>
   facts.host.root.isForeign
     ? 'run etcdkit doctor on the host of one'
-    : `run ${doctorCommand({ ...facts, givenUrls: [] })} --peer with the peer URL of one that runs`;
+    : `run etcdkit doctor${hostFlags(facts.host)} --peer with the peer URL of one that runs`;
 
 export const askPeerStep = (facts: HostFacts): RemedyStep =>
   step(`If this member has or had peers, ${askPeerText(facts)}.`);
@@ -150,14 +164,27 @@ export function guardRevival(facts: HostFacts, steps: RemedyStep[]): RemedyStep[
 }
 
 /** Returns whether the next start would make a further cluster, or could drop or overwrite the other members of this one. */
-export function isStartUnsafe(facts: HostFacts): boolean {
-  return (
-    wouldBeginEmpty(facts) ||
-    isUnusedRestore(facts) ||
-    isForced(facts.host) ||
-    rivalsOf(facts).length > 0 ||
-    (!facts.isRunning && signOfRestore(facts) !== undefined)
-  );
+export const isStartUnsafe = (facts: HostFacts): boolean =>
+  isForced(facts.host) || startConditionOf(facts) !== undefined;
+
+/** Returns the condition of a safe start, if the facts cannot prove it. */
+function startConditionOf(facts: HostFacts): string | undefined {
+  const { host, data, isRunning } = facts;
+  const rivals = joinWithAnd(rivalsOf(facts));
+  if (wouldBeginEmpty(facts) || (data.wal === 'absent' && (rivals || isForced(host))))
+    return `Do not start etcd yet: ${dataDirOf(host)} has no WAL${data.wal === 'absent' ? '' : ' entry from a leader'}, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
+  if (isUnusedRestore(facts)) return restoreConditionOf(facts);
+  if (rivals)
+    return `Another cluster runs in the place of ${rivals}. Start etcd only if the data of this member is right, and after you have stopped that cluster`;
+  if (isRunning) return undefined;
+  const sign = signOfRestore(facts);
+  if (sign !== undefined)
+    return `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`;
+  // A single member needs no vote, and a wipe or a restore erases its peers. The default peer port admits no other host.
+  const isAlone = data.wal !== 'absent' && data.schema?.members.length === 1;
+  return isAlone && host.settings.values.has('listen-peer-urls')
+    ? `Its data lists no other member, so it would serve alone. If it had peers, ${askPeerText(facts)}. Start etcd only if it is meant to be alone`
+    : undefined;
 }
 
 /** A failed first start leaves a WAL with the founding members. The next start uses those, whatever the settings are. */
@@ -201,29 +228,14 @@ export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
 
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
-  if (!isStartUnsafe(facts)) return [plainStartStep(facts)];
   const hasData = facts.data.wal !== 'absent' && !wouldBeginEmpty(facts);
   if (hasData && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
-  const rivals = joinWithAnd(rivalsOf(facts));
-  if (rivals && !isUnusedRestore(facts) && hasData)
-    return [
-      conditionalStep(
-        `Another cluster runs in the place of ${rivals}. Start etcd only if the data of this member is right, and after you have stopped that cluster`,
-        ...(facts.host.service?.start ?? []),
-      ),
-    ];
-  const sign = signOfRestore(facts);
-  if (sign !== undefined)
-    return [
-      conditionalStep(
-        `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`,
-        ...(facts.host.service?.start ?? []),
-      ),
-    ];
-  const text = hasData
-    ? restoreConditionOf(facts)
-    : `Do not start etcd yet: ${dataDirOf(facts.host)} has no WAL${facts.data.wal === 'absent' ? '' : ' entry from a leader'}, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
-  return [conditionalStep(text, ...(facts.host.service?.start ?? []))];
+  const condition = startConditionOf(facts);
+  return [
+    condition === undefined
+      ? plainStartStep(facts)
+      : conditionalStep(condition, ...(facts.host.service?.start ?? [])),
+  ];
 }
 
 /** Makes the steps conditional from the one that can end etcd. The kubelet may run any of several manifests. */

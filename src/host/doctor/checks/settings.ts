@@ -24,16 +24,15 @@ import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
   changeSteps,
-  conditionalStep,
   ctlCommand,
   doctorCommand,
   isForced,
-  isStartUnsafe,
   loginSteps,
   settingsPlace,
   startSteps,
   step,
   timestampOf,
+  underCondition,
 } from '../remedies.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { startObstacleOf } from './data.ts';
@@ -119,23 +118,22 @@ export const checkMovedManifest: HostCheck = (facts) => {
   // Peers bring old data up to date or reject it. A single member would serve it.
   const isUnconfirmed = facts.runs.length === 0 && !hasPeers(facts);
   const doubt = evidenceOfOldCopy(facts) ?? (isUnconfirmed ? 'no log shows that it has run last' : undefined);
+  const start = [
+    ...startSteps(facts),
+    ...(facts.data.wal === 'absent'
+      ? [step('Run etcdkit doctor again once it runs: a new member may need a promotion.')]
+      : []),
+  ];
   return {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',
     proof: ['the kubelet has no manifest of etcd', `${source} is one`],
     steps:
-      doubt === undefined || isStartUnsafe(facts)
-        ? [
-            ...startSteps(facts),
-            ...(facts.data.wal === 'absent'
-              ? [step('Run etcdkit doctor again once it runs: a new member may need a promotion.')]
-              : []),
-          ]
-        : [
-            conditionalStep(
-              `It may be an old copy: ${doubt}. Start it only if its version and its data directory, ${dataDirOf(facts.host)}, are the current ones`,
-              ...facts.host.service!.start,
-            ),
-          ],
+      doubt === undefined
+        ? start
+        : underCondition(
+            `It may be an old copy: ${doubt}. Go on only if its version and its data directory, ${dataDirOf(facts.host)}, are the current ones.`,
+            start,
+          ),
     avoid: 'Do not start it while the other members are being restored.',
   };
 };
