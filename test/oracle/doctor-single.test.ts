@@ -178,7 +178,8 @@ test('does not wait for removed members if the database is lost', { skip }, asyn
 
 for (const layout of ['kubeadm', 'systemd'] as const)
   test(`does not start a wiped first node of ${layout} again after its stop`, { skip }, async (t) => {
-    const [a] = (await Site.start(t, layout, '3.6')).nodes;
+    const site = await Site.start(t, layout, '3.6');
+    const [a, b] = site.nodes;
     await a.restartAfter(() => {
       a.configure({ 'initial-cluster': `${a.name}=${a.peerUrl}`, 'initial-cluster-state': 'new' });
       wipe(a);
@@ -188,4 +189,11 @@ for (const layout of ['kubeadm', 'systemd'] as const)
     const printed = await printedOn(a);
     assert.match(printed.replaceAll(/\s+/g, ' '), /only if it is meant to be alone: # /);
     assert.doesNotMatch(printed, /^ +(systemctl start|mv .*manifests\/etcd.yaml$)/m);
+
+    // The replacement is interrupted while the cluster does not list this host.
+    await b.untilServing();
+    const { stdout } = await a.shell(`${doctorOf(a)} --peer ${b.peerUrl}`);
+    await runAsPrinted(a, stdout.slice(0, stdout.search(/^.* member add /m)));
+    await runAsPrinted(a, await printedOn(a));
+    await site.assertHealthy();
   });

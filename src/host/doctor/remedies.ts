@@ -23,6 +23,7 @@ import {
   ownClusterOf,
   ownNameOf,
   ownRevisionOf,
+  peerNamesOf,
   signOfRestore,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
@@ -182,9 +183,12 @@ function startConditionOf(facts: HostFacts): string | undefined {
     return `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`;
   // A single member needs no vote, and a wipe or a restore erases its peers. The default peer port admits no other host.
   const isAlone = data.wal !== 'absent' && data.schema?.members.length === 1;
-  return isAlone && host.settings.values.has('listen-peer-urls')
-    ? `Its data lists no other member, so it would serve alone. If it had peers, ${askPeerText(facts)}. Start etcd only if it is meant to be alone`
-    : undefined;
+  if (!isAlone || !host.settings.values.has('listen-peer-urls')) return undefined;
+  const [other] = clustersOf(facts);
+  const advice = other
+    ? `To join the cluster of ${peerNamesOf(other)} instead, ${giveUpText(facts)}. Then check again`
+    : `If it had peers, ${askPeerText(facts)}`;
+  return `Its data lists no other member, so it would serve alone. ${advice}. Start etcd only if it is meant to be alone`;
 }
 
 /** A failed first start leaves a WAL with the founding members. The next start uses those, whatever the settings are. */

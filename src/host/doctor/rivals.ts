@@ -1,5 +1,5 @@
 /** Judges two clusters that claim the same hosts, as after a restore for a lost quorum. */
-import { settingText } from '../settings/launch.ts';
+import { initialMembersOf, settingText } from '../settings/launch.ts';
 import {
   clustersOf,
   type ClusterView,
@@ -67,4 +67,15 @@ export function findServingRival(facts: HostFacts): ClusterView | undefined {
   return clustersOf(facts)
     .filter((one) => one.id !== (facts.own.peer?.clusterId ?? facts.data.clusterId) || one.hasOtherHistory)
     .find((one) => ledVotersOf(one).some((peer) => claimsHost(one) || isAhead(peer)));
+}
+
+/** Returns whether a stopped single member has the settings to join exactly this cluster, as in the middle of its replacement. */
+export function isSetToJoin(facts: HostFacts, { members }: ClusterView): boolean {
+  const { settings } = facts.host;
+  if (facts.isRunning || knownMembersOf(facts).length !== 1 || members.length === 1) return false;
+  const named = [...initialMembersOf(settings).values()].flat().filter((url) => !facts.ownUrls.includes(url));
+  return (
+    settingText(settings, 'initial-cluster-state') === 'existing' &&
+    named.toSorted().join() === urlsOf(members).toSorted().join()
+  );
 }

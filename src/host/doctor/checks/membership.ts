@@ -50,7 +50,7 @@ import {
   underCondition,
 } from '../remedies.ts';
 import { promoteStep, replaceSteps } from '../replacement.ts';
-import { findOldMembers } from '../rivals.ts';
+import { findOldMembers, isSetToJoin } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
@@ -79,14 +79,16 @@ export const checkClusterId: HostCheck = (facts) => {
   const isAwaited = ({ peers }: ClusterView): boolean =>
     knownMembersOf(facts).length === 0 ||
     peers.some(({ url }) => knownMembersOf(facts).some(({ peerUrls }) => peerUrls.includes(url)));
-  const other = clustersOf(facts).find((one) => !isOwn(one) && (one.own || (isWaiting && isAwaited(one))));
+  const other = clustersOf(facts).find(
+    (one) => !isOwn(one) && (one.own || isSetToJoin(facts, one) || (isWaiting && isAwaited(one))),
+  );
   const allies = clustersOf(facts).find(isOwn)?.peers.length ?? 0;
   if (id === undefined || !other || allies >= other.peers.length) return withoutPeers(facts);
   if (findOldMembers(facts).includes(other.peers[0]!)) return undefined;
   // A cluster that waits for this member's first start may be the new, empty one.
   const isEmpty = isWaiting && ownRevisionOf(facts) <= EMPTY_STORE_REVISION;
   const isEstablished =
-    isEmpty || (other.own !== undefined && (hasStarted(other.own) || other.own.name === ''));
+    isEmpty || (other.own ? hasStarted(other.own) || other.own.name === '' : isSetToJoin(facts, other));
   // Both clusters may be the result of a misplaced restore, which `checkNestedRestore` names.
   if (!isEstablished && isNestedRestoreCertain(facts)) return undefined;
   const mayBeIntended = hasWritesOfOtherCluster(facts, other);
