@@ -44,6 +44,7 @@ import { readMachine } from '../host/doctor/machine.ts';
 import { accessOf, askFurther, askHashes, type Peer } from '../host/doctor/peers.ts';
 import { askCurrentRevision, askMetrics, type HashPoint, type ProbeFailure } from '../host/doctor/probes.ts';
 import {
+  afterJoinSteps,
   askPeerStep,
   doctorCommand,
   holdSteps,
@@ -580,7 +581,7 @@ function undecidedWhileDown(
           ]
         : []),
       ...fix,
-      ...(isKnown ? [...restartSteps(facts), ...starter] : []),
+      ...(isKnown ? [...restartSteps(facts), ...starter, ...afterJoinSteps(facts)] : []),
     ],
   };
 }

@@ -480,3 +480,28 @@ test(
     assert.doesNotMatch(text, /member remove/);
   },
 );
+
+test('starts no old member beside a restore whose peer port is of no use', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b] = site.nodes;
+  await rescueFirstNode(site);
+  await a.issue('peer', { from: -2, until: -1 });
+  assert.match(await printedOn(b), /# systemctl start/);
+  const [port] = await freePorts(1);
+  await a.restartAfter(() => a.configure({ 'listen-peer-urls': `https://127.0.0.1:${port}` }));
+  assert.match(await printedOn(b), /# systemctl start/);
+  await a.stop();
+  assert.match(await printedOn(b), /restored without this member, stop here/);
+});
+
+test('starts no left-out member beside restored ones with expired certificates', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = site.nodes;
+  await succeeded(a.etcdctl('snapshot', 'save', backupOf(site)));
+  await Promise.all(site.nodes.map((node) => node.stop('SIGTERM')));
+  for (const node of [a, b]) await restore(node, site.initialCluster);
+  await startAll(a, b);
+  for (const node of [a, b]) await node.issue('peer', { from: -2, until: -1 });
+  assert.match(await printedOn(c), /# systemctl start/);
+  assert.match(await printedOn(a), /no restore has left out a member/);
+});

@@ -41,7 +41,7 @@ import {
   withLoadedPorts,
 } from './machine.ts';
 import { askOwn, askOwnPeerPort, type OwnAnswers, pollUntil } from './own-member.ts';
-import { accessOf, askPeers, findAnswering, findLedMembers, type Peer, urlsOf } from './peers.ts';
+import { accessOf, askClientPorts, askPeers, findAnswering, type Peer, urlsOf } from './peers.ts';
 import type { PeerAnswer } from './probes.ts';
 import {
   type Denial,
@@ -141,6 +141,8 @@ export interface HostFacts {
   guessed: PeerAnswer[];
   /** The other members in the data that report a leader on their client ports. */
   ledMembers: Member[];
+  /** The other members at whose client URL a server answers, even one with another id. */
+  occupiedIds: bigint[];
   /** The peer URLs that the operator has passed. */
   givenUrls: readonly string[];
   /** An entry beside the data at which etcd exits. */
@@ -279,12 +281,12 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const known = { host, data, ownUrls, movedUrls, listenUrls, storedUrls, guessedUrls, isAlone, ownPeer };
   const delays = monitorEventLoopDelay();
   delays.enable();
-  const [version, runs, own, answered, ledMembers, redirectedUrls] = await Promise.all([
+  const [version, runs, own, answered, ofClientPorts, redirectedUrls] = await Promise.all([
     readHostVersion(host, options.timeoutMs),
     readRuns(host, options.timeoutMs),
     mayRun ? askOwn(serving, { data, pairs, loaded: local.loaded }, access.client) : {},
     machine ? askPeers(known, access, options.peerUrls ?? []) : { peers: [], registered: [], guessed: [] },
-    machine ? findLedMembers(data, access.client) : [],
+    machine ? askClientPorts(data, access.client) : { ledMembers: [], occupiedIds: [] },
     findAnswering(machine?.deadClientUrls.urls ?? [], access.client),
   ]);
   const answers: OwnAnswers = { ...own, redirectedUrls, peer: await ownPeer };
@@ -308,7 +310,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
     own: isRunning && (isIdentified || machine?.sharesNetwork !== false) ? answers : {},
     ...answered,
     hasMissedJoin: hasMissedJoin(paths, data, listed),
-    ledMembers,
+    ...ofClientPorts,
     givenUrls: options.peerUrls ?? [],
     runs,
     wasStalled: delays.max / 1e6 > options.timeoutMs / 4,

@@ -150,18 +150,25 @@ export async function findAnswering(urls: readonly string[], access: ProbeAccess
   return urls.filter((_, at) => !failures[at]);
 }
 
-/** The client ports can be open although the peer ports are blocked. */
-export async function findLedMembers(
+/** Asks the client ports of the stored members. They can be open although the peer ports are blocked. */
+export async function askClientPorts(
   { schema, memberId }: MemberSummary,
   access: ProbeAccess,
-): Promise<Member[]> {
+): Promise<{ ledMembers: Member[]; occupiedIds: bigint[] }> {
   const others = schema?.members.filter(({ id }) => id !== memberId) ?? [];
   const answers = await Promise.all(
-    others.flatMap(({ clientUrls, peerUrls: [peerUrl = ''] }) =>
-      clientUrls.map((url) => askMetrics(atHostOf(peerUrl, url), access)),
+    others.flatMap(({ id: askedId, clientUrls, peerUrls: [peerUrl = ''] }) =>
+      clientUrls.map(async (url) => ({ askedId, ...(await askMetrics(atHostOf(peerUrl, url), access)) })),
     ),
   );
-  return others.filter(({ id }) => answers.some((one) => 'id' in one && one.id === id && one.hasLeader));
+  return {
+    ledMembers: others.filter(({ id }) =>
+      answers.some((one) => 'id' in one && one.id === id && one.hasLeader),
+    ),
+    occupiedIds: answers.flatMap((one) =>
+      ('id' in one ? one.id !== memberId : one.kind === 'rejected') ? one.askedId : [],
+    ),
+  };
 }
 
 /** Moves a client URL that is valid only on the member's own host, such as one with 0.0.0.0, to the host of its peer URL. */

@@ -8,6 +8,7 @@ import { argument, pathArgument } from '../../bytes/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
+import { isAbsentFounder } from '../../member/history.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { editCommands, type SettingChanges } from '../edit.ts';
@@ -19,7 +20,7 @@ import {
   endpointsOfOthers,
   findNeededStalls,
   hasBareQuorum,
-  nameOfMember,
+  knownMembersOf,
   ownClusterOf,
   ownNameOf,
   ownRevisionOf,
@@ -28,6 +29,7 @@ import {
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
+import { findDisplaced, findUncompared } from './rivals.ts';
 
 export interface RemedyStep {
   text: string;
@@ -146,17 +148,9 @@ export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[]
 export const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
-/** Returns the members whose hosts run another cluster, if this member could bring its own back beside that. */
-function rivalsOf(facts: HostFacts): string[] {
-  const isLive = [facts.own, ...(ownClusterOf(facts)?.peers ?? [])].some(({ metrics }) => metrics?.hasLeader);
-  return isLive
-    ? []
-    : absenteesOf(facts).flatMap(({ hasAnswered, member }) => (hasAnswered ? nameOfMember(member) : []));
-}
-
 /** Makes the repair of a running member conditional if it could restore the quorum of a cluster that was replaced. */
 export function guardRevival(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
-  const rivals = joinWithAnd(rivalsOf(facts));
+  const rivals = joinWithAnd(findDisplaced(facts));
   if (!rivals || !facts.isRunning) return steps;
   return underCondition(
     `Another cluster runs in the place of ${rivals}, and this repair can bring a second one back. If that cluster has the right data, stop etcd here, and check again. Otherwise stop that cluster, and only then go on.`,
@@ -171,7 +165,7 @@ export const isStartUnsafe = (facts: HostFacts): boolean =>
 /** Returns the condition of a safe start, if the facts cannot prove it. */
 function startConditionOf(facts: HostFacts): string | undefined {
   const { host, data, isRunning } = facts;
-  const rivals = joinWithAnd(rivalsOf(facts));
+  const rivals = joinWithAnd(findDisplaced(facts));
   if (wouldBeginEmpty(facts) || (data.wal === 'absent' && (rivals || isForced(host))))
     return `Do not start etcd yet: ${dataDirOf(host)} has no WAL${data.wal === 'absent' ? '' : ' entry from a leader'}, so it would found a new cluster. If the data is elsewhere, correct data-dir. If it had peers, ${askPeerText(facts)}. If all data is lost, follow docs/recovery/all-members-gone.md. Start it only for a new, empty cluster`;
   if (isUnusedRestore(facts)) return restoreConditionOf(facts);
@@ -181,6 +175,9 @@ function startConditionOf(facts: HostFacts): string | undefined {
   const sign = signOfRestore(facts);
   if (sign !== undefined)
     return `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`;
+  const unknown = joinWithAnd(findUncompared(facts).flatMap((one) => (one.isRunning ? one.name : [])));
+  if (unknown)
+    return `The data of this member cannot be compared with the running ${unknown}. Run etcdkit doctor there, and check again. Start etcd before that only if no member was restored, forced or wiped since this one ran`;
   // A single member needs no vote, and a wipe or a restore erases its peers. The default peer port admits no other host.
   const isAlone = data.wal !== 'absent' && data.schema?.members.length === 1;
   if (!isAlone || !host.settings.values.has('listen-peer-urls')) return undefined;
@@ -222,12 +219,20 @@ const LEFT_OUT =
 
 /** Returns the caution for a remedy that connects this member to running peers whose history is unknown. */
 export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
-  const { data, own, peers, ledMembers, isRunning } = facts;
-  if (data.wal !== 'used' || own.metrics?.hasLeader) return [];
-  const hasRunningPeer =
-    ledMembers.length > 0 || peers.some(({ failure, distrust }) => failure?.kind === 'rejected' || distrust);
-  const isUnknown = ownClusterOf(facts) ? isRunning && signOfRestore(facts) !== undefined : hasRunningPeer;
+  const { data, own, isRunning } = facts;
+  if (data.wal !== 'used') return [];
+  // A restored cluster has never seen the start of a member that was left out.
+  const isUnknown = own.metrics?.hasLeader
+    ? data.isBootstrapped === false && knownMembersOf(facts).some(isAbsentFounder)
+    : findUncompared(facts).some((one) => one.isRunning) || (isRunning && signOfRestore(facts) !== undefined);
   return isUnknown ? [step(`Make sure that no restore has left out a member. ${LEFT_OUT}`)] : [];
+}
+
+/** Returns the caution for a start beside silent members. They may be down, or serve behind a firewall. */
+function restoreCautionSteps(facts: HostFacts): RemedyStep[] {
+  const text =
+    'If the cluster was restored without this member, stop here: its start can bring the old cluster back.';
+  return facts.isRunning || findUncompared(facts).length === 0 ? [] : [step(text)];
 }
 
 export function startSteps(facts: HostFacts): RemedyStep[] {
@@ -235,12 +240,15 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   const hasData = facts.data.wal !== 'absent' && !wouldBeginEmpty(facts);
   if (hasData && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
   const condition = startConditionOf(facts);
-  return [
-    condition === undefined
-      ? plainStartStep(facts)
-      : conditionalStep(condition, ...(facts.host.service?.start ?? [])),
-  ];
+  if (condition === undefined) return [...restoreCautionSteps(facts), plainStartStep(facts)];
+  return [conditionalStep(condition, ...(facts.host.service?.start ?? []))];
 }
+
+/** Returns the step that follows the first start of a member. */
+export const afterJoinSteps = ({ data }: HostFacts): RemedyStep[] =>
+  data.wal === 'absent'
+    ? [step('Run etcdkit doctor again once it runs: a new member may need a promotion.')]
+    : [];
 
 /** Makes the steps conditional from the one that can end etcd. The kubelet may run any of several manifests. */
 export function guardStop({ host }: HostFacts, steps: RemedyStep[], condition: string): RemedyStep[] {
@@ -284,7 +292,7 @@ export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
 export function restartSteps(facts: HostFacts): RemedyStep[] {
   const { service, kind } = facts.host;
   if (service && !facts.isStartDeferred && !isStartUnsafe(facts))
-    return [step('Start etcd again', ...service.stop, ...service.start)];
+    return [...restoreCautionSteps(facts), step('Start etcd again', ...service.stop, ...service.start)];
   // The kubelet would start it by itself.
   const needsStop = facts.isRunning || (kind === 'kubeadm' && !facts.isStartDeferred);
   return [...(needsStop ? stopSteps(facts) : []), ...startSteps(facts)];

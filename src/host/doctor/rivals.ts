@@ -1,11 +1,15 @@
 /** Judges two clusters that claim the same hosts, as after a restore for a lost quorum. */
 import { initialMembersOf, settingText } from '../settings/launch.ts';
 import {
+  absenteesOf,
   clustersOf,
   type ClusterView,
+  hasAnsweringLeader,
   hasStarted,
   knownMembersOf,
   ledVotersOf,
+  nameOfMember,
+  ownClusterOf,
   ownRevisionOf,
   quorumOf,
 } from './cluster.ts';
@@ -78,4 +82,34 @@ export function isSetToJoin(facts: HostFacts, { members }: ClusterView): boolean
     settingText(settings, 'initial-cluster-state') === 'existing' &&
     named.toSorted().join() === urlsOf(members).toSorted().join()
   );
+}
+
+/** Returns the names of the members whose hosts run another cluster, if this member could bring its own back beside that. */
+export function findDisplaced(facts: HostFacts): string[] {
+  const { own, data, peers } = facts;
+  if ([own, ...(ownClusterOf(facts)?.peers ?? [])].some(({ metrics }) => metrics?.hasLeader)) return [];
+  // Even an untrusted answer is a reason to wait.
+  const foreign = peers.filter(
+    ({ clusterId }) => clusterId && data.clusterId && clusterId !== data.clusterId,
+  );
+  return absenteesOf(facts)
+    .filter(
+      ({ hasAnswered, member }) => hasAnswered || foreign.some(({ url }) => member.peerUrls.includes(url)),
+    )
+    .map(({ member }) => nameOfMember(member));
+}
+
+/**
+ * Returns the members that could have been restored without this one. Only a leader of its cluster rules that out.
+ * `isRunning` is set if any port of such a member answers.
+ */
+export function findUncompared(facts: HostFacts): Array<{ name: string; isRunning: boolean }> {
+  const { own, data, peers, occupiedIds } = facts;
+  const cluster = ownClusterOf(facts);
+  if (data.wal !== 'used' || own.metrics?.hasLeader || (cluster && hasAnsweringLeader(cluster))) return [];
+  const answering = peers.filter(({ failure, distrust }) => failure?.kind === 'rejected' || distrust);
+  return absenteesOf(facts).map(({ member }) => ({
+    name: nameOfMember(member),
+    isRunning: occupiedIds.includes(member.id) || answering.some(({ url }) => member.peerUrls.includes(url)),
+  }));
 }

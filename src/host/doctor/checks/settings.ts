@@ -23,6 +23,7 @@ import { clusterToJoin, hasPeers, knownMembersOf, oldestVersionOf, ownClusterOf 
 import type { HostFacts } from '../facts.ts';
 import { listUnloadedPorts } from '../machine.ts';
 import {
+  afterJoinSteps,
   changeSteps,
   ctlCommand,
   doctorCommand,
@@ -118,12 +119,7 @@ export const checkMovedManifest: HostCheck = (facts) => {
   // Peers bring old data up to date or reject it. A single member would serve it.
   const isUnconfirmed = facts.runs.length === 0 && !hasPeers(facts);
   const doubt = evidenceOfOldCopy(facts) ?? (isUnconfirmed ? 'no log shows that it has run last' : undefined);
-  const start = [
-    ...startSteps(facts),
-    ...(facts.data.wal === 'absent'
-      ? [step('Run etcdkit doctor again once it runs: a new member may need a promotion.')]
-      : []),
-  ];
+  const start = [...startSteps(facts), ...afterJoinSteps(facts)];
   return {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',
     proof: ['the kubelet has no manifest of etcd', `${source} is one`],
