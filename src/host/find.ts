@@ -51,6 +51,12 @@ const OTHERS: ReadonlyArray<readonly [path: string, what: string, hint: string]>
   ],
 ];
 
+/** Returns the error `host.none` with the tool of an installation that is not read. Throws `io.` errors. */
+export function findOtherInstallation(root: Root): ToolError | undefined {
+  const other = OTHERS.find(([marker]) => isThere(root.resolve(marker)));
+  return other && new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
+}
+
 /** Returns the installations that a service or the kubelet starts. Throws `io.` errors. */
 export function listServices(root: Root): Host[] {
   const units = readUnits(root);
@@ -102,14 +108,20 @@ export function findHost({ root: path, installation }: HostOptions = {}, { isCli
   const root = openRoot(path);
   const isSelected = (host: Host): boolean => matchesInstallation(host, installation);
   const services = listServices(root).filter(isSelected);
-  const other =
-    installation === undefined ? OTHERS.find(([marker]) => isThere(root.resolve(marker))) : undefined;
-  if (services.length === 0 && other)
-    throw new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
+  const other = services.length === 0 && installation === undefined && findOtherInstallation(root);
+  if (other) throw other;
   const vague = services.find(({ unresolved }) => unresolved !== undefined);
   const hosts = services.length > 0 && !vague ? services : readProcesses(root).filter(isSelected);
   if (vague && hosts.length === 0) throw unresolvedError(`${vague.source} ${vague.unresolved}`);
   const [first, ...rest] = hosts;
+  if (first?.kind === 'process' && first.settings.fileFault !== undefined && rest.length === 0)
+    throw new ToolError(
+      'host.unresolved',
+      `etcd runs as ${first.source}, but its settings are unknown: ${first.settings.errors.join('; ')}`,
+      {
+        hint: 'put that file back before etcd restarts',
+      },
+    );
   const isSameMember = (host: Host): boolean =>
     host.manifestFault?.kind === 'moved' && dataDirOf(host) === dataDirOf(first!);
   if (first && rest.every((host) => isClient && isSameMember(host)))

@@ -18,6 +18,7 @@ import {
   guardRevival,
   guardStop,
   holdSteps,
+  isStartHazardous,
   isStartUnsafe,
   reconnectionSteps,
   remainingStep,
@@ -318,12 +319,17 @@ function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): Rem
   const reason = reasonToKeepApart(facts, id, later);
   if (reason !== undefined) return keepApartSteps(facts, reason);
   if (later.some((one) => isReplaced(one.id))) return stepsAfterHold(facts, holdSteps(facts), true);
-  const hold = isStartUnsafe(facts) ? holdSteps(facts) : [];
+  // A replacement removes no obstacle to a start with the old data.
+  const hold = (isReplaced(id) ? isStartHazardous(facts) : isStartUnsafe(facts)) ? holdSteps(facts) : [];
   const isStartDeferred = later.some((one) => mayEndEtcd(one.id));
-  return [
-    ...(isReplaced(id) ? [] : reconnectionSteps(facts)),
-    ...stepsAfterHold(facts, hold, isStartDeferred),
-  ];
+  const steps = stepsAfterHold(facts, hold, isStartDeferred);
+  if (isReplaced(id)) return steps;
+  const isContinued = steps.some(
+    (one) => one.conditionalCommands ?? one.commands.includes(doctorCommand(facts)),
+  );
+  const last =
+    hold.length > 0 && !isContinued ? [step('Run etcdkit doctor again: etcd is still stopped.')] : [];
+  return [...reconnectionSteps(facts), ...steps, ...last];
 }
 
 /** Returns whether the remedy for a cause is to replace the member. */

@@ -55,6 +55,8 @@ export interface ProbeFailure {
   reason: string;
   /** Whether the server has sent a TLS alert about our certificate. */
   isAboutCertificate: boolean;
+  /** Whether that alert is about the dates. Go sends it for a certificate that is not yet valid too. */
+  isAboutDates?: boolean;
   /** Whether the server does not speak TLS, although the URL says so. */
   lacksTls?: boolean;
   /** The address from which this host has called. Set only if the server has completed the handshake, and sent no alert. */
@@ -200,7 +202,13 @@ function failureOf(
   const alert = /alert (.+)/.exec(words)?.[1];
   if (alert) {
     const isAboutCertificate = pair !== undefined && /certificate|unknown ca|decrypt/.test(alert);
-    return { kind: 'rejected', reason: `TLS alert ${alert}`, isAboutCertificate, certificate };
+    return {
+      kind: 'rejected',
+      reason: `TLS alert ${alert}`,
+      isAboutCertificate,
+      isAboutDates: alert === 'certificate expired',
+      certificate,
+    };
   }
   const lacksTls = code === 'EPROTO';
   const silence = REASONS[code] ?? (isConnected === false ? `this host cannot connect (${code})` : undefined);

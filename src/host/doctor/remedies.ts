@@ -127,7 +127,10 @@ export function stopSteps({ host, machine, data }: HostFacts): RemedyStep[] {
     ];
   }
   if (service) return service.stop.length === 0 ? [] : [step('Stop etcd', ...service.stop)];
+  const inner = host.view.root.path;
+  const pathText = `The paths below ${inner} end with the process. Look up its data volume on this host now, and use that path after the stop.`;
   return [
+    ...(inner === host.root.path ? [] : [step(pathText)]),
     step(
       `Stop etcd${machine?.pid === undefined ? '' : `, process ${machine.pid},`} through the program that started it.`,
     ),
@@ -159,11 +162,15 @@ export function guardRevival(facts: HostFacts, steps: RemedyStep[]): RemedyStep[
 }
 
 /** Returns whether the next start would make a further cluster, or could drop or overwrite the other members of this one. */
-export const isStartUnsafe = (facts: HostFacts): boolean =>
-  isForced(facts.host) || startConditionOf(facts) !== undefined;
+export const isStartHazardous = (facts: HostFacts): boolean =>
+  isForced(facts.host) || conditionOfHazard(facts) !== undefined;
 
-/** Returns the condition of a safe start, if the facts cannot prove it. */
-function startConditionOf(facts: HostFacts): string | undefined {
+/** Like {@link isStartHazardous}, and also true if the facts cannot rule that out. */
+export const isStartUnsafe = (facts: HostFacts): boolean =>
+  isStartHazardous(facts) || conditionOfDoubt(facts) !== undefined;
+
+/** Returns the condition for a start that the facts speak against. */
+function conditionOfHazard(facts: HostFacts): string | undefined {
   const { host, data, isRunning } = facts;
   const rivals = joinWithAnd(findDisplaced(facts));
   if (wouldBeginEmpty(facts) || (data.wal === 'absent' && (rivals || isForced(host))))
@@ -171,10 +178,17 @@ function startConditionOf(facts: HostFacts): string | undefined {
   if (isUnusedRestore(facts)) return restoreConditionOf(facts);
   if (rivals)
     return `Another cluster runs in the place of ${rivals}. Start etcd only if the data of this member is right, and after you have stopped that cluster`;
+  const sign = isRunning ? undefined : signOfRestore(facts);
+  return (
+    sign &&
+    `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`
+  );
+}
+
+/** Returns the condition for the start of a member whose cluster may have been replaced unseen. */
+function conditionOfDoubt(facts: HostFacts): string | undefined {
+  const { host, data, isRunning } = facts;
   if (isRunning) return undefined;
-  const sign = signOfRestore(facts);
-  if (sign !== undefined)
-    return `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`;
   const unknown = joinWithAnd(findUncompared(facts).flatMap((one) => (one.isRunning ? one.name : [])));
   if (unknown)
     return `The data of this member cannot be compared with the running ${unknown}. Run etcdkit doctor there, and check again. Start etcd before that only if no member was restored, forced or wiped since this one ran`;
@@ -239,7 +253,7 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   const hasData = facts.data.wal !== 'absent' && !wouldBeginEmpty(facts);
   if (hasData && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
-  const condition = startConditionOf(facts);
+  const condition = conditionOfHazard(facts) ?? conditionOfDoubt(facts);
   if (condition === undefined) return [...restoreCautionSteps(facts), plainStartStep(facts)];
   return [conditionalStep(condition, ...(facts.host.service?.start ?? []))];
 }

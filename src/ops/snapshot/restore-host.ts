@@ -7,7 +7,13 @@ import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
 import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/doctor/listeners.ts';
 import { listInterfaces, readHostVersion } from '../../host/doctor/machine.ts';
 import { findUnmounted, readFileTimes } from '../../host/doctor/storage.ts';
-import { type HostOptions, listServices, matchesInstallation, openRoot } from '../../host/find.ts';
+import {
+  findOtherInstallation,
+  type HostOptions,
+  listServices,
+  matchesInstallation,
+  openRoot,
+} from '../../host/find.ts';
 import { dataDirOf, type Host, isRancher, settingPath, unmountedPaths } from '../../host/host.ts';
 import { readRuns } from '../../host/log.ts';
 import {
@@ -40,7 +46,9 @@ export async function prepareHost(
   context: Context,
 ): Promise<HostService | undefined> {
   const root = openRoot(options.root);
-  const hosts = servicesIfReadable(root).filter((host) => matchesInstallation(host, options.installation));
+  const hosts = (ifReadable(() => listServices(root)) ?? []).filter((host) =>
+    matchesInstallation(host, options.installation),
+  );
   const { target, environment } = options;
   const isAllMembers = 'allMembers' in target;
   const directory = isAllMembers ? target.allMembers : target.dataDir;
@@ -70,6 +78,8 @@ export async function prepareHost(
   }
   // The steps of a service would control this machine, and copy to the mount point on the other hosts.
   if (root.isForeign) return undefined;
+  const other = hosts.length === 0 && ifReadable(() => findOtherInstallation(root));
+  if (other) context.notice?.(`${other.message}, which the printed steps do not fit: ${other.hint}`);
   if (hosts.length > 1)
     context.notice?.(
       `for the steps of this host, pass --installation with one of: ${hosts.map(({ source }) => source).join(', ')}`,
@@ -91,11 +101,11 @@ function hasServer(root: Root, kind: RancherKind): boolean {
 }
 
 /** A restore must also work for a user who may not read the settings. */
-function servicesIfReadable(root: Root): Host[] {
+function ifReadable<T>(read: () => T): T | undefined {
   try {
-    return listServices(root);
+    return read();
   } catch (error) {
-    if (error instanceof ToolError) return [];
+    if (error instanceof ToolError) return undefined;
     throw error;
   }
 }

@@ -201,13 +201,36 @@ function renewSteps(facts: HostFacts, found: readonly Dated[]): RemedyStep[] {
   ];
 }
 
+const CLOCK_STEP = step('Check the time service on each host', 'timedatectl status');
+
+function rejectedDatesFault(facts: HostFacts, rejecting: HostFacts['peers']): CheckResult {
+  return {
+    summary: 'a peer rejects the dates of a certificate that is valid by the clock of this host',
+    proof: [
+      ...rejecting.map(({ url, failure }) => `${url}: ${failure!.reason}`),
+      `the certificates of this host are valid at ${clockText(facts)}`,
+    ],
+    steps: [
+      CLOCK_STEP,
+      step('If the clocks agree, run etcdkit doctor on that peer: it may still use an expired CA.'),
+    ],
+    avoid: 'Do not issue certificates while a clock is wrong: they would get the wrong dates.',
+    isCurrent: facts.peers.every(({ failure }) => failure),
+  };
+}
+
 /** A wrong clock is a cause if it alone makes the certificates invalid. Issuing them again would spoil them. */
 export const checkClocks: HostCheck = (facts) => {
   const { peers, nowMs } = facts;
   const skewed = peers.filter(({ skewMs = 0 }) => Math.abs(skewMs) > SKEW_MS_MAX);
-  if (skewed.length === 0) return undefined;
   const areValidAt = (timeMs: number): boolean =>
     datedCertificates(facts).every((one) => isIdle(one.pair, facts) || isValidAt(one.certificate, timeMs));
+  // A peer that rejects every pair does not send its time.
+  const rejecting = peers.filter(
+    (one) => one.failure?.isAboutDates && (one.skewMs === undefined || skewed.includes(one)),
+  );
+  if (rejecting.length > 0 && areValidAt(nowMs)) return rejectedDatesFault(facts, rejecting);
+  if (skewed.length === 0) return undefined;
   const areValidForPeers = peers.every(({ skewMs, failure }) =>
     skewMs === undefined ? !failure?.isAboutCertificate : areValidAt(nowMs + skewMs),
   );
@@ -217,11 +240,11 @@ export const checkClocks: HostCheck = (facts) => {
     proof: [
       ...skewed.map(
         ({ url, skewMs }) =>
-          `the clock at ${url} is ${(Math.abs(skewMs!) / 1000).toFixed(1)} s ${skewMs! > 0 ? 'ahead of' : 'behind'} this one`,
+          `the clock at ${url} is at least ${(Math.abs(skewMs!) / 1000).toFixed(1)} s ${skewMs! > 0 ? 'ahead of' : 'behind'} this one`,
       ),
       ...(isCurrent ? [`the certificates are valid by their time, but not at ${clockText(facts)}`] : []),
     ],
-    steps: [step('Check the time service on each host', 'timedatectl status')],
+    steps: [CLOCK_STEP],
     ...(isCurrent && { isCurrent, avoid: 'Do not issue certificates: they would get the wrong dates.' }),
   };
 };

@@ -218,7 +218,7 @@ function mismatchSteps(facts: HostFacts, found: readonly Mismatch[]): RemedyStep
       step(
         lacksIssuer
           ? `Append the intermediate CA ${commonNameOf(top)} from ${authorities!.path} to ${path}. etcd sends only that file to its peers.`
-          : 'The peer certificate fits the CA of this host. If another member has a different CA, copy that one here, and check again. Otherwise run etcdkit doctor there: it may still use an old CA, or have peer-cert-allowed-cn.',
+          : 'The peer certificate fits the CA of this host. If another member has a different CA, copy that one here, and check again. Otherwise run etcdkit doctor there: it may still use an old CA, or have another time or peer-cert-allowed-cn.',
       ),
     ];
   }

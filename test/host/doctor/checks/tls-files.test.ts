@@ -19,3 +19,20 @@ test('names the clock if the certificates are valid by the time of the peers', a
   assert.deepEqual(await causesWith(-YEAR_MS), ['clock-skew']);
   assert.deepEqual(await causesWith(-5000), ['certificate-expired']);
 });
+
+test('names the clock if the peers reject the dates of a current certificate', async (t) => {
+  const failure = {
+    kind: 'rejected',
+    reason: 'TLS alert certificate expired',
+    isAboutCertificate: true,
+    isAboutDates: true,
+  } as const;
+  const ofAll = await diagnoseCluster(t, ({ url }) => ({ url, failure }), { hasLeader: false });
+  assert.deepEqual(idsOf(ofAll.causes), ['clock-skew']);
+  const ofOne = await diagnoseCluster(
+    t,
+    (peer) => (peer.member!.id === 2n ? peer : { url: peer.url, failure }),
+    { hasLeader: true },
+  );
+  assert.deepEqual([ofOne.verdict, idsOf(ofOne.warnings).includes('clock-skew')], ['HEALTHY', true]);
+});
