@@ -2,7 +2,7 @@
 import { dirname, join, resolve } from 'node:path';
 import { isDirectory, realPathOf } from '../../bytes/disk/directory.ts';
 import { argument, pathArgument } from '../../bytes/text/shell.ts';
-import { ToolError } from '../../errors.ts';
+import { RefusedError, ToolError } from '../../errors.ts';
 import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
 import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/doctor/listeners.ts';
 import { listInterfaces, readHostVersion } from '../../host/doctor/machine.ts';
@@ -14,7 +14,14 @@ import {
   matchesInstallation,
   openRoot,
 } from '../../host/find.ts';
-import { dataDirOf, type Host, isRancher, settingPath, unmountedPaths } from '../../host/host.ts';
+import {
+  dataDirOf,
+  type Host,
+  hostWalDirOf,
+  isRancher,
+  settingPath,
+  unmountedPaths,
+} from '../../host/host.ts';
 import { readRuns } from '../../host/log.ts';
 import {
   hasRancherUnit,
@@ -76,6 +83,7 @@ export async function prepareHost(
       context,
     );
   }
+  if (!isAllMembers) for (const host of hosts) assertWalInPlace(host, target);
   // The steps of a service would control this machine, and copy to the mount point on the other hosts.
   if (root.isForeign) return undefined;
   const other = hosts.length === 0 && ifReadable(() => findOtherInstallation(root));
@@ -87,6 +95,21 @@ export async function prepareHost(
   const [host] = hosts;
   const isUsable = hosts.length === 1 && !host!.unresolved && host!.settings.values.size > 0;
   return isUsable ? await serviceOf(host!, options) : undefined;
+}
+
+/** A failing service can start at any time. It would apply another WAL to a database that is restored in place. */
+function assertWalInPlace(
+  host: Host,
+  { dataDir, walDir }: { dataDir?: string | undefined; walDir?: string | undefined },
+): void {
+  if (dataDir === undefined || host.unresolved || realPathOf(dataDir) !== realPathOf(dataDirOf(host))) return;
+  const wanted = hostWalDirOf(host);
+  if (realPathOf(walDir || join(dataDir, 'member/wal')) === realPathOf(wanted)) return;
+  throw new RefusedError(
+    'restore.target-exists',
+    `the etcd of this host would start from ${dataDir} with the WAL in ${wanted}, not with the restored one`,
+    { hint: 'restore to a new directory; the printed steps stop etcd, and then put both in place' },
+  );
 }
 
 function hasServer(root: Root, kind: RancherKind): boolean {

@@ -12,6 +12,7 @@ import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
 import type { RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
 import { buildDatabase, metaRows, put, sealed, text } from '../../store/database-builder.ts';
 import { zipOf } from '../../support/archives.ts';
+import { pod } from '../../support/doctor-facts.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
 import { until } from '../../support/wait.ts';
 
@@ -272,3 +273,21 @@ for (const [listened, isMoved] of [
     const service = await prepareHost('b.db', options, plainContext());
     assert.equal(service!.peerUrls!.includes('http://127.0.0.1:2390'), isMoved);
   });
+
+test('restores in place only together with the WAL of the host', async (t) => {
+  const root = hostTree(t, pod('--wal-dir=/var/lib/etcd/w'));
+  const dataDir = join(root, 'var/lib/etcd');
+  const prepare = (target: RestoreTarget): Promise<unknown> =>
+    prepareHost('b.db', { root, target, environment: {} }, plainContext());
+  await assert.rejects(prepare({ dataDir }), { code: 'restore.target-exists' });
+  assert.ok(await prepare({ dataDir, walDir: join(dataDir, 'w') }));
+  assert.ok(await prepare({ dataDir: join(root, 'new') }));
+});
+
+test('names the tool of another installation', async (t) => {
+  const root = hostTree(t, { 'var/lib/k0s/x': '' });
+  const notices: string[] = [];
+  const context = plainContext({ notice: (line) => void notices.push(line) });
+  await prepareHost('b.db', { root, target: { allMembers: 'out' }, environment: {} }, context);
+  assert.match(notices.join(), /k0s restore/);
+});
