@@ -341,3 +341,8 @@ test('rejects two names of one address in a list of listeners', (t) => {
   const args = ['--listen-peer-urls=http://localhost:2380,http://127.0.0.1:2380'];
   assert.match(launchErrorsOf(hostIn(t, { [MANIFEST]: podManifest({ args }) }).settings).join(), /overlaps/);
 });
+
+test('takes no defaults for a process whose configuration file is gone', (t) => {
+  const files = { 'proc/7/cmdline': '/bin/etcd\0--config-file=/gone.yml\0', 'proc/7/environ': 'A=b\0' };
+  assert.throws(() => hostIn(t, files), { code: 'host.unresolved' });
+});

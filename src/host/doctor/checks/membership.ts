@@ -215,11 +215,12 @@ export const checkNewCluster: HostCheck = (facts) => {
       avoid,
     };
   if (former) return former;
-  if (host.kind !== 'kubeadm' || !data.isBootstrapped || data.schema?.removedMembers.length) return undefined;
+  const admitsPeers = host.kind === 'kubeadm' || host.settings.values.has('listen-peer-urls');
+  if (!admitsPeers || !data.isBootstrapped || data.schema?.removedMembers.length) return undefined;
   const [founded, changed] = [times.walCreatedMs, times.sourceChangedMs].map(
     (ms) => `${new Date(ms).toISOString().slice(0, 16)}Z`,
   );
-  if (!isLate)
+  if (!isLate || host.kind !== 'kubeadm')
     return facts.isRunning && times.walCreatedMs > 0
       ? notChecked(
           `this member began empty at ${founded}; if its cluster is older, its data was lost, so stop it`,
