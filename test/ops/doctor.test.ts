@@ -570,3 +570,9 @@ test('names a pair of peer-auto-tls that does not load', async (t) => {
   assert.equal(cause!.id, 'tls-file');
   assert.match(JSON.stringify(cause!.steps), /mv \S+fixtures\/peer /);
 });
+
+test('does not take the data behind an invalid manifest for checked', async (t) => {
+  const { causes, notChecked } = await examine(t, { [MANIFEST]: 'kind: Pod\n\tspec: [' });
+  assert.match(causes[0]!.steps[0]!.text, /can found a second cluster/);
+  assert.ok(notChecked.some(({ id }) => id === 'data-wiped'));
+});

@@ -315,6 +315,22 @@ function keepApartSteps(facts: HostFacts, reason: string): RemedyStep[] {
   ];
 }
 
+/** Without the settings, the data is not checked, and their repair would start etcd at once. */
+function uncheckedDataSteps({ host, isRunning }: HostFacts, id: CauseId): RemedyStep[] {
+  const isUnknown =
+    id === 'manifest-invalid' || (id === 'bad-setting' && host.settings.fileFault !== undefined);
+  if (isRunning || !isUnknown || isRancher(host)) return [];
+  const hold =
+    host.kind === 'kubeadm'
+      ? `keep the manifest in ${host.root.resolve('/etc/kubernetes')}, outside of manifests,`
+      : 'keep its service stopped';
+  return [
+    step(
+      `The data is not checked, and a start without data can found a second cluster. If etcd is down, ${hold} during the repair. Then run etcdkit doctor for the start.`,
+    ),
+  ];
+}
+
 function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): RemedyStep[] {
   const reason = reasonToKeepApart(facts, id, later);
   if (reason !== undefined) return keepApartSteps(facts, reason);
@@ -329,7 +345,7 @@ function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): Rem
   );
   const last =
     hold.length > 0 && !isContinued ? [step('Run etcdkit doctor again: etcd is still stopped.')] : [];
-  return [...reconnectionSteps(facts), ...steps, ...last];
+  return [...uncheckedDataSteps(facts, id), ...reconnectionSteps(facts), ...steps, ...last];
 }
 
 /** Returns whether the remedy for a cause is to replace the member. */
@@ -382,7 +398,12 @@ function runChecks(facts: HostFacts): Diagnosis {
       });
     }
     // Without a manifest, the other checks have no settings.
-    if (id === 'manifest-invalid' && causes.length > 0) break;
+    if (id === 'manifest-invalid' && causes.length > 0) {
+      found.notChecked.push(
+        ...CAUSE_IDS.slice(1).map((one) => ({ id: one, reason: 'the settings are unknown' })),
+      );
+      break;
+    }
   }
   for (const one of facts.isRunning ? [...causes, ...warnings] : []) {
     const others = hazards

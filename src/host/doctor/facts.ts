@@ -31,7 +31,7 @@ import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
 import { type LoggedRun, readRuns, withoutPendingRun } from '../log.ts';
 import { startTimeOf } from '../processes.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
-import { movedUrlsOf, peerListenUrlsOf } from './listeners.ts';
+import { movedUrlsOf, ownUrlsOf, peerListenUrlsOf } from './listeners.ts';
 import {
   findOutdatedProcess,
   type MachineFacts,
@@ -229,16 +229,7 @@ async function gatherOnce(host: Host, options: GatherOptions): Promise<HostFacts
   const data: MemberSummary = copiedFrom ? anonymous : summary;
   const members = data.schema?.members.length ? data.schema.members : listPastMembers(paths);
   const storedUrls = [...new Set(urlsOf(members))];
-
-  const stored =
-    members.findLast(({ id, peerUrls }) => id === data.memberId && peerUrls.length > 0)?.peerUrls ?? [];
-  const isAdvertised = host.settings.values.has('initial-advertise-peer-urls') || stored.length === 0;
-  const ownUrls = [
-    ...new Set([
-      ...stored,
-      ...(isAdvertised ? settingList(host.settings, 'initial-advertise-peer-urls') : []),
-    ]),
-  ];
+  const ownUrls = ownUrlsOf({ host, machine }, members, data.memberId);
   const times = readFileTimes(host, {
     isSkeleton: data.wal === 'absent' || (data.wal === 'unused' && data.isBootstrapped === true),
   });

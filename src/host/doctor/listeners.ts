@@ -2,10 +2,11 @@
  * Compares URLs with the listeners in the settings. etcd ignores `initial-advertise-peer-urls` once it has a WAL, so
  * that setting can be out of date for years. Its listeners cannot.
  */
+import type { Member } from '../../format/proto/member-json.ts';
 import { addressOf, isLoopbackUrl } from '../../format/urls.ts';
 import type { Host } from '../host.ts';
 import { hostOfUrl } from '../readers/static-pod.ts';
-import { settingList } from '../settings/launch.ts';
+import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import { isUnspecified, type MachineFacts, urlsOnInterfaces } from './machine.ts';
 
 interface Listening {
@@ -54,4 +55,27 @@ export function movedUrlsOf(listening: Listening, urls: readonly string[]): stri
   return advertisedUrlsOf(listening).some(listens)
     ? []
     : urls.filter((url) => listens(url) && !hasHostName(url));
+}
+
+/** Returns the peer URLs under which a cluster may list this member. `members` are those in its files. */
+export function ownUrlsOf(
+  listening: Listening,
+  members: readonly Member[],
+  ownId: bigint | undefined,
+): string[] {
+  const { settings } = listening.host;
+  const stored = members.findLast(({ id, peerUrls }) => id === ownId && peerUrls.length > 0)?.peerUrls;
+  if (!stored) {
+    // A member that joins takes its URLs from its entry in `initial-cluster`.
+    const joins = settingText(settings, 'initial-cluster-state') === 'existing';
+    const named = (joins && initialMembersOf(settings).get(settingText(settings, 'name'))) || [];
+    return movedUrlsOf(listening, named).length > 0
+      ? [...named]
+      : settingList(settings, 'initial-advertise-peer-urls');
+  }
+  // Settings that were copied from another member can still advertise its URL.
+  const isCopied = (url: string): boolean =>
+    movedUrlsOf(listening, stored).length > 0 &&
+    members.some(({ id, peerUrls }) => id !== ownId && peerUrls.includes(url));
+  return [...new Set([...stored, ...advertisedUrlsOf(listening).filter((url) => !isCopied(url))])];
 }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { movedUrlsOf } from '../../../src/host/doctor/listeners.ts';
+import { movedUrlsOf, ownUrlsOf } from '../../../src/host/doctor/listeners.ts';
 import { findHost } from '../../../src/host/find.ts';
-import { pod } from '../../support/doctor-facts.ts';
+import { MEMBERS, pod } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
 const machine = { addresses: ['10.0.0.1', '10.0.1.1'], unboundUrls: ['http://10.0.0.2:2380'] };
@@ -28,4 +28,23 @@ for (const [listened, advertised, registered, hasMoved] of CASES)
       movedUrlsOf({ host: findHost({ root: hostTree(t, files) }), machine }, urls),
       hasMoved ? urls : [],
     );
+  });
+
+const [OWN, OTHER] = ['http://10.0.0.1:2380', 'http://10.0.0.2:2380'];
+const JOIN = [
+  '--name=a',
+  `--listen-peer-urls=${OWN}`,
+  `--initial-cluster=a=${OWN},b=${OTHER}`,
+  '--initial-cluster-state=existing',
+];
+
+for (const [title, flags] of [
+  ['is unset', []],
+  ['is that of another member', [`--initial-advertise-peer-urls=${OTHER}`]],
+] as const)
+  test(`finds the own peer URL if the advertised one ${title}`, (t) => {
+    const listening = { host: findHost({ root: hostTree(t, pod(...JOIN, ...flags)) }), machine: undefined };
+    const members = [OWN, OTHER].map((url, at) => ({ ...MEMBERS[at]!, peerUrls: [url] }));
+    assert.deepEqual(ownUrlsOf(listening, [], undefined), [OWN]);
+    assert.deepEqual(ownUrlsOf(listening, members, 1n), [OWN]);
   });

@@ -407,14 +407,15 @@ function joinProblems(facts: HostFacts, cluster: ClusterView | undefined): strin
   const { settings } = facts.host;
   const initial = initialMembersOf(settings);
   const textOf = (urls: readonly string[]): string => urls.toSorted().join(', ');
-  const [name, advertised] = [ownNameOf(facts), textOf(settingList(settings, 'initial-advertise-peer-urls'))];
+  const [name, isNew] = [ownNameOf(facts), settingText(settings, 'initial-cluster-state') === 'new'];
   const own = initial.get(name);
+  const isNamed = !isNew && own && textOf(own) === textOf(facts.ownUrls);
+  const advertised = textOf(isNamed ? own : settingList(settings, 'initial-advertise-peer-urls'));
   const problems = !own
     ? [`initial-cluster lacks this member's name, ${name}`]
     : textOf(own) === advertised || own.concat(advertised).some(hasHostName)
       ? []
       : [`initial-cluster has ${textOf(own)} for ${name}, but it advertises ${advertised}`];
-  const isNew = settingText(settings, 'initial-cluster-state') === 'new';
   if (!isNew && own && initial.size === 1)
     problems.push('initial-cluster-state is existing, but initial-cluster names no other member');
   if (!cluster) return problems;
