@@ -46,6 +46,8 @@ export interface Service {
   override?: string | undefined;
   /** The files that hold flags or variables, each with the path that it has after `stop`. */
   files: Array<{ path: string; stoppedPath: string; form: 'manifest' | 'unit' | 'variables' }>;
+  /** The files of settings that it requires, and that do not exist. */
+  missingPaths?: readonly string[];
 }
 
 export interface Host {

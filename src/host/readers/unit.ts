@@ -14,11 +14,11 @@ const DIRECTORIES = ['/etc', '/run', '/usr/local/lib', '/usr/lib', '/lib'].map(
   (at) => `${at}/systemd/system`,
 );
 const MAIN_UNIT = 'etcd.service';
-/** Programs that run their arguments with another priority or on other cores. */
 /** The commands that run between an edit and the next start of etcd. */
 const HOOKS = ['ExecCondition', 'ExecStartPre'];
 /** Programs that write the content of no file. */
 const INERT_PROGRAMS = ['mkdir', 'chown', 'chgrp', 'chmod', 'sleep', 'test', 'mountpoint'];
+/** Programs that run their arguments with another priority or on other cores. */
 const WRAPPERS = ['nice', 'ionice', 'chrt', 'taskset', 'numactl'];
 /** The start and the end of a line for a shell that have no effect on the settings. */
 const SHELL_START = /^\s*(?:GO[A-Z]+=\S+\s+)*(?:exec\s+)?/;
@@ -97,7 +97,8 @@ interface UnitVariables {
   sources: Map<string, string>;
   /** The environment files that exist. */
   paths: string[];
-  errors: string[];
+  /** The required ones that do not exist. */
+  missingPaths: string[];
 }
 
 function variablesOf(root: Root, directives: ReadonlyMap<string, string[]>): UnitVariables {
@@ -106,12 +107,12 @@ function variablesOf(root: Root, directives: ReadonlyMap<string, string[]>): Uni
     ...(stateDirectory === undefined ? [] : [['STATE_DIRECTORY', `/var/lib/${stateDirectory}`]]),
     ...(directives.get('Environment') ?? []).flatMap(wordsOf).map((word) => word.split(/=(.*)/s, 2)),
   ]) as Record<string, string>;
-  const found: UnitVariables = { environment, sources: new Map(), paths: [], errors: [] };
+  const found: UnitVariables = { environment, sources: new Map(), paths: [], missingPaths: [] };
   for (const listed of (directives.get('EnvironmentFile') ?? []).flatMap((one) => expandGlob(root, one))) {
     const path = root.resolve(listed.replace(/^-/, ''));
     const text = root.read(path);
     if (text !== undefined) found.paths.push(path);
-    else if (!listed.startsWith('-')) found.errors.push(`the EnvironmentFile ${path} is missing`);
+    else if (!listed.startsWith('-')) found.missingPaths.push(path);
     for (const [, key, quoted, rest] of (text ?? '').matchAll(ASSIGNMENT)) {
       environment[key!] = wordsOf(quoted!).join('') + rest!.replaceAll(/\\\n|\\(.)/g, '$1').trim();
       found.sources.set(key!, path);
@@ -151,7 +152,8 @@ function readUnit(root: Root, name: string): Host | undefined {
     );
   const [stateDirectory] = wordsOf(last('StateDirectory') ?? '');
   directives.set('Environment', (directives.get('Environment') ?? []).map(withCredentials));
-  const { environment, errors, paths: variablePaths } = variablesOf(root, directives);
+  const { environment, missingPaths, paths: variablePaths } = variablesOf(root, directives);
+  const errors = missingPaths.map((path) => `the EnvironmentFile ${path} is missing`);
   const files: Service['files'] = [
     ...paths.map((path) => ({ path, stoppedPath: path, form: 'unit' as const })),
     ...variablePaths.map((path) => ({ path, stoppedPath: path, form: 'variables' as const })),
@@ -217,6 +219,7 @@ function readUnit(root: Root, name: string): Host | undefined {
       stop: [`systemctl stop ${unit}`],
       start: startCommands(unit),
       files,
+      missingPaths,
       override: overrideOf(directives),
     },
     log: { unit: name.replace(/\.service$/, '') },

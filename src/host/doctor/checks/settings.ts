@@ -29,6 +29,7 @@ import {
   doctorCommand,
   isForced,
   loginSteps,
+  type RemedyStep,
   settingsPlace,
   startSteps,
   step,
@@ -254,6 +255,15 @@ function hasLoadedError({ loaded, own }: HostFacts): boolean {
   return launchErrorsOf(loaded.host.settings, [version]).length > loaded.host.settings.errors.length;
 }
 
+function editStep(host: Host, hints: readonly string[]): RemedyStep {
+  const [missing] = host.service?.missingPaths ?? [];
+  if (missing !== undefined)
+    return step(
+      `Put back ${missing}, or correct its path in the unit. Without its settings, etcd could found a new cluster in another directory.`,
+    );
+  return step(`Edit ${settingsPlace(host)}${hints.length > 0 ? `: ${hints.join('; ')}` : ''}.`);
+}
+
 export const checkSettings: HostCheck = (facts) => {
   const { host } = facts;
   const known = facts.version && knownVersion(formatMinor(facts.version));
@@ -303,7 +313,7 @@ export const checkSettings: HostCheck = (facts) => {
       ? (rollback ??
         changeSteps(facts, { text: `Use the flags of etcd ${version}`, changes }, startSteps(facts)))
       : [
-          step(`Edit ${settingsPlace(host)}${hints.length > 0 ? `: ${hints.join('; ')}` : ''}.`),
+          editStep(host, hints),
           ...(isCurrent ? [step('Restart etcd, which still runs with that setting.')] : []),
           step('Check again', doctorCommand(facts)),
         ],
