@@ -3,6 +3,7 @@ import { type Host, isRancher, lacksSettings } from '../host.ts';
 import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
 import { checkDivergence } from './checks/divergence.ts';
+import { checkJoin } from './checks/join.ts';
 import * as machine from './checks/machine.ts';
 import * as membership from './checks/membership.ts';
 import * as quorum from './checks/quorum.ts';
@@ -133,7 +134,7 @@ const CHECKS = [
   ['marked-removed', 'start', data.checkRemovalMark, 'member-removed'],
   ['data-wiped', 'start', membership.checkWipedData, ...SETUP, 'other-cluster', 'member-removed'],
   ['nested-restore', 'cause', membership.checkNestedRestore, ...SETUP, 'other-cluster', 'data-wiped'],
-  ['bad-join', 'start', membership.checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
+  ['bad-join', 'start', checkJoin, ...SETUP, 'data-wiped', 'nested-restore'],
   ['database-damaged', 'start', data.checkDatabase, 'data-detached', 'wal-misplaced'],
   [
     'wal-damaged',

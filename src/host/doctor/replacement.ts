@@ -303,15 +303,22 @@ function conflictSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | u
   ];
 }
 
-/** Returns whether all other members wait for the first start of this voter. They may have no leader without it. */
+/**
+ * Returns whether the cluster waits for the first start of this voter, and so may have no leader. It cannot have started
+ * unseen, unless it is a quorum together with the voters that have not answered.
+ */
 function isAwaited({ data, ownUrls }: HostFacts, cluster: ClusterView | undefined): boolean {
   const own = cluster?.own;
   if (!own || own.isLearner || data.wal !== 'absent') return false;
   const waiting = cluster.peers.filter(({ members }) =>
     members!.some((one) => one.id === own.id && !hasStarted(one)),
   );
+  const unheard = cluster.members.filter(
+    ({ id, isLearner }) => !isLearner && waiting.every(({ member }) => member!.id !== id),
+  );
   return (
-    waiting.length === cluster.members.length - 1 &&
+    waiting.length === cluster.peers.length &&
+    unheard.length < quorumOf(cluster.members) &&
     own.peerUrls.toSorted().join() === ownUrls.toSorted().join()
   );
 }

@@ -166,3 +166,24 @@ test('does not rebuild a cluster from a member that has no WAL yet', async (t) =
   });
   assert.match(JSON.stringify(causes), /has no keys, so do not restore/);
 });
+
+for (const [count, isJoined] of [
+  [3, false],
+  [4, true],
+] as const)
+  test(`${isJoined ? 'corrects' : 'postpones'} the join of a voter of ${count} while another one is down`, async (t) => {
+    const extra = { ...MEMBERS[2]!, id: 4n, name: 'd', peerUrls: ['http://d:2380'] };
+    const members = [{ ...MEMBERS[0]!, name: '', clientUrls: [] }, ...MEMBERS.slice(1), extra].slice(
+      0,
+      count,
+    );
+    const flags = ['--initial-advertise-peer-urls=http://a:2380', '--initial-cluster=a=http://a:2380'];
+    const host = findHost({ root: hostTree(t, pod('--name=a', ...flags)) });
+    const answer = (peer: Peer): Peer =>
+      peer.member === members.at(-1)
+        ? { url: peer.url }
+        : { ...peer, members, metrics: { ...peer.metrics!, hasLeader: false } };
+    const [cause] = (await diagnoseCluster(t, answer, { ...WIPED, host })).causes;
+    assert.deepEqual([cause!.id, commandsOf(cause).includes('state=existing')], ['bad-join', isJoined]);
+    assert.doesNotMatch(JSON.stringify(cause), /member (?:add|remove)/);
+  });

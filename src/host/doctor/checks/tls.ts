@@ -17,7 +17,7 @@ import {
   type PairFile,
 } from '../../certificates.ts';
 import { hostOfUrl } from '../../readers/static-pod.ts';
-import { settingList, settingText } from '../../settings/launch.ts';
+import { isSwitchedOn, settingList, settingText } from '../../settings/launch.ts';
 import { clustersOf, hasPeers, knownMembersOf, ownClusterOf, quorumOf } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
 import type { Peer } from '../peers.ts';
@@ -259,6 +259,17 @@ function unsetCa(facts: HostFacts): CheckResult {
   );
 }
 
+/** A member that joins exits unless it trusts a peer. The CAs of the system, or of its image, are not read. */
+function joinWithoutCa({ host: { settings }, data, peers }: HostFacts): CheckResult {
+  const hasCa =
+    settingText(settings, 'peer-trusted-ca-file') !== '' || isSwitchedOn(settings, 'peer-auto-tls');
+  const usesTls = peers.some(({ certificate, failure }) => certificate ?? failure?.certificate);
+  if (hasCa || !usesTls || data.wal !== 'absent') return undefined;
+  return notChecked(
+    'peer-trusted-ca-file is not set, so a join fails unless the system trusts the CA of the peers',
+  );
+}
+
 /** Each cipher suite of TLS 1.2 works with one kind of key. The list does not apply to TLS 1.3. */
 function unfitSuites(facts: HostFacts): CheckResult {
   const { host, pairs } = facts;
@@ -429,7 +440,12 @@ export const checkCertificateMatch: HostCheck = (facts) => {
     (answers.length > 1 || found.length > 0);
   const isWarning = !hasWrongCa && found.every(({ isHarmless }) => isHarmless);
   if (isWarning) {
-    const other = unfitSuites(facts) ?? unsetCa(facts) ?? wrongSource(facts) ?? withoutClientCa(facts);
+    const other =
+      unfitSuites(facts) ??
+      unsetCa(facts) ??
+      wrongSource(facts) ??
+      withoutClientCa(facts) ??
+      joinWithoutCa(facts);
     if (other || found.length === 0) return other;
   }
 
