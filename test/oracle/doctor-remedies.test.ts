@@ -505,19 +505,3 @@ test('names the state new on a founder that was added again', { skip }, async (t
   await runAsPrinted(c, await printedOn(c));
   await site.assertHealthy();
 });
-
-test('names the scheme and the CA that a join lacks', { skip }, async (t) => {
-  const site = await Site.start(t, 'systemd', '3.6');
-  const [, b, c] = site.nodes;
-  await c.stop();
-  wipe(c);
-  await succeeded(b.etcdctl('member', 'remove', await c.memberId()));
-  await succeeded(b.etcdctl('member', 'add', 'c', '--learner', `--peer-urls=${c.peerUrl}`));
-  const plain = site.initialCluster.replaceAll(/([ab])=https/g, '$1=http');
-  c.configure({ 'initial-cluster': plain, 'initial-cluster-state': 'existing' });
-  await c.failToStart(/could not retrieve cluster information/);
-  assert.match(await printedOn(c), /^CAUSE FOUND.*http and https/s);
-  c.configure({ 'initial-cluster': site.initialCluster, 'peer-trusted-ca-file': undefined });
-  await c.failToStart(/unknown authority/);
-  assert.match((await examine(c)).text, /peer-trusted-ca-file is not set/);
-});

@@ -192,26 +192,43 @@ const DISTRUST: Readonly<Record<string, string>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is not for that address',
 };
 
-const describeDistrust = (code: string): string =>
+/** Returns a clause for Node's code of a rejected certificate. */
+export const describeDistrust = (code: string): string =>
   DISTRUST[code] ?? 'its certificate is not from the CA of this member';
 
 /** Returns why a client on this host cannot use the client port of a peer, although that answers. */
 export const clientDistrustOf = ({ metrics }: Peer): string | undefined =>
   metrics?.distrust && `clients reject ${metrics.clientUrl}: ${describeDistrust(metrics.distrust)}`;
 
+/** Returns whether the etcd at the URL of a member is another one of this cluster. One that is catching up can lack its entry too. */
+function isCopyAt({ peers, own, data }: HostFacts, { id, peerUrls }: Member): boolean {
+  const isUnlisted = ({ member, members = [] }: Peer): boolean =>
+    !member && members.length > 0 && members.every((one) => one.id !== id);
+  return (
+    ![own, ...peers].some(({ metrics }) => metrics?.activePeerIds?.includes(id)) &&
+    peers.some((one) => peerUrls.includes(one.url) && one.clusterId === data.clusterId && isUnlisted(one))
+  );
+}
+
 /** Returns the started members and the voters that have not answered for this cluster. */
 export function absenteesOf(facts: HostFacts): Absentee[] {
   const clusterId = facts.own.peer?.clusterId ?? facts.data.clusterId;
   const isOwn = ({ id, peerUrls }: Member): boolean =>
     id === ownIdOf(facts) || peerUrls.some((url) => facts.ownUrls.includes(url));
-  const others = knownMembersOf(facts).filter((one) => !isOwn(one) && (hasStarted(one) || !one.isLearner));
+  const others = knownMembersOf(facts).filter(
+    (one) => !isOwn(one) && (hasStarted(one) || !one.isLearner || isCopyAt(facts, one)),
+  );
   const isAcceptedElsewhere = facts.peers.some(({ members, failure }) => members && !failure);
   const lacksLeader = facts.own.metrics?.hasLeader === false;
   return others.flatMap((member) => {
     const answers = facts.peers.filter(({ url }) => member.peerUrls.includes(url));
     const isPresent = ({ clusterId: id, distrust }: Peer): boolean =>
       id !== undefined && id === (clusterId ?? id) && distrust === undefined;
-    if (answers.some((one) => isPresent(one) && !hasOtherHistory(one, facts))) return [];
+    const isCopy = isCopyAt(facts, member);
+    if (!isCopy && answers.some((one) => isPresent(one) && !hasOtherHistory(one, facts))) return [];
+    const ofSameId = isCopy
+      ? 'it does not list itself, as with a copy of the data of another member'
+      : 'it has never known this member, so it has begun another cluster with the same id';
     const { url = member.peerUrls[0], failure, distrust, clusterId: other } = answers[0] ?? {};
     const reason =
       distrust !== undefined
@@ -219,7 +236,7 @@ export function absenteesOf(facts: HostFacts): Absentee[] {
         : other === undefined
           ? (failure?.reason ?? 'it was not asked')
           : other === clusterId
-            ? 'it has never known this member, so it has begun another cluster with the same id'
+            ? ofSameId
             : `it is a member of another cluster, ${formatId(other)}`;
     return {
       member,
@@ -377,13 +394,16 @@ export function evidenceOfLostRevisions(facts: HostFacts, cluster: ClusterView):
 }
 
 /** Returns the URL at which another process answers as this member, as after a copy of its settings or its disk. */
-export function urlOfNamesake(facts: HostFacts, { id, own }: ClusterView): string | undefined {
+export function urlOfNamesake(
+  facts: HostFacts,
+  { id, own }: Pick<ClusterView, 'id' | 'own'>,
+): string | undefined {
   const { machine, isRunning, registered, host } = facts;
   const mayBeThis = isRunning ? (facts.own.peer?.clusterId ?? id) === id : machine?.portHolders.length !== 0;
   const listened = settingList(host.settings, 'listen-peer-urls');
   const isOther = ({ url, clusterId, isOtherMember }: PeerAnswer): boolean =>
     clusterId === id && !isOtherMember && own?.peerUrls.includes(url) === true && !listened.includes(url);
-  return mayBeThis ? undefined : registered.find(isOther)?.url;
+  return registered.find((one) => isOther(one) && (one.isOtherProcess || !mayBeThis))?.url;
 }
 
 /** Returns the evidence that --force-new-cluster has removed this member. The cluster may then lack its last writes. */

@@ -202,6 +202,7 @@ const CHECKS = [
     'warning',
     membership.checkNewCluster,
     'old-cluster',
+    'duplicate-member',
     'data-detached',
     ...IDENTITY,
     ...DAMAGE,
@@ -433,11 +434,12 @@ export const explainsExit = ({ causes }: Diagnosis): boolean => causes.some(({ i
 
 /** Returns the error at which etcd has exited, if there are only causes with which it would run. */
 export function unexplainedErrorOf(
-  { isRunning, runs }: HostFacts,
+  { isRunning, runs, data: { wal } }: HostFacts,
   { causes }: Diagnosis,
 ): string | undefined {
   const { isFatal, lastError } = runs.at(-1) ?? {};
-  const isExplained = causes.some(({ id }) => mayEndEtcd(id) || isReplaced(id));
+  const endsJoin = (id: CauseId): boolean => wal === 'absent' && JOIN_OBSTACLES.includes(id);
+  const isExplained = causes.some(({ id }) => mayEndEtcd(id) || isReplaced(id) || endsJoin(id));
   return !isRunning && isFatal && causes.length > 0 && !isExplained ? lastError : undefined;
 }
 

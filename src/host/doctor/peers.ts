@@ -1,4 +1,5 @@
 /** Finds the other members, and asks them. Only an answer leads to further requests. */
+import { isDeepStrictEqual } from 'node:util';
 import { createLookup } from '../../client/lookup.ts';
 import { isExpiry } from '../../client/retry.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -107,7 +108,7 @@ export async function askPeers(
         url,
         askPeer(url, access.peer).then((answer) =>
           isOwn(addMovedUrls(answer))
-            ? askIdentity(answer, { listenUrls, data }, access.peer)
+            ? askIdentity(answer, { listenUrls, data, ownPeer }, access.peer)
             : askFurther(answer, data, access),
         ),
       )
@@ -182,13 +183,29 @@ function atHostOf(peerUrl: string, clientUrl: string): string {
 /** Another member can have taken over the address. etcd logs a warning for the request, so a listen URL is not asked. */
 async function askIdentity(
   answer: PeerAnswer,
-  { listenUrls, data }: Pick<Known, 'listenUrls' | 'data'>,
+  { listenUrls, data, ownPeer }: Pick<Known, 'listenUrls' | 'data' | 'ownPeer'>,
   access: ProbeAccess,
 ): Promise<PeerAnswer> {
   const { url, members = [] } = answer;
   const id = data.memberId ?? members.find(({ peerUrls }) => peerUrls.includes(url))?.id;
-  if (listenUrls.includes(url) || members.length < 2 || members.every((one) => one.id !== id)) return answer;
-  return { ...answer, isOtherMember: (await askRelation(answer, id!, access)) === 'peer' };
+  if (listenUrls.includes(url) || members.every((one) => one.id !== id)) return answer;
+  return {
+    ...answer,
+    isOtherMember: members.length > 1 && (await askRelation(answer, id!, access)) === 'peer',
+    isOtherProcess: await haveDifferentLists(answer, await ownPeer, access),
+  };
+}
+
+/** Both URLs are asked again, because the list of one process can change between two requests. */
+async function haveDifferentLists(
+  a: PeerAnswer,
+  b: PeerAnswer | undefined,
+  access: ProbeAccess,
+): Promise<boolean> {
+  if (!b?.members || isDeepStrictEqual(a.members, b.members)) return false;
+  const isUnchanged = async ({ url, members }: PeerAnswer): Promise<boolean> =>
+    isDeepStrictEqual((await askPeer(url, access)).members, members);
+  return (await Promise.all([a, b].map(isUnchanged))).every(Boolean);
 }
 
 /** Asks the client port of a member that has answered on its peer port. */

@@ -254,6 +254,8 @@ export interface PeerAnswer {
   members?: Member[];
   /** Set for a URL of this member at which another member of its cluster answers. */
   isOtherMember?: boolean;
+  /** Set for such a URL if its list of members keeps differing from that of the running etcd of this host. */
+  isOtherProcess?: boolean;
   /** The version on which its cluster has agreed, such as `3.6.0`. */
   clusterVersion?: string | undefined;
   /** The least time by which its clock is ahead of this one, or behind it if negative. */

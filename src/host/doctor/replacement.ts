@@ -14,10 +14,12 @@ import type { ServeFlag } from '../settings/flags.ts';
 import { settingList } from '../settings/launch.ts';
 import {
   type ClusterView,
+  describeDistrust,
   endpointsOfOthers,
   evidenceOfLaterWrites,
   hasAlarm,
   hasAnsweringLeader,
+  hasNeverHadKeys,
   hasStarted,
   hasWritesOfOtherCluster,
   isLeaderConfirmed,
@@ -177,10 +179,15 @@ export function replaceSteps(
   }
   const conflict = cluster && (lostWalSteps(facts, cluster) ?? conflictSteps(facts, cluster));
   if (conflict) return conflict;
-  const obstacle = isAwaited(facts, cluster) ? undefined : obstacleToReplacing(cluster);
+  const obstacle = obstacleToJoining(facts, cluster);
   if (obstacle !== undefined) {
     return [
       step(`Keep the files of this member: ${obstacle}. Run etcdkit doctor on the other hosts.`),
+      ...facts.peers
+        .flatMap(({ url, distrust }) =>
+          distrust ? step(`Begin with the host of ${url}: ${describeDistrust(distrust)}.`) : [],
+        )
+        .slice(0, 1),
       step('When all others serve their clients, check again', doctorCommand(facts)),
       step(
         cluster && ledVotersOf(cluster).length >= quorumOf(cluster.members)
@@ -197,9 +204,10 @@ export function replaceSteps(
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
   );
   const steps = isRancher(facts.host) ? rancherSteps(facts, cluster!) : joinSteps(facts, cluster!);
-  if ((later ?? doubt) !== undefined || hasWritesOfOtherCluster(facts, cluster!))
+  const risk = later ?? doubt ?? doubtAboutWrites(facts, cluster!);
+  if (risk !== undefined)
     return underCondition(
-      `This member may have writes that the others lack: ${later ?? doubt ?? 'it has run with its keys in another cluster'}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
+      `This member may have writes that the others lack: ${risk}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
       steps,
     );
   // The data of a cloned or a former host has the id of a member that lives elsewhere.
@@ -223,6 +231,13 @@ export function replaceSteps(
       ...steps,
     ];
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
+}
+
+/** Returns why a comparison of the revisions does not rule out writes that only this member has. */
+function doubtAboutWrites(facts: HostFacts, cluster: ClusterView): string | undefined {
+  if (hasWritesOfOtherCluster(facts, cluster)) return 'it has run with its keys in another cluster';
+  const mayHaveKeys = facts.data.wal !== 'absent' && !hasNeverHadKeys(facts);
+  return mayHaveKeys && obstacleToReplacing(cluster) ? 'their data could not be compared' : undefined;
 }
 
 /** Returns the steps for other members that were asked for their hashes, and have not confirmed their leader. */
@@ -307,21 +322,29 @@ function conflictSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | u
  * Returns whether the cluster waits for the first start of this voter, and so may have no leader. It cannot have started
  * unseen, unless it is a quorum together with the voters that have not answered.
  */
-function isAwaited({ data, ownUrls }: HostFacts, cluster: ClusterView | undefined): boolean {
+function isAwaited(facts: HostFacts, cluster: ClusterView | undefined): boolean {
   const own = cluster?.own;
-  if (!own || own.isLearner || data.wal !== 'absent') return false;
+  if (!own || own.isLearner || !isRegistered(facts, own)) return false;
+  // Only `member add` shows that the operator wants a host with other data to join.
+  const hasOtherData = own.name === '' && (facts.data.memberId ?? own.id) !== own.id;
+  if (facts.data.wal !== 'absent' && !hasOtherData) return false;
   const waiting = cluster.peers.filter(({ members }) =>
     members!.some((one) => one.id === own.id && !hasStarted(one)),
   );
   const unheard = cluster.members.filter(
     ({ id, isLearner }) => !isLearner && waiting.every(({ member }) => member!.id !== id),
   );
-  return (
-    waiting.length === cluster.peers.length &&
-    unheard.length < quorumOf(cluster.members) &&
-    own.peerUrls.toSorted().join() === ownUrls.toSorted().join()
-  );
+  return waiting.length === cluster.peers.length && unheard.length < quorumOf(cluster.members);
 }
+
+/** Returns whether this host can start as an entry of the cluster, without a change of the members. */
+const isRegistered = (facts: HostFacts, entry: Member): boolean =>
+  !hasStarted(entry) &&
+  entry.peerUrls.toSorted().join() === newPeerUrls(facts, entry.peerUrls).toSorted().join();
+
+/** Returns why this host must not join the cluster as a new member now, or undefined if it may. */
+export const obstacleToJoining = (facts: HostFacts, cluster: ClusterView | undefined): string | undefined =>
+  isAwaited(facts, cluster) ? undefined : obstacleToReplacing(cluster);
 
 /** Returns the step that clears an active alarm CORRUPT, which outlasts the member that has caused it. */
 function disarmSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
@@ -375,7 +398,7 @@ function rancherSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
 
 /** While this member leads, nothing shows that the others reach each other. Their member list needs a quorum. */
 function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
-  if (!facts.own.metrics?.isLeader || hasAnsweringLeader(cluster)) return [];
+  if (!facts.own.metrics?.isLeader || hasAnsweringLeader(cluster) || isAwaited(facts, cluster)) return [];
   const others = endpointsOfOthers(cluster);
   const next = cluster.peers.find(({ member }) => !member!.isLearner)!.member!;
   const all = ctlCommand(facts, [hostConnectionOf(facts.host).endpoint, ...others]);
@@ -432,8 +455,7 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   const name = ownNameOf(facts);
   const urls = newPeerUrls(facts, cluster.own?.peerUrls ?? facts.ownUrls);
   const { own } = cluster;
-  const isWaiting =
-    own !== undefined && !hasStarted(own) && own.peerUrls.toSorted().join() === urls.toSorted().join();
+  const isWaiting = own !== undefined && isRegistered(facts, own);
   const others = cluster.members.filter((one) => one !== own);
   const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
   // By default, a cluster admits one learner at a time.

@@ -416,12 +416,18 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
     facts.own.metrics?.hasLeader === true &&
     absenteesOf(facts).length === 0 &&
     (ownClusterOf(facts)?.peers ?? []).every(({ metrics }) => metrics?.quotaBytes);
+  const members = [facts.own, ...(ownClusterOf(facts)?.peers ?? [])];
+  const quotas = new Set(members.flatMap(({ metrics }) => metrics?.quotaBytes || []));
   const hasRoom = areAllKnown && sizeBytes < QUOTA_SHARE_MAX * quotaBytes;
   return {
     summary: facts.isRunning
       ? 'the alarm NOSPACE is active, so the cluster rejects writes'
       : 'the alarm NOSPACE was active when this member stopped',
-    proof: [hasRoom ? 'all members are below their quotas again' : 'a member has reached its quota', line],
+    proof: [
+      hasRoom ? 'all members are below their quotas again' : 'a member has reached its quota',
+      line,
+      ...(quotas.size > 1 ? ['the members have different values of quota-backend-bytes'] : []),
+    ],
     steps: hasRoom ? [...loginSteps(facts), disarm] : shrinkSteps(facts, disarm),
     avoid: hasRoom
       ? 'Do not restart or restore etcd: the alarm outlasts both.'

@@ -1,7 +1,9 @@
 /** Checks of the identity of this member, against what its peers know. */
 import { join } from 'node:path';
+import { joinWithAnd } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
+import { isAbsentFounder } from '../../../member/history.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
 import { initialMembersOf, settingText } from '../../settings/launch.ts';
@@ -18,7 +20,6 @@ import {
   misplacedDataDirOf,
   nameOfMember,
   peerNamesOf,
-  obstacleToReplacing,
   ownClusterOf,
   ownIdOf,
   ownNameOf,
@@ -45,7 +46,7 @@ import {
   suffixOf,
   underCondition,
 } from '../remedies.ts';
-import { promoteStep, replaceSteps } from '../replacement.ts';
+import { obstacleToJoining, promoteStep, replaceSteps } from '../replacement.ts';
 import { findOldMembers, isSetToJoin } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { initialMemberId, withoutPeers } from './join.ts';
@@ -87,6 +88,9 @@ export const checkClusterId: HostCheck = (facts) => {
     proof: [
       `its WAL is of cluster ${formatId(id)}${facts.data.revision === undefined ? '' : `, at revision ${Math.max(1, facts.data.revision)}`}`,
       `${peerNamesOf(other)} ${other.peers.length > 1 ? 'are' : 'is'} of ${other.id === id ? 'another cluster with the same id' : `cluster ${formatId(other.id)}`}, which ${other.own ? 'lists' : 'does not list'} ${other.own?.peerUrls[0] ?? facts.ownUrls[0]} as a member`,
+      ...(isEmpty && other.own && isAbsentFounder(other.own)
+        ? ['founding members need the same initial-cluster and initial-cluster-token at their first start']
+        : []),
     ],
     steps:
       !isEstablished && !hasNeverHadKeys(facts)
@@ -105,7 +109,7 @@ export const checkClusterId: HostCheck = (facts) => {
                   ),
                 ]
               : []),
-            ...(obstacleToReplacing(other) === undefined ? [] : stop),
+            ...(obstacleToJoining(facts, other) === undefined ? [] : stop),
             ...replaceSteps(facts, other),
           ],
     avoid: 'Do not wipe the other members. If you are restoring all members, stop them and restore them too.',
@@ -159,6 +163,10 @@ export const checkNewCluster: HostCheck = (facts) => {
   const ahead = facts.peers.find(
     ({ url, metrics }) => founders.includes(url) && metrics && metrics.revision > revision,
   );
+  const participants = knownMembersOf(facts).filter(
+    (one) =>
+      one.id === ownIdOf(facts) || ownClusterOf(facts)?.peers.some(({ member }) => member!.id === one.id),
+  );
   if (ahead && data.isBootstrapped)
     return {
       summary: 'this cluster was founded empty, and one of its hosts has more data in another cluster',
@@ -168,7 +176,7 @@ export const checkNewCluster: HostCheck = (facts) => {
       ],
       steps: [
         step(
-          `If that host has the right data, do this on all other hosts: ${giveUpText(facts)}. Then run etcdkit doctor on each, first on that of ${nameOfMember(ahead.member!)}.`,
+          `If that host has the right data, do this only on the hosts of this cluster, which runs on ${joinWithAnd(participants.map(nameOfMember))}: ${giveUpText(facts)}. Then run etcdkit doctor on each, first on that of ${nameOfMember(ahead.member!)}.`,
         ),
       ],
       avoid,
@@ -270,23 +278,41 @@ export const checkCopiedData: HostCheck = (facts) => {
 };
 
 export const checkDuplicate: HostCheck = (facts) => {
-  const [found] = clustersOf(facts).flatMap((cluster) => {
-    const url = urlOfNamesake(facts, cluster);
-    return url === undefined ? [] : { url, name: nameOfMember(cluster.own!) };
-  });
-  return (
-    found && {
-      summary: `this host has the identity of member ${found.name}, which runs elsewhere`,
-      proof: [`${found.url} answers as that member, and is not a process of these settings`],
-      steps: [
-        step(
-          `To make this host a further member, ${giveUpText(facts)}. It needs its own name and URLs in ${settingsPlace(facts.host)}.`,
-        ),
-        remainingStep(facts),
-      ],
-      avoid: `Do not remove or update member ${found.name}: that would stop the one that works.`,
-    }
+  const { registered, data, host, ownUrls } = facts;
+  // The original may be the only member that answers. With the default URL, unrelated members have equal ids.
+  const originals = registered.flatMap(({ url, clusterId: id, members }) =>
+    members && id === data.clusterId && !url.includes('//localhost:')
+      ? { id: id!, members, own: members.find((one) => one.id === data.memberId) }
+      : [],
   );
+  const cluster = [...clustersOf(facts), ...originals].find((one) => urlOfNamesake(facts, one));
+  if (!cluster) return undefined;
+  const name = nameOfMember(cluster.own!);
+  const isListed = cluster.members.some(
+    (one) => one !== cluster.own && one.peerUrls.some((url) => ownUrls.includes(url)),
+  );
+  const mayBeIntended = isOnlyMember(facts) && initialMembersOf(host.settings).size <= 1 && !isListed;
+  return {
+    summary: `this host has the identity of member ${name}, which runs elsewhere`,
+    proof: [
+      `${urlOfNamesake(facts, cluster)} answers as that member, and is not a process of these settings`,
+    ],
+    steps: [
+      ...(knownMembersOf(facts).length === 1
+        ? [
+            step(
+              'This copy serves alone, so it can have writes that the original lacks. Compare backups of both with etcdkit diff. Go on only if the original has the right data.',
+            ),
+          ]
+        : []),
+      step(
+        `To make this host a further member, ${giveUpText(facts)}. It needs its own name and URLs in ${settingsPlace(host)}.`,
+      ),
+      remainingStep(facts),
+    ],
+    avoid: `Do not remove or update member ${name}: that would stop the one that works.`,
+    isWarning: mayBeIntended && cluster.members.length === 1,
+  };
 };
 
 export const checkRemoval: HostCheck = (facts) => {

@@ -36,8 +36,10 @@ import {
   timestampOf,
   underCondition,
 } from '../remedies.ts';
+import { findDisplaced } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { startObstacleOf } from './data.ts';
+import { checkQuorum } from './quorum.ts';
 
 const OF_OTHERS = 'the version of the other members';
 
@@ -120,6 +122,9 @@ export const checkMovedManifest: HostCheck = (facts) => {
   // Peers bring old data up to date or reject it. A single member would serve it.
   const isUnconfirmed = facts.runs.length === 0 && !hasPeers(facts);
   const doubt = evidenceOfOldCopy(facts) ?? (isUnconfirmed ? 'no log shows that it has run last' : undefined);
+  // Beside another cluster, the remedy for the quorum decides whether this data may run again.
+  const lost = findDisplaced(facts).length > 0 ? checkQuorum(facts) : undefined;
+  if (lost && 'proof' in lost && !lost.isWarning) return undefined;
   const start = [...startSteps(facts), ...afterJoinSteps(facts)];
   return {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',

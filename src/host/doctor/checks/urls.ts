@@ -115,7 +115,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
             ),
           ]),
       step(
-        'To register a new URL, set initial-advertise-peer-urls, and check again when the others have a leader. If most members have new addresses, follow docs/recovery/quorum-lost.md with the new URLs.',
+        `To register ${wanted ? `${wanted},` : 'a new URL, set initial-advertise-peer-urls, and'} check again when the others have a leader. If most members have new addresses, or the only other one cannot join, follow docs/recovery/quorum-lost.md with the new URLs.`,
       ),
     ],
     avoid: 'Do not remove and add the member: it can keep its data.',
