@@ -59,10 +59,19 @@ export interface PodProgram extends Pick<
   rejection?: string | undefined;
 }
 
+/** The kubelet reads a field without a value as one that is not set. */
+function withoutNullFields(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutNullFields);
+  if (typeof value !== 'object' || value === null) return value;
+  const fields = Object.entries(value).filter(([, one]) => one !== null);
+  return Object.fromEntries(fields.map(([name, one]) => [name, withoutNullFields(one)]));
+}
+
 /** Returns the container that runs `program`, or the reason why the text has none. The reason quotes no argument. */
 export function readPodProgram(text: string, program: string, root: Root): PodProgram | string {
   try {
-    const pod = parseYaml(firstDocumentOf(text), { uniqueKeys: false, logLevel: 'error' }) as Pod | null;
+    const parsed = parseYaml(firstDocumentOf(text), { uniqueKeys: false, logLevel: 'error' });
+    const pod = withoutNullFields(parsed) as Pod | null;
     const runs = ({ command = [], args = [], name }: PodContainer): boolean =>
       basename(command[0] ?? name ?? '') === program && startsMember([...command.slice(1), ...args]);
     const wraps = ({ command: [first = ''] = [], name }: PodContainer): boolean =>
