@@ -400,7 +400,9 @@ export function urlOfNamesake(
 ): string | undefined {
   const { machine, isRunning, registered, host } = facts;
   const mayBeThis = isRunning ? (facts.own.peer?.clusterId ?? id) === id : machine?.portHolders.length !== 0;
-  const listened = settingList(host.settings, 'listen-peer-urls');
+  const listened = settingList(host.settings, 'listen-peer-urls').filter(
+    (url) => isRunning || !machine?.unboundUrls.includes(url),
+  );
   const isOther = ({ url, clusterId, isOtherMember }: PeerAnswer): boolean =>
     clusterId === id && !isOtherMember && own?.peerUrls.includes(url) === true && !listened.includes(url);
   return registered.find((one) => isOther(one) && (one.isOtherProcess || !mayBeThis))?.url;

@@ -336,7 +336,8 @@ function uncheckedDataSteps({ host, isRunning }: HostFacts, id: CauseId): Remedy
 function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): RemedyStep[] {
   const reason = reasonToKeepApart(facts, id, later);
   if (reason !== undefined) return keepApartSteps(facts, reason);
-  if (later.some((one) => isReplaced(one.id))) return stepsAfterHold(facts, holdSteps(facts), true);
+  if (later.some((one) => isReplaced(one.id) || one.id === 'duplicate-member'))
+    return stepsAfterHold(facts, holdSteps(facts), true);
   // A replacement removes no obstacle to a start with the old data.
   const hold = (isReplaced(id) ? isStartHazardous(facts) : isStartUnsafe(facts)) ? holdSteps(facts) : [];
   const isStartDeferred = later.some((one) => mayEndEtcd(one.id));

@@ -29,7 +29,7 @@ import {
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
-import { findDisplaced, findUncompared } from './rivals.ts';
+import { findDisplaced, findOtherHostUrl, findUncompared } from './rivals.ts';
 
 export interface RemedyStep {
   text: string;
@@ -192,6 +192,9 @@ function conditionOfDoubt(facts: HostFacts): string | undefined {
   const unknown = joinWithAnd(findUncompared(facts).flatMap((one) => (one.isRunning ? one.name : [])));
   if (unknown)
     return `The data of this member cannot be compared with the running ${unknown}. Run etcdkit doctor there, and check again. Start etcd before that only if no member was restored, forced or wiped since this one ran`;
+  const otherUrl = findOtherHostUrl(facts);
+  if (otherUrl !== undefined && knownMembersOf(facts).length > 1)
+    return `This member has last run at ${otherUrl}. The start of an old copy of its data can lose writes. Start etcd only if this data is from the end of that run, and no other host starts this member`;
   // A single member needs no vote, and a wipe or a restore erases its peers. The default peer port admits no other host.
   const isAlone = data.wal !== 'absent' && data.schema?.members.length === 1;
   if (!isAlone || !host.settings.values.has('listen-peer-urls')) return undefined;

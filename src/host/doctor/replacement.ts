@@ -61,7 +61,7 @@ import {
   underCondition,
   walParentSteps,
 } from './remedies.ts';
-import { findRivals } from './rivals.ts';
+import { findOtherHostUrl, findRivals } from './rivals.ts';
 import type { DiskSpace } from './storage.ts';
 
 const LACKING_KEYS = '"If the new member lacks keys" in docs/recovery/corrupt-member.md';
@@ -215,6 +215,12 @@ export function replaceSteps(
   if (own && !newPeerUrls(facts, own.peerUrls).some((url) => own.peerUrls.includes(url)))
     return underCondition(
       `This removes the member at ${own.peerUrls.join(', ')}, which is not the peer URL of this host. Go on only if that member is gone for good. To add this host beside it, ${giveUpText(facts)}. Then check again.`,
+      steps,
+    );
+  const otherUrl = own && findOtherHostUrl(facts);
+  if (otherUrl !== undefined)
+    return underCondition(
+      `This removes the member that has last run at ${otherUrl}. Go on only if it no longer runs there.`,
       steps,
     );
   const [{ member, metrics }] = cluster!.peers as [Peer];

@@ -1,5 +1,6 @@
 /** Judges two clusters that claim the same hosts, as after a restore for a lost quorum. */
-import { initialMembersOf, settingText } from '../settings/launch.ts';
+import { hostOfUrl } from '../readers/static-pod.ts';
+import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import {
   absenteesOf,
   clustersOf,
@@ -112,4 +113,16 @@ export function findUncompared(facts: HostFacts): Array<{ name: string; isRunnin
     name: nameOfMember(member),
     isRunning: occupiedIds.includes(member.id) || answering.some(({ url }) => member.peerUrls.includes(url)),
   }));
+}
+
+/** Returns a client URL on another host that this member has last published. The data here may then be an old copy. */
+export function findOtherHostUrl(facts: HostFacts): string | undefined {
+  const {
+    host: { settings },
+    data,
+  } = facts;
+  if (facts.isRunning || !settings.values.has('advertise-client-urls')) return undefined;
+  const hosts = settingList(settings, 'advertise-client-urls').map(hostOfUrl);
+  const published = knownMembersOf(facts).find(({ id }) => id === data.memberId)?.clientUrls ?? [];
+  return published.some((url) => hosts.includes(hostOfUrl(url))) ? undefined : published[0];
 }

@@ -187,3 +187,14 @@ for (const [count, isJoined] of [
     assert.deepEqual([cause!.id, commandsOf(cause).includes('state=existing')], ['bad-join', isJoined]);
     assert.doesNotMatch(JSON.stringify(cause), /member (?:add|remove)/);
   });
+
+test('starts or replaces a member that has last run on another host only under a condition', async (t) => {
+  for (const wal of ['used', 'unused'] as const)
+    for (const name of ['a', 'old']) {
+      const [manifest] = Object.values(pod('--name=a', `--advertise-client-urls=http://${name}:2379`));
+      const host = findHost({ root: hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest! }) });
+      const data = { wal, memberId: 1n, clusterId: 7n };
+      const [cause] = (await diagnoseCluster(t, (peer) => peer, { ...WIPED, host, data })).causes;
+      assert.equal(commandsOf(cause) === '', name === 'old', JSON.stringify(cause));
+    }
+});
