@@ -1,4 +1,6 @@
 /** Judges two clusters that claim the same hosts, as after a restore for a lost quorum. */
+import { isLoopbackUrl } from '../../format/urls.ts';
+import { dialUrlOf } from '../certificates.ts';
 import { hostOfUrl } from '../readers/static-pod.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import {
@@ -124,5 +126,7 @@ export function findOtherHostUrl(facts: HostFacts): string | undefined {
   if (facts.isRunning || !settings.values.has('advertise-client-urls')) return undefined;
   const hosts = settingList(settings, 'advertise-client-urls').map(hostOfUrl);
   const published = knownMembersOf(facts).find(({ id }) => id === data.memberId)?.clientUrls ?? [];
-  return published.some((url) => hosts.includes(hostOfUrl(url))) ? undefined : published[0];
+  // Every host has the loopback address.
+  const urls = published.filter((url) => !isLoopbackUrl(dialUrlOf(url)));
+  return urls.some((url) => hosts.includes(hostOfUrl(url))) ? undefined : urls[0];
 }

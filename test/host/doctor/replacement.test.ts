@@ -189,12 +189,17 @@ for (const [count, isJoined] of [
   });
 
 test('starts or replaces a member that has last run on another host only under a condition', async (t) => {
+  const local = 'http://127.0.0.1:2379';
+  const members = MEMBERS.map((one) => ({ ...one, clientUrls: [local, ...one.clientUrls] }));
   for (const wal of ['used', 'unused'] as const)
     for (const name of ['a', 'old']) {
-      const [manifest] = Object.values(pod('--name=a', `--advertise-client-urls=http://${name}:2379`));
+      const [manifest] = Object.values(
+        pod('--name=a', `--advertise-client-urls=${local},http://${name}:2379`),
+      );
       const host = findHost({ root: hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest! }) });
       const data = { wal, memberId: 1n, clusterId: 7n };
-      const [cause] = (await diagnoseCluster(t, (peer) => peer, { ...WIPED, host, data })).causes;
+      const [cause] = (await diagnoseCluster(t, (peer) => ({ ...peer, members }), { ...WIPED, host, data }))
+        .causes;
       assert.equal(commandsOf(cause) === '', name === 'old', JSON.stringify(cause));
     }
 });
