@@ -1,11 +1,11 @@
 /** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
-import { join, relative, resolve } from 'node:path';
-import { isDirectory, isThere } from '../bytes/disk/directory.ts';
+import { dirname, join, relative, resolve } from 'node:path';
+import { isDirectory, isThere, realPathOf } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { identityIfVisible, isSameFile, writersOf } from '../bytes/disk/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
-import { dataDirOf, type Host } from './host.ts';
+import { dataDirOf, findMisleadingLink, type Host } from './host.ts';
 import { readMemberProcess, readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
 import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
@@ -135,12 +135,28 @@ export function findHost({ root: path, installation }: HostOptions = {}, { isCli
       },
     );
   if (hosts.length === 0) throw noEtcd(root);
-  const lines = hosts.map(
-    (host) => `  --installation ${host.source}   (${host.kind}, data in ${dataDirOf(host)})`,
-  );
+  const stateOf = (host: Host): string =>
+    host.manifestFault?.kind === 'invalid' ? host.manifestFault.reason : `data in ${dataDirOf(host)}`;
+  const lines = hosts.map((host) => `  --installation ${host.source}   (${host.kind}, ${stateOf(host)})`);
   throw new ToolError('host.several', `this host has ${hosts.length} installations of etcd`, {
     hint: ['select one:', ...lines].join('\n'),
   });
+}
+
+/** Throws `host.unresolved` if the paths of the data would lead to other files than those of etcd. */
+export function assertDataReachable(host: Host): void {
+  const link = findMisleadingLink(host);
+  if (!link) return;
+  const relativeTarget = relative(realPathOf(dirname(link.path)), link.target);
+  const remedy =
+    host.view.mounts.length > 0
+      ? 'check the data alone, by its real paths: etcdkit verify MEMBER_DIR --wal-dir WAL_DIR'
+      : `run etcdkit in a chroot at ${host.view.root.path}, or make the link relative: ${relativeTarget}`;
+  throw new ToolError(
+    'host.unresolved',
+    `the link ${link.path} leads etcd to ${link.target}, but leads elsewhere from here`,
+    { hint: remedy },
+  );
 }
 
 function unresolvedError(reason: string): ToolError {
@@ -167,15 +183,23 @@ function noEtcd(root: Root): ToolError {
   });
 }
 
-/** Returns the etcd whose data is at `path`, if the settings of one are readable. */
+/** Returns the paths in a manifest or a configuration file that does not parse. Any of them may be the data directory. */
+function pathsInUnreadable({ root, source, manifestFault, settings }: Host): string[] {
+  const file = manifestFault?.kind === 'invalid' ? source : settings.fileFault && settings.file;
+  const paths = (file && root.read(file)?.match(/\/[^\s"',]+/g)) || [];
+  return paths.map((path) => root.resolve(path));
+}
+
+/** Returns the etcd whose settings name the data at `path`. */
 export function hostUsing(path: string, root: Root): Host | undefined {
   try {
-    const uses = (host: Host): boolean =>
-      ['', '/member', '/member/snap', '/member/snap/db'].some((part) =>
-        isSameFile(dataDirOf(host) + part, path),
-      );
+    const uses = (dataDir: string): boolean =>
+      ['', '/member', '/member/snap', '/member/snap/db'].some((part) => isSameFile(dataDir + part, path));
+    const services = listServices(root);
     return (
-      listServices(root).find((host) => !host.unresolved && uses(host)) ?? readProcesses(root).find(uses)
+      services.find((host) => !host.unresolved && uses(dataDirOf(host))) ??
+      services.find((host) => pathsInUnreadable(host).some(uses)) ??
+      readProcesses(root).find((host) => uses(dataDirOf(host)))
     );
   } catch (error) {
     if (error instanceof ToolError) return undefined;

@@ -1,11 +1,12 @@
 /** One installation of etcd. Every path in it is a path on this machine, so it includes the root and any volume. */
 import { statSync } from 'node:fs';
-import { join, posix } from 'node:path';
-import { identityIfVisible } from '../bytes/disk/open-file-holders.ts';
-import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import { basename, dirname, join, posix } from 'node:path';
+import { isDirectory, isReadDenied, listNames } from '../bytes/disk/directory.ts';
+import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
-import type { Account, Root } from './root.ts';
+import { type Account, linkAt, type Root } from './root.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { type EtcdSettings, settingText } from './settings/launch.ts';
 
@@ -144,4 +145,32 @@ export function unmountedPaths({ view, settings }: Host, names: readonly ServeFl
     if (path === '' || view.mounts.length === 0 || mountOf(view, path)) return [];
     return `--${name} is ${given || `not set, so etcd uses ${path}`}, which is on no volume of the host`;
   });
+}
+
+/**
+ * Returns a link in the data that leads etcd to another file than this process, as an absolute one does below a root
+ * or in a container. `target` is the file of etcd, as a path on this machine.
+ */
+export function findMisleadingLink({ view, settings }: Host): { path: string; target: string } | undefined {
+  const member = join(etcdDataDirOf(settings), MEMBER_DIRECTORY);
+  const walDir = settingText(settings, 'wal-dir');
+  const ownWal = join(member, WAL_DIRECTORY);
+  const snapDir = join(member, SNAP_DIRECTORY);
+  const filesIn = (inside: string): string[] => {
+    const path = localPathIn(view, inside);
+    const isVisible = identityIfVisible(path) && isDirectory(path) && !isReadDenied(path);
+    return isVisible ? listNames(path).map((name) => join(inside, name)) : [];
+  };
+  const files = [snapDir, walDir || ownWal].flatMap(filesIn);
+  for (const inside of [member, snapDir, ...(walDir ? [] : [ownWal]), ...files]) {
+    const path = join(localPathIn(view, dirname(inside)), basename(inside));
+    const text = linkAt(path);
+    if (text === undefined) continue;
+    const meant = posix.resolve(view.workingDirectory, dirname(inside), text);
+    // A link out of the volumes of a pod leads etcd to no file.
+    if (view.mounts.length > 0 && !mountOf(view, meant)) continue;
+    const target = view.mounts.length > 0 ? localPathIn(view, meant) : view.root.follow(path);
+    if ([path, target].some(identityIfVisible) && !isSameFile(path, target)) return { path, target };
+  }
+  return undefined;
 }

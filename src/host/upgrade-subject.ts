@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { ToolError, UsageError } from '../errors.ts';
 import type { Version } from '../store/versions.ts';
-import { findHost, type HostOptions, hostUsing } from './find.ts';
+import { assertDataReachable, findHost, type HostOptions, hostUsing } from './find.ts';
 import { dataDirOf, type Host, localPathIn, settingPath } from './host.ts';
 import { readPodProgram } from './readers/static-pod.ts';
 import { Root } from './root.ts';
@@ -42,6 +42,7 @@ export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
     throw new ToolError('host.none', `cannot read the settings in ${host.source}`, {
       hint: 'etcdkit doctor',
     });
+  if (host) assertDataReachable(host);
   const data = { path: question.path ?? dataDirOf(host!), walDir: host && settingPath(host, 'wal-dir') };
   if (configFile !== undefined) return { ...data, config: judgeFile(configFile, to, root) };
   return host

@@ -54,7 +54,7 @@ import {
   step,
   stepsFor,
 } from '../host/doctor/remedies.ts';
-import { findHost, type HostOptions } from '../host/find.ts';
+import { assertDataReachable, findHost, type HostOptions } from '../host/find.ts';
 import {
   type ClientFiles,
   dataDirOf,
@@ -124,6 +124,7 @@ export interface DoctorReport extends Diagnosis {
 /** Diagnoses the host. Throws `host.` errors, and `io.` errors for settings that it may not read. */
 export async function diagnoseHost(options: DoctorOptions, context: Context): Promise<DoctorReport> {
   const found = findHost(options);
+  assertDataReachable(found);
   if (found.root.isForeign && options.peerUrls?.length)
     throw new UsageError(
       'usage',

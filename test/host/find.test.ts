@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, symlinkSync, unlinkSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { hostConnectionOf } from '../../src/host/certificates.ts';
-import { findHost } from '../../src/host/find.ts';
+import { assertDataReachable, findHost } from '../../src/host/find.ts';
 import { dataDirOf, type Host } from '../../src/host/host.ts';
 import { Root } from '../../src/host/root.ts';
 import { settingText } from '../../src/host/settings/launch.ts';
@@ -346,3 +346,15 @@ test('takes no defaults for a process whose configuration file is gone', (t) => 
   const files = { 'proc/7/cmdline': '/bin/etcd\0--config-file=/gone.yml\0', 'proc/7/environ': 'A=b\0' };
   assert.throws(() => hostIn(t, files), { code: 'host.unresolved' });
 });
+
+for (const part of ['member', 'member/wal', 'member/snap/db'])
+  test(`refuses an absolute link at ${part} below a root, and accepts a relative one`, (t) => {
+    const root = hostTree(t, { ...ENABLED, 'etc/default/etcd': 'ETCD_DATA_DIR=/data', 'disk/x': '' });
+    const path = join(root, 'data', part);
+    mkdirSync(dirname(path), { recursive: true });
+    symlinkSync('/disk', path);
+    assert.throws(() => assertDataReachable(findHost({ root })), { code: 'host.unresolved' });
+    unlinkSync(path);
+    symlinkSync(relative(dirname(path), join(root, 'disk')), path);
+    assertDataReachable(findHost({ root }));
+  });

@@ -43,3 +43,13 @@ test('names the file of a variable, and its replacement as a variable', (t) => {
   ]);
   for (const { where } of findings) assert.equal(where.file, join(root, 'etc/default/etcd'));
 });
+
+for (const file of [MANIFEST, 'etc/kubernetes/etcd.yaml'])
+  test(`refuses the data of a manifest that does not parse, at ${file}`, (t) => {
+    const text = `${podManifest({ args: ['--data-dir=/var/lib/etcd'] })}\n{{`;
+    const root = hostTree(t, { [file]: text, 'var/lib/etcd/x': '', 'copy/x': '' });
+    const ask = (path: string) =>
+      readUpgradeSubject({ root, path: join(root, path), configFile: undefined, to: '3.7' });
+    assert.throws(() => ask('var/lib/etcd'), /cannot read the settings/);
+    assert.equal(ask('copy').config, undefined);
+  });

@@ -140,14 +140,26 @@ function programOf({ spec, metadata }: Pod, container: PodContainer, root: Root)
 }
 
 /** Returns the manifests of etcd in a directory, as paths of the host. */
-function manifestsIn(root: Root, directory: string, isWanted: (name: string) => boolean): string[] {
+function manifestsIn(
+  root: Root,
+  directory: string,
+  isWanted: (name: string) => boolean,
+  { includesInvalid = false } = {},
+): string[] {
   return root
     .list(directory)
     .filter(isWanted)
     .map((name) => posix.join(directory, name))
     .filter((path) => isFile(root.resolve(path)) && statSync(root.resolve(path)).size < MANIFEST_BYTES_MAX)
-    .filter((path) => typeof readPodProgram(root.read(path) ?? '', 'etcd', root) !== 'string');
+    .filter((path) => isEtcdManifest(root, path) || (includesInvalid && isMeantForEtcd(root, path)));
 }
+
+const isEtcdManifest = (root: Root, path: string): boolean =>
+  typeof readPodProgram(root.read(path) ?? '', 'etcd', root) !== 'string';
+
+/** Returns whether a file has the name and the kind of the manifest, even if it does not parse. */
+const isMeantForEtcd = (root: Root, path: string): boolean =>
+  USUAL_NAME.test(path) && /kind"?: *"?Pod\b/.test(root.read(path) ?? '');
 
 /** Drops the pods with unknown settings beside an etcd with another pod name. They may be helpers, or serve other data. */
 function withoutHelpers(root: Root, paths: readonly string[]): string[] {
@@ -228,11 +240,19 @@ export function readStoppedPod(root: Root, units: readonly Host[]): Host[] {
   const moved = (isThere(root.resolve(KUBERNETES)) ? listStopDirectories(root) : [])
     .filter((directory) => STOP_DIRECTORIES.includes(directory) || isTrusted(directory))
     .flatMap((directory) =>
-      manifestsIn(root, directory, (name) => name.includes('etcd') && name !== OPENSHIFT_MANIFEST),
+      manifestsIn(root, directory, (name) => name.includes('etcd') && name !== OPENSHIFT_MANIFEST, {
+        includesInvalid: true,
+      }),
     )
     .filter(isTrusted)
     .sort((a, b) => changedMs(b) - changedMs(a));
-  const hosts = moved.map((path) => hostAt(root, path, { kind: 'moved', isCertain: USUAL_NAME.test(path) }));
+  const hosts = moved.map((path) =>
+    hostAt(
+      root,
+      path,
+      isEtcdManifest(root, path) ? { kind: 'moved', isCertain: USUAL_NAME.test(path) } : undefined,
+    ),
+  );
   const isMissing = hosts.length === 0 && servers && isThere(root.resolve(`${PKI}/peer.crt`));
   const pods = (isMissing ? [hostAt(root, podManifestOf(root), { kind: 'missing' })] : hosts).filter(isUsed);
   return pods.length === 0 ? [] : selectLastRun([...pods, ...units]);
