@@ -7,6 +7,9 @@ import type { DoctorReport } from '../../ops/doctor.ts';
 import type { ReportEntry, ReportValue } from '../print/report.ts';
 import { wrapped } from '../print/text.ts';
 
+/** Above this number, the text only counts the checks that could not run. JSON lists them all. */
+const LISTED_IDS_MAX = 12;
+
 const LABEL_WIDTH = 14;
 
 const labelled = (label: string, lines: readonly string[]): string =>
@@ -67,13 +70,10 @@ export function doctorText(report: DoctorReport): string {
     text += `\nALSO: etcd has exited, and no check shows why\n${labelled('last error', [report.unexplainedError])}`;
   for (const warning of warnings) text += `\n${wrapped('WARNING: ', warning.summary)}${causeText(warning)}`;
   const reasons = [...new Set(notChecked.map(({ reason }) => reason))];
-  const lines = reasons.map(
-    (reason) =>
-      `${notChecked
-        .filter((one) => one.reason === reason)
-        .map(({ id }) => id)
-        .join(', ')}: ${reason}`,
-  );
+  const lines = reasons.map((reason) => {
+    const ids = notChecked.flatMap((one) => (one.reason === reason ? one.id : []));
+    return `${ids.length > LISTED_IDS_MAX ? `${ids.length} other causes` : ids.join(', ')}: ${reason}`;
+  });
   return text + (lines.length > 0 ? `\n${labelled('not checked', lines)}` : '');
 }
 

@@ -16,7 +16,7 @@ import type { HostFacts } from './facts.ts';
 import {
   doctorCommand,
   guardQuorum,
-  guardRevival,
+  guardRepair,
   guardStop,
   holdSteps,
   isStartHazardous,
@@ -102,7 +102,8 @@ const CHECKS = [
   ['tls-file', 'cause', tlsFiles.checkTlsFiles, 'bad-setting'],
   ['permissions', 'start', machine.checkPermissions, 'disk-unmounted', 'bad-setting'],
   ['stray-entry', 'start', data.checkStrayEntry, 'disk-unmounted'],
-  ['address-changed', 'start', machine.checkAddresses, 'bad-setting'],
+  ['duplicate-member', 'cause', membership.checkDuplicate],
+  ['address-changed', 'start', machine.checkAddresses, 'bad-setting', 'duplicate-member'],
   ['database-locked', 'start', machine.checkLock],
   ['port-in-use', 'start', machine.checkPorts, 'database-locked'],
   ['suspended', 'cause', machine.checkSuspension],
@@ -127,7 +128,6 @@ const CHECKS = [
   ],
   ['peer-name-rejected', 'cause', tls.checkAllowedNames, ...TLS_FAULTS],
   ['ca-not-loaded', 'cause', tls.checkLoadedAuthorities, 'permissions', 'peer-name-rejected', ...TLS_FAULTS],
-  ['duplicate-member', 'cause', membership.checkDuplicate],
   ['copied-data', 'cause', membership.checkCopiedData, ...SETUP],
   ['other-cluster', 'cause', membership.checkClusterId, ...SETUP, 'copied-data'],
   ['member-removed', 'start', membership.checkRemoval, ...SETUP, 'other-cluster'],
@@ -276,7 +276,7 @@ export function diagnose(facts: HostFacts): Diagnosis {
   const remedy = firstSteps(facts, first.id, later);
   // These remedies weigh the other cluster by themselves, or begin with an urgent backup.
   const isGuarded = first.id === 'no-quorum' || isReplaced(first.id) || UNSAVED.includes(first.id);
-  const steps = isGuarded ? remedy : guardRevival(facts, remedy);
+  const steps = isGuarded ? remedy : guardRepair(facts, remedy);
   return {
     ...diagnosis,
     causes: [{ ...first, steps }, ...later.map(postponed)],

@@ -61,6 +61,8 @@ export interface ProbeFailure {
   lacksTls?: boolean;
   /** The address from which this host has called. Set only if the server has completed the handshake, and sent no alert. */
   sourceAddress?: string | undefined;
+  /** The address of a server that has ended a connection with TLS. */
+  serverAddress?: string | undefined;
   /** The certificate of a server that has rejected ours. */
   certificate?: X509Certificate | undefined;
 }
@@ -145,8 +147,12 @@ async function askOnce(
     let sourceAddress: string | undefined;
     let isResolving = host !== '' && isIP(host) === 0;
     let isConnected = false;
+    let serverAddress: string | undefined;
     sent.on('socket', (socket) => {
-      socket.once('connect', () => (isConnected = true));
+      socket.once('connect', () => {
+        isConnected = true;
+        serverAddress = socket.remoteAddress;
+      });
       socket.once('lookup', () => (isResolving = false));
       socket.once('secureConnect', () => {
         const raw = socket instanceof TLSSocket ? socket.getPeerCertificate()?.raw : undefined;
@@ -158,7 +164,7 @@ async function askOnce(
       reject(
         Object.assign(
           error,
-          { sourceAddress, certificate, isConnected },
+          { sourceAddress, serverAddress, certificate, isConnected },
           isResolving && deadline.signal.aborted && { code: 'EAI_AGAIN' },
         ),
       ),
@@ -188,14 +194,22 @@ function distrustOf(socket: TLSSocket, trust: Parameters<typeof isIssuedForServe
 }
 
 type RequestError = NodeJS.ErrnoException &
-  Pick<ProbeFailure, 'sourceAddress' | 'certificate'> & {
+  Pick<ProbeFailure, 'sourceAddress' | 'serverAddress' | 'certificate'> & {
     reason?: string;
     address?: string;
     isConnected?: boolean;
   };
 
 function failureOf(
-  { code = '', reason: words = '', address, sourceAddress, certificate, isConnected }: RequestError,
+  {
+    code = '',
+    reason: words = '',
+    address,
+    sourceAddress,
+    serverAddress,
+    certificate,
+    isConnected,
+  }: RequestError,
   pair: PairFile | undefined,
 ): ProbeFailure {
   // OpenSSL has several codes for each alert, but the same words.
@@ -207,6 +221,7 @@ function failureOf(
       reason: `TLS alert ${alert}`,
       isAboutCertificate,
       isAboutDates: alert === 'certificate expired',
+      serverAddress,
       certificate,
     };
   }
@@ -221,6 +236,7 @@ function failureOf(
     isAboutCertificate: false,
     lacksTls,
     sourceAddress,
+    ...(sourceAddress && { serverAddress }),
   };
 }
 

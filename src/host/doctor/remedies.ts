@@ -29,7 +29,7 @@ import {
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
-import { findDisplaced, findOtherHostUrl, findUncompared } from './rivals.ts';
+import { findDisplaced, findUncompared, signOfOtherHost } from './rivals.ts';
 
 export interface RemedyStep {
   text: string;
@@ -151,13 +151,21 @@ export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[]
 export const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
-/** Makes the repair of a running member conditional if it could restore the quorum of a cluster that was replaced. */
-export function guardRevival(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
+/** Makes the repair of a running member conditional if it could connect a clone, or revive a cluster that was replaced. */
+export function guardRepair(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
+  if (!facts.isRunning) return steps;
+  const sign = signOfOtherHost(facts);
+  const guarded = sign
+    ? underCondition(
+        `This member may run on another host: ${sign}. A repaired clone can make its original panic. Go on only if no other host runs this member. Otherwise ${giveUpText(facts)}.`,
+        steps,
+      )
+    : steps;
   const rivals = joinWithAnd(findDisplaced(facts));
-  if (!rivals || !facts.isRunning) return steps;
+  if (!rivals) return guarded;
   return underCondition(
     `Another cluster runs in the place of ${rivals}, and this repair can bring a second one back. If that cluster has the right data, stop etcd here, and check again. Otherwise stop that cluster, and only then go on.`,
-    steps,
+    guarded,
   );
 }
 
@@ -167,7 +175,7 @@ export const isStartHazardous = (facts: HostFacts): boolean =>
 
 /** Like {@link isStartHazardous}, and also true if the facts cannot rule that out. */
 export const isStartUnsafe = (facts: HostFacts): boolean =>
-  isStartHazardous(facts) || conditionOfDoubt(facts) !== undefined;
+  isStartHazardous(facts) || (conditionOfDoubt(facts) ?? conditionOfCopy(facts)) !== undefined;
 
 /** Returns the condition for a start that the facts speak against. */
 function conditionOfHazard(facts: HostFacts): string | undefined {
@@ -192,9 +200,6 @@ function conditionOfDoubt(facts: HostFacts): string | undefined {
   const unknown = joinWithAnd(findUncompared(facts).flatMap((one) => (one.isRunning ? one.name : [])));
   if (unknown)
     return `The data of this member cannot be compared with the running ${unknown}. Run etcdkit doctor there, and check again. Start etcd before that only if no member was restored, forced or wiped since this one ran`;
-  const otherUrl = findOtherHostUrl(facts);
-  if (otherUrl !== undefined && knownMembersOf(facts).length > 1)
-    return `This member has last run at ${otherUrl}. The start of an old copy of its data can lose writes. Start etcd only if this data is from the end of that run, and no other host starts this member`;
   // A single member needs no vote, and a wipe or a restore erases its peers. The default peer port admits no other host.
   const isAlone = data.wal !== 'absent' && data.schema?.members.length === 1;
   if (!isAlone || !host.settings.values.has('listen-peer-urls')) return undefined;
@@ -203,6 +208,15 @@ function conditionOfDoubt(facts: HostFacts): string | undefined {
     ? `To join the cluster of ${peerNamesOf(other)} instead, ${giveUpText(facts)}. Then check again`
     : `If it had peers, ${askPeerText(facts)}`;
   return `Its data lists no other member, so it would serve alone. ${advice}. Start etcd only if it is meant to be alone`;
+}
+
+/** Returns the condition for a start on data that may be a copy. It holds besides any other one. */
+function conditionOfCopy(facts: HostFacts): string | undefined {
+  const sign = facts.isRunning || knownMembersOf(facts).length <= 1 ? undefined : signOfOtherHost(facts);
+  return (
+    sign &&
+    `This member may run on another host: ${sign}. The start of a copy of its data can lose writes. Start etcd only if this data is from the end of its last run, and no other host starts this member`
+  );
 }
 
 /** A failed first start leaves a WAL with the founding members. The next start uses those, whatever the settings are. */
@@ -256,8 +270,9 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   const hasData = facts.data.wal !== 'absent' && !wouldBeginEmpty(facts);
   if (hasData && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
-  const condition = conditionOfHazard(facts) ?? conditionOfDoubt(facts);
-  if (condition === undefined) return [...restoreCautionSteps(facts), plainStartStep(facts)];
+  const conditions = [conditionOfCopy(facts), conditionOfHazard(facts) ?? conditionOfDoubt(facts)];
+  const condition = conditions.filter(Boolean).join('. ');
+  if (condition === '') return [...restoreCautionSteps(facts), plainStartStep(facts)];
   return [conditionalStep(condition, ...(facts.host.service?.start ?? []))];
 }
 

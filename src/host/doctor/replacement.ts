@@ -61,7 +61,7 @@ import {
   underCondition,
   walParentSteps,
 } from './remedies.ts';
-import { findOtherHostUrl, findRivals } from './rivals.ts';
+import { findRivals, signOfOtherHost } from './rivals.ts';
 import type { DiskSpace } from './storage.ts';
 
 const LACKING_KEYS = '"If the new member lacks keys" in docs/recovery/corrupt-member.md';
@@ -203,24 +203,12 @@ export function replaceSteps(
   const caution = step(
     'If this member was restored on purpose, or another one was wiped, restored or forced, stop here: only this one may have some writes.',
   );
-  const steps = isRancher(facts.host) ? rancherSteps(facts, cluster!) : joinSteps(facts, cluster!);
+  const join = isRancher(facts.host) ? rancherSteps : joinSteps;
+  const steps = guardRemoval(facts, cluster!, join(facts, cluster!));
   const risk = later ?? doubt ?? doubtAboutWrites(facts, cluster!);
   if (risk !== undefined)
     return underCondition(
       `This member may have writes that the others lack: ${risk}. ${keepText(facts, cluster!)} Go on only if the others have the right data.`,
-      steps,
-    );
-  // The data of a cloned or a former host has the id of a member that lives elsewhere.
-  const { own } = cluster!;
-  if (own && !newPeerUrls(facts, own.peerUrls).some((url) => own.peerUrls.includes(url)))
-    return underCondition(
-      `This removes the member at ${own.peerUrls.join(', ')}, which is not the peer URL of this host. Go on only if that member is gone for good. To add this host beside it, ${giveUpText(facts)}. Then check again.`,
-      steps,
-    );
-  const otherUrl = own && findOtherHostUrl(facts);
-  if (otherUrl !== undefined)
-    return underCondition(
-      `This removes the member that has last run at ${otherUrl}. Go on only if it no longer runs there.`,
       steps,
     );
   const [{ member, metrics }] = cluster!.peers as [Peer];
@@ -237,6 +225,18 @@ export function replaceSteps(
       ...steps,
     ];
   return facts.data.wal === 'absent' || facts.data.wal === 'unused' ? steps : [caution, ...steps];
+}
+
+/** Makes a replacement conditional on a clone or a former host, which has the id of a member that runs elsewhere. */
+function guardRemoval(facts: HostFacts, { own }: ClusterView, steps: RemedyStep[]): RemedyStep[] {
+  if (own && !newPeerUrls(facts, own.peerUrls).some((url) => own.peerUrls.includes(url)))
+    return underCondition(
+      `This removes the member at ${own.peerUrls.join(', ')}, which is not the peer URL of this host. Go on only if that member is gone for good. To add this host beside it, ${giveUpText(facts)}. Then check again.`,
+      steps,
+    );
+  const sign = own && signOfOtherHost(facts);
+  const condition = `This removes a member that may run on another host: ${sign}. Go on only if no other host runs it.`;
+  return sign ? underCondition(condition, steps) : steps;
 }
 
 /** Returns why a comparison of the revisions does not rule out writes that only this member has. */

@@ -6,6 +6,7 @@ import { initialMembersOf, settingList, settingText } from '../settings/launch.t
 import {
   absenteesOf,
   clustersOf,
+  clusterToJoin,
   type ClusterView,
   hasAnsweringLeader,
   hasStarted,
@@ -14,6 +15,7 @@ import {
   nameOfMember,
   ownClusterOf,
   ownRevisionOf,
+  peerNamesOf,
   quorumOf,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
@@ -117,8 +119,8 @@ export function findUncompared(facts: HostFacts): Array<{ name: string; isRunnin
   }));
 }
 
-/** Returns a client URL on another host that this member has last published. The data here may then be an old copy. */
-export function findOtherHostUrl(facts: HostFacts): string | undefined {
+/** Returns a client URL on another host that this member has last published. */
+function findOtherHostUrl(facts: HostFacts): string | undefined {
   const {
     host: { settings },
     data,
@@ -129,4 +131,26 @@ export function findOtherHostUrl(facts: HostFacts): string | undefined {
   // Every host has the loopback address.
   const urls = published.filter((url) => !isLoopbackUrl(dialUrlOf(url)));
   return urls.some((url) => hosts.includes(hostOfUrl(url))) ? undefined : urls[0];
+}
+
+/** Returns a sign that this member has its place on another host. The data here may then be a clone or an old copy. */
+export function signOfOtherHost(facts: HostFacts): string | undefined {
+  const { machine, isRunning, registered, own } = facts;
+  const cluster = ownClusterOf(facts) ?? clusterToJoin(facts);
+  const peers = (cluster?.peers ?? []).filter(({ metrics }) =>
+    metrics?.activePeerIds?.some((id) => id === cluster!.own?.id),
+  );
+  const mayRunHere =
+    isRunning || machine?.portHolders.some(({ isMember, pid }) => isMember || pid === undefined);
+  if (!mayRunHere && peers.length > 0)
+    return `it is connected to ${peerNamesOf({ peers })}, although etcd is down here`;
+  // An original rejects the certificate of its clone. Behind NAT, the server can be this member too.
+  const rejection = registered.find(({ failure: { serverAddress: address } = {} }) => {
+    const isRemote = address && !address.startsWith('127.') && !machine?.addresses.includes(address);
+    return isRemote && !own.health?.isHealthy;
+  });
+  if (rejection)
+    return `its peer URL leads to a server at ${rejection.failure!.serverAddress}, which is not an address of this host`;
+  const url = findOtherHostUrl(facts);
+  return url && `it has last run at ${url}`;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
-import { diagnoseCluster, idsOf, MEMBERS, METRICS } from '../../support/doctor-facts.ts';
+import { diagnoseCluster, idsOf, MACHINE, MEMBERS, METRICS } from '../../support/doctor-facts.ts';
 
 const ALONE = { url: 'http://a:2380', clusterId: 8n, members: [{ ...MEMBERS[0]!, id: 9n }] };
 const SILENT = { kind: 'silent', reason: 'connection refused', isAboutCertificate: false } as const;
@@ -43,4 +43,30 @@ test('advises no restore on a wiped member while another cluster runs on one of 
   });
   assert.match(JSON.stringify(causes), /stop etcd on c. Otherwise stop it on b/);
   assert.doesNotMatch(JSON.stringify(causes), /quorum-lost/);
+});
+
+for (const activePeerIds of [[1n], []])
+  test(`removes a wiped member only if no peer is connected to it: [${activePeerIds.join()}]`, async (t) => {
+    const answer = (peer: Peer): Peer => ({ ...peer, metrics: { ...peer.metrics!, activePeerIds } });
+    const { causes } = await diagnoseCluster(t, answer, {
+      hasLeader: false,
+      isRunning: false,
+      own: {},
+      data: { wal: 'absent' },
+    });
+    assert.equal(/may run on another host/.test(JSON.stringify(causes)), activePeerIds.length > 0);
+  });
+
+test('puts a condition before the repair of a member whose peer URL leads to another host', async (t) => {
+  const firstStepAt = async (serverAddress: string): Promise<string> => {
+    const { causes } = await diagnoseCluster(t, (peer) => peer, {
+      hasLeader: false,
+      own: {},
+      machine: { ...MACHINE, addresses: ['10.0.0.4'], isSuspended: true },
+      registered: [{ url: 'http://a:2380', failure: { ...SILENT, kind: 'rejected', serverAddress } }],
+    });
+    return causes[0]!.steps[0]!.text;
+  };
+  assert.match(await firstStepAt('10.0.0.3'), /may run on another host/);
+  assert.doesNotMatch(await firstStepAt('10.0.0.4'), /another host/);
 });

@@ -1,6 +1,7 @@
 /** Checks that the members have the same data, by their hashes and their revisions. */
 import { joinWithAnd } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
+import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import {
   clusterToJoin,
   evidenceOfBeingAhead,
@@ -132,6 +133,19 @@ function noMajorityStep(facts: HostFacts, unheard: readonly bigint[]): RemedySte
   );
 }
 
+/** etcd also compares the hashes of past compactions. A member keeps those in memory (server/storage/mvcc/hash.go). */
+function disarmSteps(facts: HostFacts, blamed: string): RemedyStep[] {
+  return [
+    conditionalStep(
+      'The hashes agree now. If the member that differed was replaced, or a compaction has removed the difference, clear the alarm',
+      `${voterCommand(facts)} alarm disarm`,
+    ),
+    step(
+      `If the alarm returns while the hashes agree, a member still has the hash of that compaction. Restart ${blamed || 'the members one at a time'}, and clear it again.`,
+    ),
+  ];
+}
+
 export const checkDivergence: HostCheck = (facts) => {
   const [members, ownId, isAlarmed] = [knownMembersOf(facts), ownIdOf(facts), hasAlarm(facts, 'corrupt')];
   const all = [...(facts.hashes ?? [])];
@@ -179,11 +193,10 @@ export const checkDivergence: HostCheck = (facts) => {
     hasMajority && !suspects.includes(ownId!)
       ? majoritySteps(facts, joinWithAnd(suspects.map(nameOf)), differs)
       : [noMajorityStep(facts, unheard)];
-  const disarm = conditionalStep(
-    'The hashes agree now. If the member that raised the alarm was replaced, clear it',
-    `${voterCommand(facts)} alarm disarm`,
+  const blamed = (facts.data.schema?.alarms ?? []).flatMap(({ alarm, memberId }) =>
+    alarm === ALARM_TYPE.corrupt && members.some(({ id }) => id === memberId) ? nameOf(memberId) : [],
   );
-  const next = differs || unheard.length > 0 ? advice : [disarm];
+  const next = differs || unheard.length > 0 ? advice : disarmSteps(facts, joinWithAnd(blamed));
   return {
     summary: differs
       ? 'the members have different data'

@@ -262,7 +262,7 @@ export const checkCopiedData: HostCheck = (facts) => {
   const release = [
     ...stopSteps(facts),
     step(
-      `Then restart the member at ${copiedFrom.peerUrls[0]}, so that it publishes its own name and URLs again.`,
+      `Run etcdkit doctor on the host of ${copiedFrom.peerUrls[0]}. If that has the data of this member, stop both, and swap the data back. If it has its own data, restart it, so that it publishes its name and URLs again.`,
     ),
     remainingStep(facts),
   ];

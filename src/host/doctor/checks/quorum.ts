@@ -54,6 +54,10 @@ function askOnHosts(others: ReadonlyArray<{ member: Member }>): string {
   return `Run etcdkit doctor on the ${names.length > 1 ? 'hosts' : 'host'} of ${joinWithAnd(names)}.`;
 }
 
+/** Returns whether etcd may reach hosts that this process cannot, so that their silence proves nothing. */
+const isInOtherNetwork = ({ machine, own }: HostFacts): boolean =>
+  machine?.sharesNetwork === false && own.metrics?.hasLeader !== false;
+
 interface LostQuorum {
   voterCount: number;
   absent: Absentee[];
@@ -67,7 +71,7 @@ function findLostQuorum(facts: HostFacts, { needsProof = false } = {}): LostQuor
   const absent = absenteesOf(facts).filter((one) => !one.member.isLearner && (one.isCertain || !needsProof));
   const lackingCount = quorumOf(voters) - (voters.length - absent.length);
   const isLost = voters.length > 0 && lackingCount > 0 && !facts.own.health?.isHealthy;
-  return isLost ? { voterCount: voters.length, absent, lackingCount } : undefined;
+  return isLost && !isInOtherNetwork(facts) ? { voterCount: voters.length, absent, lackingCount } : undefined;
 }
 
 /** Returns the evidence that an absent member still takes part in a cluster with a leader. */
@@ -362,6 +366,8 @@ export const checkOldCluster: HostCheck = (facts) => {
 export const checkPeers: HostCheck = (facts) => {
   if (!facts.machine) return undefined;
   const absent = absenteesOf(facts);
+  if (absent.length > 0 && isInOtherNetwork(facts) && !facts.own.metrics)
+    return notChecked('etcd runs in another network namespace');
   if (knownMembersOf(facts).length === 0 && facts.data.accessError !== undefined)
     return notChecked(`${facts.data.accessError}; run this as root`);
   const peers = facts.own.health?.isHealthy ? (ownClusterOf(facts)?.peers ?? []) : [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Peer } from '../../../../src/host/doctor/peers.ts';
-import { diagnoseCluster, idsOf, MEMBERS, METRICS } from '../../../support/doctor-facts.ts';
+import { diagnoseCluster, idsOf, MACHINE, MEMBERS, METRICS } from '../../../support/doctor-facts.ts';
 
 const withoutClientPort = (peer: Peer): Peer =>
   peer.member!.name === 'c' ? { ...peer, metrics: undefined } : peer;
@@ -31,4 +31,14 @@ test('warns of a member that has started only before this cluster was founded', 
   });
   assert.ok(idsOf(warnings).includes('peer-down'));
   assert.match(JSON.stringify(warnings), /If c has run before/);
+});
+
+test('draws no conclusion from silent peers if etcd has another network', async (t) => {
+  const failure = { kind: 'silent', reason: 'no route to the network', isAboutCertificate: false } as const;
+  const { verdict } = await diagnoseCluster(t, ({ url }) => ({ url, failure }), {
+    hasLeader: false,
+    machine: { ...MACHINE, sharesNetwork: false },
+    own: { peer: { url: 'http://a:2380', clusterId: 7n, members: MEMBERS } },
+  });
+  assert.equal(verdict, 'UNDECIDED');
 });
