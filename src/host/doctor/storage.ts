@@ -25,7 +25,7 @@ import {
 import { logFilesOf, logPathsOf } from '../log.ts';
 import { readProcessFile } from '../processes.ts';
 import { type Account, linkAt, type Root } from '../root.ts';
-import { isSwitchedOn, settingList } from '../settings/launch.ts';
+import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
 const SPARE_SEGMENT = '0.tmp';
@@ -51,6 +51,8 @@ export interface Denial {
   /** Whether the mode gives the group any permission. */
   isShared: boolean;
   ownerUid: number;
+  /** The directory `snap`, with a final slash, if it is a link and holds the path. `chown -R` would skip it. */
+  linkedTree?: string;
 }
 
 function statIfVisible(path: string): Stats | undefined {
@@ -65,8 +67,8 @@ function statIfVisible(path: string): Stats | undefined {
 export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
   const { account, view, settings, stateDirectory } = host;
   if (!account || account.uid === 0) return [];
-  const [dataDir, walDir] = [dataDirOf(host), hostWalDirOf(host)];
-  const directories = [dataDir, join(dataDir, 'member'), join(dataDir, 'member', 'snap'), walDir];
+  const [dataDir, snapDir, walDir] = [dataDirOf(host), snapDirOf(host), hostWalDirOf(host)];
+  const directories = [dataDir, join(dataDir, 'member'), snapDir, walDir];
   const own = pairs.filter(({ role }) => role !== 'API server' && role !== 'operator');
   const files = [
     ...own.flatMap((one) => [one.path, one.keyPath, one.authorities?.path]),
@@ -79,11 +81,11 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
       ? []
       : [...parentsOf(dirname(path)), dirname(path)];
   const generated = generatedPairDirectories(host).map(({ path }) => path);
-  const used = [dataDir, walDir, ...files];
+  const used = [dataDir, ...dataPathsOf(host), ...files];
   // A link leads through the directories above its target. The kubelet follows those of a volume.
   const targets = view.mounts.length > 0 ? [] : used.map((path) => view.root.follow(path));
   const ownDirectories = directories.flatMap((path) => [path, view.root.follow(path)]);
-  const opened = filesOpenedAtStart(join(dataDir, 'member', 'snap'), walDir);
+  const opened = filesOpenedAtStart(snapDir, walDir);
   const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [
     [
       'parent',
@@ -119,6 +121,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
             permission,
             owner: `${stat.uid}:${stat.gid} with mode ${(stat.mode & 0o777).toString(8)}`,
             ownerUid: stat.uid,
+            ...(linkAt(snapDir) && `${path}/`.startsWith(`${snapDir}/`) && { linkedTree: `${snapDir}/` }),
             isShared: (stat.mode & 0o070) !== 0,
           }
         : [];
@@ -168,7 +171,8 @@ export function isWalParentClosed(host: Host): boolean {
 export function findBrokenLinks({ view, settings }: Host): Array<{ path: string; target: string }> {
   const member = join(etcdDataDirOf(settings), 'member');
   const files = [...settings.values].flatMap(([name, { text }]) => (name.endsWith('-file') ? text : []));
-  return [member, join(member, 'snap'), join(member, 'wal'), ...files].flatMap((inside) => {
+  const wal = settingText(settings, 'wal-dir') ? [] : [join(member, 'wal')];
+  return [member, join(member, 'snap'), join(member, 'snap/db'), ...wal, ...files].flatMap((inside) => {
     if (!mountOf(view, dirname(inside))) return [];
     const path = join(localPathIn(view, dirname(inside)), basename(inside));
     const target = linkAt(path);
@@ -276,7 +280,14 @@ function listPlannedMounts(root: Root): PlannedMount[] {
   ];
 }
 
-const dataPathsOf = (host: Host): string[] => [join(dataDirOf(host), 'member/snap'), hostWalDirOf(host)];
+const snapDirOf = (host: Host): string => join(dataDirOf(host), 'member/snap');
+
+/** Returns the paths of the data that a link or a mount can put on a disk of their own. */
+function dataPathsOf(host: Host): string[] {
+  const [snapDir, walDir] = [snapDirOf(host), hostWalDirOf(host)];
+  const segments = childrenOf(walDir).filter((path) => parseSegmentName(basename(path)));
+  return [snapDir, join(snapDir, 'db'), walDir, ...segments];
+}
 
 /** Returns the planned mount that holds the data or the WAL, and is not mounted. */
 export function findUnmounted(host: Host): PlannedMount | undefined {
@@ -351,30 +362,35 @@ export function findMountFailure(path: string, mountInfo: string): string | unde
 
 /** Returns the space for the WAL, and for the database. */
 export function readDiskSpace(host: Host): DiskSpace[] {
-  return [hostWalDirOf(host), dataDirOf(host)].flatMap((directory, at) => {
-    if (accessError(directory, constants.F_OK) === 'EACCES') return [];
-    const path = nearestExisting(directory);
-    const stats = statfsSync(path);
-    const { bavail, bsize, blocks, files, ffree } = stats;
-    const freeBlocks = (host.account?.uid ?? 0) === 0 ? freeBlocksOfRoot(stats) : bavail;
-    const lacksInodes = files > 0 && ffree === 0;
-    const isReadOnly = accessError(path, constants.W_OK) === 'EROFS';
-    const spares = at === 0 ? [join(directory, SPARE_SEGMENT)] : listIncomingDatabases(directory);
-    const spareBytes = spares.reduce(
-      (sum, one) => sum + (statIfVisible(one)?.blocks ?? 0) * STAT_BLOCK_BYTES,
-      0,
-    );
-    return {
-      path,
-      holdsWal: at === 0,
-      lacksInodes,
-      freeBytes: lacksInodes ? 0 : freeBlocks * bsize,
-      spareBytes,
-      sizeBytes: blocks * bsize,
-      isReadOnly,
-      failure: findMountFailure(realPathOf(path), readProcessFile('/proc/self/mountinfo') ?? ''),
-    };
-  });
+  const [dataDir, database] = [dataDirOf(host), join(snapDirOf(host), 'db')];
+  const device = statIfVisible(database)?.dev;
+  const hasOwnDisk = device !== undefined && device !== statIfVisible(dataDir)?.dev;
+  return [hostWalDirOf(host), hasOwnDisk ? dirname(realPathOf(database)) : dataDir].flatMap(
+    (directory, at) => {
+      if (accessError(directory, constants.F_OK) === 'EACCES') return [];
+      const path = nearestExisting(directory);
+      const stats = statfsSync(path);
+      const { bavail, bsize, blocks, files, ffree } = stats;
+      const freeBlocks = (host.account?.uid ?? 0) === 0 ? freeBlocksOfRoot(stats) : bavail;
+      const lacksInodes = files > 0 && ffree === 0;
+      const isReadOnly = accessError(path, constants.W_OK) === 'EROFS';
+      const spares = at === 0 ? [join(directory, SPARE_SEGMENT)] : listIncomingDatabases(dataDir);
+      const spareBytes = spares.reduce(
+        (sum, one) => sum + (statIfVisible(one)?.blocks ?? 0) * STAT_BLOCK_BYTES,
+        0,
+      );
+      return {
+        path,
+        holdsWal: at === 0,
+        lacksInodes,
+        freeBytes: lacksInodes ? 0 : freeBlocks * bsize,
+        spareBytes,
+        sizeBytes: blocks * bsize,
+        isReadOnly,
+        failure: findMountFailure(realPathOf(path), readProcessFile('/proc/self/mountinfo') ?? ''),
+      };
+    },
+  );
 }
 
 /** Times in milliseconds since 1970. Each is 0 if it is unknown. */

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
 import {
+  findBrokenLinks,
   findDanglingLink,
   findDenials,
   findMountFailure,
@@ -106,4 +107,30 @@ test('checks every file that etcd opens at its start', (t) => {
   const denials = findDenials({ ...findHost({ root }), account: { uid: 54_321, gids: [54_321] } }, []);
   for (const [name, , permission] of files)
     assert.equal(denials.find(({ path }) => path.endsWith(name))?.permission, permission, name);
+});
+
+for (const file of ['snap/db', 'wal/0000000000000000-0000000000000000.wal'])
+  test(`finds a link without a target at ${file}`, (t) => {
+    const root = hostTree(t, {
+      ...unit('ETCD_DATA_DIR=/data'),
+      'data/member/snap/x': '',
+      'data/member/wal/x': '',
+    });
+    symlinkSync('missing', join(root, 'data/member', file));
+    assert.equal(findDanglingLink(findHost({ root }))?.path, join(root, 'data/member', file));
+  });
+
+test('ignores a link at member/wal if etcd has a wal-dir', (t) => {
+  const countWith = (...args: string[]): number => {
+    const root = hostTree(t, { ...pod(...args), 'var/lib/etcd/member/x': '' });
+    symlinkSync('/ssd', join(root, 'var/lib/etcd/member/wal'));
+    return findBrokenLinks(findHost({ root })).length;
+  };
+  assert.deepEqual([countWith(), countWith('--wal-dir=/var/lib/etcd/wal')], [1, 0]);
+});
+
+test('names the missing mount of a database whose WAL has writes', async (t) => {
+  const data = { wal: 'used', hasKeyWrites: true, isDatabaseMissing: true } as const;
+  const { causes } = diagnose(await factsOf(t, { isRunning: false, data, unmounted: { point: '/data' } }));
+  assert.equal(causes[0]?.id, 'disk-unmounted');
 });

@@ -4,6 +4,7 @@ import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize
 import { argument, pathArgument } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
+import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, hostWalDirOf, settingPath } from '../../host.ts';
 import {
   clustersOf,
@@ -94,9 +95,12 @@ export const checkPermissions: HostCheck = (facts) => {
   const denied = denials.filter(({ part }) => part === 'data').map(({ path }) => `${path}/`);
   const top = denied.includes(`${dataDir}/`) ? pathArgument(dataDir) : '';
   // The slash follows a link to the tree. chown -H would also change the targets of the links inside it.
+  const linked = denials.flatMap(({ linkedTree }) => linkedTree ?? []);
   const trees = [join(dataDir, MEMBER_DIRECTORY), hostWalDirOf(host), join(dataDir, 'fixtures')]
     .filter((tree) => denied.some((path) => path.startsWith(`${tree}/`)))
-    .map((tree) => pathArgument(`${tree}/`))
+    .map((tree) => `${tree}/`)
+    .concat([...new Set(linked)])
+    .map(pathArgument)
     .join(' ');
   // Another user keeps its file. A mode for all users could expose keys.
   const grant = ({ path, part, permission, isShared, ownerUid }: Denial): string[] => {
@@ -284,13 +288,15 @@ export const checkMount: HostCheck = (facts) => {
     ),
     step('Check again before you start etcd', doctorCommand(facts)),
   ];
+  // The line can be out of date. But a WAL on a disk of its own has its writes even if the database is not mounted.
+  const isInUse = data.hasKeyWrites === true && (data.revision ?? 0) > EMPTY_STORE_REVISION;
   const loss = `The mount would hide the writes in ${dataDirOf(host)}. Go on only if the disk has the right data.`;
   return {
     summary: 'the disk of etcd is not mounted',
     proof: [`${unit ?? '/etc/fstab'} lists ${point}, but nothing is mounted there`],
-    steps: data.hasKeyWrites ? underCondition(loss, steps) : steps,
+    steps: isInUse ? underCondition(loss, steps) : steps,
     avoid,
-    isWarning: data.hasKeyWrites === true,
+    isWarning: isInUse && !facts.verify?.damageCount,
   };
 };
 
