@@ -274,8 +274,10 @@ export function diagnose(facts: HostFacts): Diagnosis {
   const [first, ...later] = diagnosis.causes;
   if (!first) return diagnosis;
   const remedy = firstSteps(facts, first.id, later);
-  // These remedies weigh the other cluster by themselves, or begin with an urgent backup.
-  const isGuarded = first.id === 'no-quorum' || isReplaced(first.id) || UNSAVED.includes(first.id);
+  // These remedies weigh the other data by themselves, or begin with an urgent backup.
+  const isGuarded = ['no-quorum', 'disk-unmounted', 'duplicate-member', ...REPLACED, ...UNSAVED].includes(
+    first.id,
+  );
   const steps = isGuarded ? remedy : guardRepair(facts, remedy);
   return {
     ...diagnosis,

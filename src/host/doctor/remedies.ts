@@ -29,7 +29,7 @@ import {
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
-import { findDisplaced, findUncompared, signOfOtherHost } from './rivals.ts';
+import { findDisplaced, findUncompared, signOfOldData } from './rivals.ts';
 
 export interface RemedyStep {
   text: string;
@@ -151,16 +151,15 @@ export function holdSteps({ host, machine, isRunning }: HostFacts): RemedyStep[]
 export const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
   service ? step('Start etcd', ...service.start) : step('Start etcd as it was started before.');
 
-/** Makes the repair of a running member conditional if it could connect a clone, or revive a cluster that was replaced. */
+/**
+ * Guards a repair after which the member can vote at once, because it runs or its service restarts it. It could connect
+ * a copy, or revive a cluster that was replaced.
+ */
 export function guardRepair(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
-  if (!facts.isRunning) return steps;
-  const sign = signOfOtherHost(facts);
-  const guarded = sign
-    ? underCondition(
-        `This member may run on another host: ${sign}. A repaired clone can make its original panic. Go on only if no other host runs this member. Otherwise ${giveUpText(facts)}.`,
-        steps,
-      )
-    : steps;
+  const cautioned = [...cautionSteps(facts), ...steps.filter(({ text }) => text !== START_CAUTION)];
+  if (!facts.isRunning) return facts.host.manifestFault?.kind === 'moved' ? steps : cautioned;
+  const ofCopy = conditionOfCopy(facts);
+  const guarded = ofCopy ? underCondition(`${ofCopy}. Otherwise stop etcd.`, cautioned) : cautioned;
   const rivals = joinWithAnd(findDisplaced(facts));
   if (!rivals) return guarded;
   return underCondition(
@@ -175,7 +174,8 @@ export const isStartHazardous = (facts: HostFacts): boolean =>
 
 /** Like {@link isStartHazardous}, and also true if the facts cannot rule that out. */
 export const isStartUnsafe = (facts: HostFacts): boolean =>
-  isStartHazardous(facts) || (conditionOfDoubt(facts) ?? conditionOfCopy(facts)) !== undefined;
+  isStartHazardous(facts) ||
+  (!facts.isRunning && (conditionOfDoubt(facts) ?? conditionOfCopy(facts)) !== undefined);
 
 /** Returns the condition for a start that the facts speak against. */
 function conditionOfHazard(facts: HostFacts): string | undefined {
@@ -212,10 +212,10 @@ function conditionOfDoubt(facts: HostFacts): string | undefined {
 
 /** Returns the condition for a start on data that may be a copy. It holds besides any other one. */
 function conditionOfCopy(facts: HostFacts): string | undefined {
-  const sign = facts.isRunning || knownMembersOf(facts).length <= 1 ? undefined : signOfOtherHost(facts);
+  const sign = signOfOldData(facts);
   return (
     sign &&
-    `This member may run on another host: ${sign}. The start of a copy of its data can lose writes. Start etcd only if this data is from the end of its last run, and no other host starts this member`
+    `This member may have its current data elsewhere: ${sign}. A clone or an old copy can lose writes of the cluster. Go on only if this data is from the end of its last run, and no other host runs this member`
   );
 }
 
@@ -259,21 +259,24 @@ export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
   return isUnknown ? [step(`Make sure that no restore has left out a member. ${LEFT_OUT}`)] : [];
 }
 
-/** Returns the caution for a start beside silent members. They may be down, or serve behind a firewall. */
-function restoreCautionSteps(facts: HostFacts): RemedyStep[] {
-  const text =
-    'If the cluster was restored without this member, stop here: its start can bring the old cluster back.';
-  return facts.isRunning || findUncompared(facts).length === 0 ? [] : [step(text)];
-}
+const START_CAUTION =
+  'If the cluster was restored without this member, or this data is an old copy, as on a clone or a former host, stop here and keep etcd stopped. Its vote can lose writes.';
+
+/** Returns the caution for a vote beside silent members. They may be down, or serve behind a firewall. */
+const cautionSteps = (facts: HostFacts): RemedyStep[] =>
+  findUncompared(facts).length === 0 || facts.own.health?.isHealthy ? [] : [step(START_CAUTION)];
 
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];
   const hasData = facts.data.wal !== 'absent' && !wouldBeginEmpty(facts);
   if (hasData && isForced(facts.host)) return [step('Do not start etcd while force-new-cluster is set.')];
-  const conditions = [conditionOfCopy(facts), conditionOfHazard(facts) ?? conditionOfDoubt(facts)];
+  const conditions = [
+    !facts.isRunning && conditionOfCopy(facts),
+    conditionOfHazard(facts) ?? conditionOfDoubt(facts),
+  ];
   const condition = conditions.filter(Boolean).join('. ');
-  if (condition === '') return [...restoreCautionSteps(facts), plainStartStep(facts)];
-  return [conditionalStep(condition, ...(facts.host.service?.start ?? []))];
+  if (condition === '') return [...cautionSteps(facts), plainStartStep(facts)];
+  return [...cautionSteps(facts), conditionalStep(condition, ...(facts.host.service?.start ?? []))];
 }
 
 /** Returns the step that follows the first start of a member. */
@@ -324,7 +327,7 @@ export function stepsFor({ root }: Host, steps: RemedyStep[]): RemedyStep[] {
 export function restartSteps(facts: HostFacts): RemedyStep[] {
   const { service, kind } = facts.host;
   if (service && !facts.isStartDeferred && !isStartUnsafe(facts))
-    return [...restoreCautionSteps(facts), step('Start etcd again', ...service.stop, ...service.start)];
+    return [...cautionSteps(facts), step('Start etcd again', ...service.stop, ...service.start)];
   // The kubelet would start it by itself.
   const needsStop = facts.isRunning || (kind === 'kubeadm' && !facts.isStartDeferred);
   return [...(needsStop ? stopSteps(facts) : []), ...startSteps(facts)];

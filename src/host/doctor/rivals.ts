@@ -19,6 +19,7 @@ import {
   quorumOf,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
+import { listensForPeersAt } from './listeners.ts';
 import { type Peer, urlsOf } from './peers.ts';
 
 /**
@@ -104,14 +105,19 @@ export function findDisplaced(facts: HostFacts): string[] {
     .map(({ member }) => nameOfMember(member));
 }
 
+/** Returns whether this member has a leader, or that of its cluster has answered. */
+function reachesLeader(facts: HostFacts): boolean {
+  const cluster = ownClusterOf(facts);
+  return facts.own.metrics?.hasLeader === true || (cluster !== undefined && hasAnsweringLeader(cluster));
+}
+
 /**
  * Returns the members that could have been restored without this one. Only a leader of its cluster rules that out.
  * `isRunning` is set if any port of such a member answers.
  */
 export function findUncompared(facts: HostFacts): Array<{ name: string; isRunning: boolean }> {
-  const { own, data, peers, occupiedIds } = facts;
-  const cluster = ownClusterOf(facts);
-  if (data.wal !== 'used' || own.metrics?.hasLeader || (cluster && hasAnsweringLeader(cluster))) return [];
+  const { data, peers, occupiedIds } = facts;
+  if (data.wal !== 'used' || reachesLeader(facts)) return [];
   const answering = peers.filter(({ failure, distrust }) => failure?.kind === 'rejected' || distrust);
   return absenteesOf(facts).map(({ member }) => ({
     name: nameOfMember(member),
@@ -125,7 +131,7 @@ function findOtherHostUrl(facts: HostFacts): string | undefined {
     host: { settings },
     data,
   } = facts;
-  if (facts.isRunning || !settings.values.has('advertise-client-urls')) return undefined;
+  if (!settings.values.has('advertise-client-urls')) return undefined;
   const hosts = settingList(settings, 'advertise-client-urls').map(hostOfUrl);
   const published = knownMembersOf(facts).find(({ id }) => id === data.memberId)?.clientUrls ?? [];
   // Every host has the loopback address.
@@ -151,6 +157,29 @@ export function signOfOtherHost(facts: HostFacts): string | undefined {
   });
   if (rejection)
     return `its peer URL leads to a server at ${rejection.failure!.serverAddress}, which is not an address of this host`;
-  const url = findOtherHostUrl(facts);
+  const url = isRunning && reachesLeader(facts) ? undefined : findOtherHostUrl(facts);
   return url && `it has last run at ${url}`;
+}
+
+/**
+ * Returns a sign that the data is not that of this member's last run. With its vote, a peer that is behind can become the
+ * leader, and erase committed writes.
+ */
+export function signOfOldData(facts: HostFacts): string | undefined {
+  const { unmounted, laterData, data, host, own } = facts;
+  if (own.health?.isHealthy || own.metrics?.hasLeader) return undefined;
+  if (unmounted) return `${unmounted.point} is not mounted`;
+  if (laterData && laterData.revision > ownRevisionOf(facts))
+    return `${laterData.memberDir} has its later revision ${laterData.revision}`;
+  const members = ownClusterOf(facts)?.members ?? knownMembersOf(facts);
+  if (members.length <= 1) return undefined;
+  const urls = urlsOf(members.filter(({ id }) => id === data.memberId));
+  const isElsewhere =
+    urls.length > 0 &&
+    host.settings.values.has('listen-peer-urls') &&
+    !urls.some((url) => listensForPeersAt(facts, url));
+  // That is also true behind NAT, so it counts only while an election is due.
+  if (isElsewhere && !reachesLeader(facts))
+    return `its peer URL ${urls[0]} is not one on which this host listens`;
+  return signOfOtherHost(facts);
 }

@@ -1,7 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
-import { diagnoseCluster, idsOf, MACHINE, MEMBERS, METRICS } from '../../support/doctor-facts.ts';
+import { guardRepair, startSteps, step } from '../../../src/host/doctor/remedies.ts';
+import { findHost } from '../../../src/host/find.ts';
+import {
+  diagnoseCluster,
+  factsOf,
+  idsOf,
+  MACHINE,
+  MEMBERS,
+  METRICS,
+  pod,
+} from '../../support/doctor-facts.ts';
+import { hostTree } from '../../support/host-trees.ts';
 
 const ALONE = { url: 'http://a:2380', clusterId: 8n, members: [{ ...MEMBERS[0]!, id: 9n }] };
 const SILENT = { kind: 'silent', reason: 'connection refused', isAboutCertificate: false } as const;
@@ -67,6 +78,32 @@ test('puts a condition before the repair of a member whose peer URL leads to ano
     });
     return causes[0]!.steps[0]!.text;
   };
-  assert.match(await firstStepAt('10.0.0.3'), /may run on another host/);
-  assert.doesNotMatch(await firstStepAt('10.0.0.4'), /another host/);
+  assert.match(await firstStepAt('10.0.0.3'), /current data elsewhere/);
+  assert.doesNotMatch(await firstStepAt('10.0.0.4'), /elsewhere/);
 });
+
+const SIGNS = {
+  none: {},
+  'a missing mount': { unmounted: { point: '/data' } },
+  'later data': { laterData: { memberDir: '/new/member', revision: 9 } },
+  'another peer URL': { machine: { ...MACHINE, addresses: ['10.0.0.4'] } },
+};
+
+for (const [sign, over] of Object.entries(SIGNS))
+  test(`guards the start and the repair of an old copy, with the sign: ${sign}`, async (t) => {
+    const members = MEMBERS.map((one) => ({ ...one, peerUrls: [`http://10.0.0.${one.id}:2380`] }));
+    const facts = await factsOf(t, {
+      host: findHost({ root: hostTree(t, pod('--listen-peer-urls=http://0.0.0.0:2380')) }),
+      machine: { ...MACHINE, addresses: ['10.0.0.1'] },
+      data: { wal: 'used', memberId: 1n, clusterId: 7n, revision: 5 },
+      peers: [{ url: 'http://10.0.0.2:2380', clusterId: 7n, members, member: members[1] }],
+      ...over,
+    });
+    for (const steps of [
+      startSteps({ ...facts, isRunning: false }),
+      guardRepair(facts, [step('Repair', 'true')]),
+    ]) {
+      assert.equal(steps.at(-1)!.commands.length > 0, sign === 'none');
+      assert.match(steps[0]!.text, /old copy/);
+    }
+  });

@@ -111,7 +111,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
         ? []
         : [
             step(
-              `If this host still has that address, make listen-peer-urls cover ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
+              `If that address is one of this host, make listen-peer-urls cover ${own.peerUrls.join(',')} in ${settingsPlace(facts.host)}.`,
             ),
           ]),
       step(
