@@ -260,7 +260,7 @@ export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
 }
 
 const START_CAUTION =
-  'If the cluster was restored without this member, or this data is an old copy, as on a clone or a former host, stop here and keep etcd stopped. Its vote can lose writes.';
+  'If the cluster was restored without this member, stop here, and keep etcd stopped: its vote can lose writes. The same holds for an old copy of its data, as on a clone or a former host.';
 
 /** Returns the caution for a vote beside silent members. They may be down, or serve behind a firewall. */
 const cautionSteps = (facts: HostFacts): RemedyStep[] =>
