@@ -548,7 +548,8 @@ function undecidedWhileDown(
       ? [`its data may be on a file system that is not mounted below ${facts.host.root.path}`]
       : []),
     ...facts.siblingMembers.map(
-      ({ dataDir }) => `${dataDir} has later data, but the settings do not name it`,
+      ({ dataDir, revision }) =>
+        `${dataDir} has later data${revision ? `, at revision ${revision}` : ''}, but the settings do not name it`,
     ),
   ];
   const isKnown = machine !== undefined && data.accessError === undefined;

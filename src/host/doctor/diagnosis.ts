@@ -15,6 +15,7 @@ import { evidenceOfBeingAhead, findNeededStalls, isRejectedByQuorum, ownClusterO
 import type { HostFacts } from './facts.ts';
 import {
   doctorCommand,
+  guardDirectory,
   guardQuorum,
   guardRepair,
   guardStop,
@@ -272,8 +273,13 @@ export interface Diagnosis {
 export function diagnose(facts: HostFacts): Diagnosis {
   const diagnosis = runChecks(facts);
   const [first, ...later] = diagnosis.causes;
-  if (!first) return diagnosis;
-  const remedy = firstSteps(facts, first.id, later);
+  if (!first) {
+    const guard = (one: Cause): Cause =>
+      replacesData(one.id) ? { ...one, steps: guardDirectory(facts, one.steps) } : one;
+    return { ...diagnosis, warnings: diagnosis.warnings.map(guard) };
+  }
+  const plain = firstSteps(facts, first.id, later);
+  const remedy = replacesData(first.id) ? guardDirectory(facts, plain) : plain;
   // These remedies weigh the other data by themselves, or begin with an urgent backup.
   const isGuarded = ['no-quorum', 'disk-unmounted', 'duplicate-member', ...REPLACED, ...UNSAVED].includes(
     first.id,
@@ -355,6 +361,8 @@ function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): Rem
 
 /** Returns whether the remedy for a cause is to replace the member. */
 export const isReplaced = (id: CauseId): boolean => (REPLACED as readonly string[]).includes(id);
+const replacesData = (id: CauseId): boolean =>
+  isReplaced(id) || id === 'no-quorum' || id === 'nested-restore';
 const effectOf = (id: CauseId): Effect => CHECKS.find((row) => row[0] === id)![1];
 
 function postponed(cause: Cause): Cause {

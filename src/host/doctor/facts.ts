@@ -116,6 +116,7 @@ export interface HostFacts {
     id: bigint | undefined;
     clusterId?: bigint | undefined;
     names: string[];
+    revision?: number | undefined;
   }>;
   /** The directory in `times.olderMemberDirs` that has the highest revision of this member. */
   formerData: { memberDir: string; revision: number } | undefined;
@@ -347,9 +348,10 @@ function readNearby(
   const later = [...times.youngerMemberDirs, ...times.nearbyMemberDirs.filter(isOriginal)];
   return {
     siblingMembers: times.newerSiblings.map((dataDir) => {
-      const { wal, memberId, clusterId, schema } = summaries.get(join(dataDir, MEMBER_DIRECTORY)) ?? {};
+      const { wal, memberId, clusterId, schema, revision } =
+        summaries.get(join(dataDir, MEMBER_DIRECTORY)) ?? {};
       const names = schema?.members.map(({ name }) => name) ?? [];
-      return { dataDir, id: wal === 'unused' ? undefined : memberId, clusterId, names };
+      return { dataDir, id: wal === 'unused' ? undefined : memberId, clusterId, names, revision };
     }),
     formerData: own.isBootstrapped ? furthestOf(times.olderMemberDirs) : undefined,
     laterData: furthestOf(later.filter((path) => summaries.get(path)!.wal === 'used')),

@@ -29,7 +29,7 @@ import {
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
-import { findDisplaced, findUncompared, signOfOldData } from './rivals.ts';
+import { findDisplaced, findUncompared, signOfOldData, signOfOtherDirectory } from './rivals.ts';
 
 export interface RemedyStep {
   text: string;
@@ -166,6 +166,13 @@ export function guardRepair(facts: HostFacts, steps: RemedyStep[]): RemedyStep[]
     `Another cluster runs in the place of ${rivals}, and this repair can bring a second one back. If that cluster has the right data, stop etcd here, and check again. Otherwise stop that cluster, and only then go on.`,
     guarded,
   );
+}
+
+/** Makes a recovery, a restore or a replacement conditional if it may act on the wrong directory. */
+export function guardDirectory(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
+  const sign = signOfOtherDirectory(facts);
+  const condition = `This member may have its current data elsewhere: ${sign}. If so, stop etcd, correct the mount or the path, and check again. Go on only if you do not need that data.`;
+  return sign ? underCondition(condition, steps) : steps;
 }
 
 /** Returns whether the next start would make a further cluster, or could drop or overwrite the other members of this one. */

@@ -14,6 +14,7 @@ import {
   ledVotersOf,
   nameOfMember,
   ownClusterOf,
+  ownNameOf,
   ownRevisionOf,
   peerNamesOf,
   quorumOf,
@@ -161,16 +162,27 @@ export function signOfOtherHost(facts: HostFacts): string | undefined {
   return url && `it has last run at ${url}`;
 }
 
+/** Returns a sign that the current data of this member lies on this host, but not where etcd finds it. */
+export function signOfOtherDirectory(facts: HostFacts): string | undefined {
+  const { unmounted, laterData, nested, siblingMembers } = facts;
+  if (unmounted) return `${unmounted.point} is not mounted`;
+  if (laterData && laterData.revision > ownRevisionOf(facts))
+    return `${laterData.memberDir} has its revision ${laterData.revision}`;
+  const pastRestore = siblingMembers.find(
+    ({ names, revision = 0 }) => nested && revision > nested.revision && names.includes(ownNameOf(facts)),
+  );
+  return pastRestore && `${pastRestore.dataDir} has its revision ${pastRestore.revision}`;
+}
+
 /**
  * Returns a sign that the data is not that of this member's last run. With its vote, a peer that is behind can become the
  * leader, and erase committed writes.
  */
 export function signOfOldData(facts: HostFacts): string | undefined {
-  const { unmounted, laterData, data, host, own } = facts;
+  const { data, host, own } = facts;
   if (own.health?.isHealthy || own.metrics?.hasLeader) return undefined;
-  if (unmounted) return `${unmounted.point} is not mounted`;
-  if (laterData && laterData.revision > ownRevisionOf(facts))
-    return `${laterData.memberDir} has its later revision ${laterData.revision}`;
+  const local = signOfOtherDirectory(facts);
+  if (local) return local;
   const members = ownClusterOf(facts)?.members ?? knownMembersOf(facts);
   if (members.length <= 1) return undefined;
   const urls = urlsOf(members.filter(({ id }) => id === data.memberId));

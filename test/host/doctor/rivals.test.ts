@@ -107,3 +107,12 @@ for (const [sign, over] of Object.entries(SIGNS))
       assert.match(steps[0]!.text, /old copy/);
     }
   });
+
+test('names later data before it rebuilds a cluster from this member', async (t) => {
+  const { causes } = await diagnoseCluster(t, ({ url }) => ({ url, failure: SILENT }), {
+    hasLeader: false,
+    ...SIGNS['later data'],
+  });
+  assert.equal(causes[0]!.id, 'no-quorum');
+  assert.match(causes[0]!.steps[0]!.text, /new.member has its revision 9/);
+});

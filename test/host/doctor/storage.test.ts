@@ -133,4 +133,8 @@ test('names the missing mount of a database whose WAL has writes', async (t) => 
   const data = { wal: 'used', hasKeyWrites: true, isDatabaseMissing: true } as const;
   const { causes } = diagnose(await factsOf(t, { isRunning: false, data, unmounted: { point: '/data' } }));
   assert.equal(causes[0]?.id, 'disk-unmounted');
+  assert.deepEqual(
+    causes[0].steps.flatMap(({ commands }) => commands),
+    [],
+  );
 });

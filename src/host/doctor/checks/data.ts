@@ -217,7 +217,7 @@ export const checkDetached: HostCheck = (facts) => {
     knownMembersOf(facts).length > 1
       ? [
           step(
-            'If this has happened on most members, restore all of them from that backup instead of the next steps.',
+            'If a mount or a move has put the right data in place, skip this step. Otherwise, if this has happened on most members, save a backup on each before you stop any. Then restore all of them from the one with the highest revision, instead of the next steps.',
           ),
           ...stopSteps(facts),
           remainingStep(facts),

@@ -290,11 +290,12 @@ export const checkMount: HostCheck = (facts) => {
   ];
   // The line can be out of date. But a WAL on a disk of its own has its writes even if the database is not mounted.
   const isInUse = data.hasKeyWrites === true && (data.revision ?? 0) > EMPTY_STORE_REVISION;
-  const loss = `The mount would hide the writes in ${dataDirOf(host)}. Go on only if the disk has the right data.`;
+  const mayHideWrites = data.hasKeyWrites ?? data.wal !== 'absent';
+  const loss = `The mount can hide the writes in ${dataDirOf(host)}. Go on only if the disk has the right data.`;
   return {
     summary: 'the disk of etcd is not mounted',
     proof: [`${unit ?? '/etc/fstab'} lists ${point}, but nothing is mounted there`],
-    steps: isInUse ? underCondition(loss, steps) : steps,
+    steps: mayHideWrites ? underCondition(loss, steps) : steps,
     avoid,
     isWarning: isInUse && !facts.verify?.damageCount,
   };
