@@ -2,6 +2,7 @@
 import { type Host, isRancher, lacksSettings } from '../host.ts';
 import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
+import { checkDetached } from './checks/detached.ts';
 import { checkDivergence } from './checks/divergence.ts';
 import { checkJoin } from './checks/join.ts';
 import * as machine from './checks/machine.ts';
@@ -95,7 +96,7 @@ const CHECKS = [
   ['binary-too-old', 'start', settings.checkVersion],
   ['binary-too-new', 'start', settings.checkSkippedVersion],
   ['data-off-volume', 'cause', settings.checkDataVolume],
-  ['data-detached', 'cause', data.checkDetached, 'data-off-volume'],
+  ['data-detached', 'cause', checkDetached, 'data-off-volume'],
   ['disk-unmounted', 'cause', machine.checkMount, 'data-detached'],
   ['wal-misplaced', 'cause', data.checkStrandedWal, 'data-off-volume', 'data-detached', 'disk-unmounted'],
   ['bad-setting', 'start', settings.checkSettings, ...VERSION],
@@ -178,6 +179,7 @@ const CHECKS = [
     'no-quorum',
     'cause',
     quorum.checkQuorum,
+    'data-detached',
     'wal-misplaced',
     'wal-damaged',
     ...IDENTITY,

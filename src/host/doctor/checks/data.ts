@@ -24,12 +24,10 @@ import {
   ownClusterOf,
 } from '../cluster.ts';
 import type { HostFacts } from '../facts.ts';
-import type { DetachedFile } from '../machine.ts';
 import {
   askPeerStep,
   ctlCommand,
   doctorCommand,
-  remainingStep,
   loginSteps,
   recoverSteps,
   type RemedyStep,
@@ -37,9 +35,7 @@ import {
   settingsPlace,
   startSteps,
   step,
-  stopSteps,
   suffixOf,
-  timestampOf,
   underCondition,
   voterCommand,
 } from '../remedies.ts';
@@ -187,68 +183,6 @@ export const checkDatabase: HostCheck = (facts) => {
       ...(facts.peers.length > 0 ? repairSteps(facts) : [step('Follow docs/recovery/no-valid-backup.md.')]),
     ],
     avoid: 'Do not delete the WAL: etcd could then found a second cluster.',
-  };
-};
-
-/** Returns the step that saves the data of a running etcd whose database may have left its path. */
-function saveStep(facts: HostFacts, database: DetachedFile | undefined): RemedyStep {
-  const file = `backup-${timestampOf(facts)}.db`;
-  // Older releases of etcd open the path of the database again for a backup.
-  return !database
-    ? step('Save a backup while etcd still runs', `${ctlCommand(facts)} snapshot save ${file}`)
-    : step(
-        'Stop all clients of etcd, and copy its open database. A restore of that needs --skip-hash-check',
-        `sleep 1; cp ${database.link} ${file}`,
-        `etcdkit verify ${file}`,
-      );
-}
-
-export const checkDetached: HostCheck = (facts) => {
-  const { machine, data, host, isRunning } = facts;
-  if (!isRunning || !machine) return undefined;
-  if (machine.pid === undefined) {
-    const sign =
-      data.isDatabaseMissing || data.wal === 'absent' ? `${dataDirOf(host)} lacks files, and ` : '';
-    return notChecked(`${sign}the processes are hidden; run this as root`);
-  }
-  if (machine.detached.length === 0) return undefined;
-  if (data.accessError !== undefined) return notChecked(`${data.accessError}; run this as root`);
-  const next =
-    knownMembersOf(facts).length > 1
-      ? [
-          step(
-            'If a mount or a move has put the right data in place, skip this step. Otherwise, if this has happened on most members, save a backup on each before you stop any. Then restore all of them from the one with the highest revision, instead of the next steps.',
-          ),
-          ...stopSteps(facts),
-          remainingStep(facts),
-        ]
-      : [
-          ...(knownMembersOf(facts).length === 0
-            ? [
-                step(
-                  'If other members still serve, follow docs/recovery/corrupt-member.md instead of the next step.',
-                ),
-              ]
-            : []),
-          step(
-            'Restore it with etcdkit restore, unless the files that are now in the data directory are the wanted ones.',
-          ),
-        ];
-  return {
-    summary: 'etcd runs on files that are no longer in its data directory',
-    proof: machine.detached.map(({ part, path, isDeleted }) => {
-      const place = part === 'WAL' ? hostWalDirOf(host) : dataDirOf(host);
-      const fate = path ? `is now ${path}` : `${isDeleted ? 'was deleted from' : 'is no longer in'} ${place}`;
-      return `the ${part} that process ${machine.pid} writes to ${fate}`;
-    }),
-    steps: [
-      saveStep(
-        facts,
-        machine.detached.find(({ part }) => part === 'database'),
-      ),
-      ...next,
-    ],
-    avoid: 'Do not restart etcd before the backup: it would start without the data that it serves now.',
   };
 };
 
