@@ -29,6 +29,7 @@ import type { MinorVersion } from '../../store/versions.ts';
 import { type PairFile, readPairFiles, readSigningCa, type RevocationList } from '../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf, localPathIn } from '../host.ts';
 import { type LoggedRun, readRuns, withoutPendingRun } from '../log.ts';
+import type { MissingMount } from '../mounts.ts';
 import { startTimeOf } from '../processes.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import { movedUrlsOf, ownUrlsOf, peerListenUrlsOf } from './listeners.ts';
@@ -55,7 +56,6 @@ import {
   findUncreatableLogs,
   findUnmounted,
   isWalParentClosed,
-  type PlannedMount,
   readDiskSpace,
   readFileTimes,
   readRevocationLists,
@@ -103,7 +103,7 @@ export interface HostFacts {
   isWalParentClosed: boolean;
   disks: DiskSpace[];
   /** A mount of the data that is missing. */
-  unmounted: PlannedMount | undefined;
+  unmounted: MissingMount | undefined;
   danglingLink: ReturnType<typeof findDanglingLink>;
   data: MemberSummary;
   /** Set if the data is that of another member. `data` then has no member id. */

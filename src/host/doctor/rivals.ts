@@ -1,6 +1,7 @@
 /** Judges two clusters that claim the same hosts, as after a restore for a lost quorum. */
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { dialUrlOf } from '../certificates.ts';
+import { describeMissingMount } from '../mounts.ts';
 import { hostOfUrl } from '../readers/static-pod.ts';
 import { initialMembersOf, settingList, settingText } from '../settings/launch.ts';
 import {
@@ -165,7 +166,7 @@ export function signOfOtherHost(facts: HostFacts): string | undefined {
 /** Returns a sign that the current data of this member lies on this host, but not where etcd finds it. */
 export function signOfOtherDirectory(facts: HostFacts): string | undefined {
   const { unmounted, laterData, nested, siblingMembers } = facts;
-  if (unmounted) return `${unmounted.point} is not mounted`;
+  if (unmounted) return describeMissingMount(unmounted);
   if (laterData && laterData.revision > ownRevisionOf(facts))
     return `${laterData.memberDir} has its revision ${laterData.revision}`;
   const pastRestore = siblingMembers.find(

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { isDirectory, isFile, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
+import { isDirectory, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
 import { parseSegmentName } from '../../format/wal/name.ts';
 import {
@@ -23,15 +23,15 @@ import {
   writtenMsOf,
 } from '../host.ts';
 import { logFilesOf, logPathsOf } from '../log.ts';
+import { findMissingMount, type MissingMount } from '../mounts.ts';
 import { readProcessFile } from '../processes.ts';
-import { type Account, linkAt, type Root } from '../root.ts';
+import { type Account, linkAt } from '../root.ts';
 import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
 const SPARE_SEGMENT = '0.tmp';
 /** The directories in which kubeadm and the packages of etcd put the data directory. */
 const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
-const UNIT_DIRECTORY = '/etc/systemd/system';
 const EXT4_MAGIC = 0xef53;
 /** ext4 keeps 2 % of the device (fs/ext4/super.c). That is a larger share of the blocks that statfs reports. */
 const EXT4_KEPT = { share: 0.025, blocksMax: 4096 };
@@ -249,37 +249,6 @@ function accessError(path: string, mode: number): string | undefined {
   }
 }
 
-/** A mount that the host is set up to have. */
-export interface PlannedMount {
-  point: string;
-  /** The unit that mounts it. Undefined for a line of `/etc/fstab`. */
-  unit?: string;
-}
-
-const pointsIn = (table = ''): string[] =>
-  Array.from(table.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+)/gm), ([, point]) => point!);
-
-/** systemd names a mount unit after its point, with `-` for a slash (systemd.mount(5)). */
-function listPlannedMounts(root: Root): PlannedMount[] {
-  const enabled = root
-    .list(UNIT_DIRECTORY)
-    .filter((name) => /\.(?:wants|requires)$/.test(name))
-    .map((name) => join(UNIT_DIRECTORY, name))
-    .flatMap((folder) =>
-      root
-        .list(folder)
-        .filter((name) => /^\w.*\.mount$/.test(name) && isFile(root.resolve(join(folder, name)))),
-    );
-  const pointOf = (unit: string): string =>
-    `/${basename(unit, '.mount')}`
-      .replaceAll('-', '/')
-      .replaceAll(/\\x([\da-f]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)));
-  return [
-    ...pointsIn(readProcessFile(root.resolve('/etc/fstab'))).map((point) => ({ point })),
-    ...enabled.map((unit) => ({ point: pointOf(unit), unit })),
-  ];
-}
-
 const snapDirOf = (host: Host): string => join(dataDirOf(host), 'member/snap');
 
 /** Returns the paths of the data that a link or a mount can put on a disk of their own. */
@@ -290,17 +259,8 @@ function dataPathsOf(host: Host): string[] {
 }
 
 /** Returns the planned mount that holds the data or the WAL, and is not mounted. */
-export function findUnmounted(host: Host): PlannedMount | undefined {
-  const { root } = host;
-  const table = readProcessFile('/proc/self/mounts');
-  if (root.isForeign || table === undefined) return undefined;
-  const mounted = pointsIn(table);
-  const paths = dataPathsOf(host).map((path) => root.follow(path));
-  return listPlannedMounts(root)
-    .map((one) => ({ ...one, point: root.resolve(one.point) }))
-    .filter(({ point }) => paths.some((path) => `${path}/`.startsWith(`${root.follow(point)}/`)))
-    .find(({ point, unit }) => (unit ?? statIfVisible(point)) && !mounted.includes(realPathOf(point)));
-}
+export const findUnmounted = (host: Host): MissingMount | undefined =>
+  findMissingMount(host.root, dataPathsOf(host));
 
 /** Returns a link on the way to the data or the WAL whose target is missing. etcd exits at it. */
 export function findDanglingLink(host: Host): { path: string; target: string } | undefined {

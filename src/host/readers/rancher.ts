@@ -5,6 +5,7 @@ import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
+import { findMissingMount } from '../mounts.ts';
 import { listOpenFiles, listPids } from '../processes.ts';
 import type { Root } from '../root.ts';
 import { type EtcdSettings, readLaunch, settingList } from '../settings/launch.ts';
@@ -99,8 +100,15 @@ export function rancherServerDirectory(root: Root, kind: RancherKind): string {
 export function readRancherServers(root: Root): Host[] {
   const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
   return kinds
-    .filter((kind) => hasEtcd(root, rancherServerDirectory(root, kind)))
+    .filter((kind) => hasEtcd(root, rancherServerDirectory(root, kind)) || lacksDisk(root, kind))
     .map((kind) => hostOf(root, kind));
+}
+
+/** Returns whether a missing mount can hide the etcd of a server. */
+function lacksDisk(root: Root, kind: RancherKind): boolean {
+  const directory = `${rancherServerDirectory(root, kind)}/db`;
+  if (!hasRancherUnit(root, kind) || root.list(directory).includes('state.db')) return false;
+  return findMissingMount(root, [`${directory}/etcd`]) !== undefined;
 }
 
 /** etcd keeps running after its directory, which holds its configuration too, was deleted or renamed. */

@@ -23,6 +23,7 @@ import {
   unmountedPaths,
 } from '../../host/host.ts';
 import { readRuns } from '../../host/log.ts';
+import { describeMissingMount } from '../../host/mounts.ts';
 import {
   hasRancherUnit,
   RANCHER_UNITS,
@@ -74,6 +75,7 @@ export async function prepareHost(
     const { planHandover } = await import('./handover.ts');
     const { targetVersion, until } = options;
     const host = hosts.find((one) => one.kind === kind);
+    if (host) assertMounted(host);
     const hostVersion = host && (await knownVersionOf(host));
     if (options.bump)
       context.notice?.(`--bump-revision has no effect, because ${kind} restores the backup itself`);
@@ -95,6 +97,17 @@ export async function prepareHost(
   const [host] = hosts;
   const isUsable = hosts.length === 1 && !host!.unresolved && host!.settings.values.size > 0;
   return isUsable ? await serviceOf(host!, options) : undefined;
+}
+
+/** The disk can have later data than the backup, and would hide the restored data. */
+function assertMounted(host: Host): void {
+  const missing = findUnmounted(host);
+  if (!missing) return;
+  throw new RefusedError(
+    'restore.handover',
+    `nothing was restored: ${describeMissingMount(missing)}, and may have the current data of ${host.kind}`,
+    { hint: 'run etcdkit doctor first' },
+  );
 }
 
 /** A failing service can start at any time. It would apply another WAL to a database that is restored in place. */
@@ -202,8 +215,8 @@ function stopCommandsOf(host: Host): string[] {
 /** Returns why the next start would not use what the steps put into the data directory. */
 function faultOf(host: Host): string | undefined {
   if (host.manifestFault?.kind === 'doubled') return 'the kubelet has several manifests of etcd';
-  const point = findUnmounted(host)?.point;
-  return point === undefined ? unmountedPaths(host, ['data-dir', 'wal-dir'])[0] : `${point} is not mounted`;
+  const missing = findUnmounted(host);
+  return missing ? describeMissingMount(missing) : unmountedPaths(host, ['data-dir', 'wal-dir'])[0];
 }
 
 async function doubtAboutManifest(host: Host): Promise<string | undefined> {

@@ -24,7 +24,7 @@ import {
   pod,
   unit,
 } from '../../support/doctor-facts.ts';
-import { hostTree, podManifest } from '../../support/host-trees.ts';
+import { hostTree } from '../../support/host-trees.ts';
 
 const DOWN = { machine: { ...MACHINE, pid: undefined }, isRunning: false, own: {} };
 const DENIAL = {
@@ -527,16 +527,6 @@ test('only warns of the missing name of a spare client URL that does not answer'
   assert.deepEqual(idsOf(diagnose(facts).causes), ['certificate-mismatch']);
   const clientFailures = [{ url, kind: 'silent', reason: '', isAboutCertificate: false } as const];
   assert.ok(idsOf(diagnose({ ...facts, own: { clientFailures } }).warnings).includes('certificate-mismatch'));
-});
-
-test('finds an enabled mount unit whose disk is not mounted', (t) => {
-  const name = String.raw`srv-etcd\x2ddata.mount`;
-  const manifest = podManifest({ args: ['--data-dir=/var/lib/etcd'], dataPath: '/srv/etcd-data' });
-  const unmountedWith = (folder: string): unknown => {
-    const root = hostTree(t, { [MANIFEST]: manifest, [`etc/systemd/system/${folder}${name}`]: '' });
-    return findUnmounted(findHost({ root }))?.unit;
-  };
-  assert.deepEqual([unmountedWith('local-fs.target.wants/'), unmountedWith('')], [name, undefined]);
 });
 
 test('does not open an empty data directory to etcd without a condition', async (t) => {

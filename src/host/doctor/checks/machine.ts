@@ -279,11 +279,12 @@ export const checkMount: HostCheck = (facts) => {
         avoid,
       }
     );
-  const { point, unit } = unmounted;
+  const { point, unit, source, isOccupied } = unmounted;
   const steps = [
     ...stopSteps(facts),
     step(
-      `Mount it. If the disk is lost for good, ${unit ? 'disable that unit' : 'remove its line from /etc/fstab'} instead`,
+      `Mount it. If the disk is lost for good, ${unit ? 'remove that unit' : 'remove its line from /etc/fstab'} instead`,
+      ...(isOccupied ? [`umount ${pathArgument(point)}`] : []),
       unit ? `systemctl start ${argument(unit)}` : `mount ${pathArgument(point)}`,
     ),
     step('Check again before you start etcd', doctorCommand(facts)),
@@ -294,7 +295,9 @@ export const checkMount: HostCheck = (facts) => {
   const loss = `The mount can hide the writes in ${dataDirOf(host)}. Go on only if the disk has the right data.`;
   return {
     summary: 'the disk of etcd is not mounted',
-    proof: [`${unit ?? '/etc/fstab'} lists ${point}, but nothing is mounted there`],
+    proof: [
+      `${unit ?? '/etc/fstab'} lists ${point}, but ${isOccupied ? `another directory than ${source}` : 'nothing'} is mounted there`,
+    ],
     steps: mayHideWrites ? underCondition(loss, steps) : steps,
     avoid,
     isWarning: isInUse && !facts.verify?.damageCount,
