@@ -138,3 +138,16 @@ test('names the missing mount of a database whose WAL has writes', async (t) => 
     [],
   );
 });
+
+test('names the link that leads to a database which etcd may not use', (t) => {
+  const root = hostTree(t, {
+    ...unit('ETCD_DATA_DIR=/data'),
+    'etc/passwd': 'etcd:x:54321:54321::/:',
+    'data/member/.keep': '',
+    'disk/snap/db': '',
+  });
+  chmodSync(join(root, 'disk/snap/db'), 0o600);
+  symlinkSync('../../disk/snap', join(root, 'data/member/snap'));
+  const denial = findDenials(findHost({ root }), []).find(({ path }) => path.endsWith('/db'));
+  assert.equal(denial?.linkedTree, join(root, 'data/member/snap/'));
+});

@@ -1,0 +1,50 @@
+/** Puts several copies of its data on a host of real etcd. The remedies must keep the one with the last writes. */
+import assert from 'node:assert/strict';
+import { cpSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { fullOnly } from '../support/tier.ts';
+import { skipReason } from './cache.ts';
+import { printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
+import { type Node, Site } from './host-site.ts';
+import { succeeded } from './tools.ts';
+
+const skip = fullOnly || skipReason('3.6');
+
+const rename = ({ dataDir }: Node, { from = 'member', to = 'member' }): void =>
+  renameSync(join(dataDir, from), join(dataDir, to));
+
+test('returns to the data that was put back under a running, empty cluster', { skip }, async (t) => {
+  const site = await Site.start(t, 'systemd', '3.6');
+  for (const node of site.nodes) await node.stop('SIGTERM');
+  for (const node of site.nodes) {
+    rename(node, { to: 'wanted' });
+    node.start();
+  }
+  for (const node of site.nodes) await node.untilServing();
+  for (const node of site.nodes) {
+    rename(node, { to: 'empty' });
+    rename(node, { from: 'wanted' });
+  }
+  for (const node of site.nodes) {
+    const printed = await printedOn(node);
+    assert.match(printed, /Do not restore that backup.*it has no keys/);
+    await runAsPrinted(node, withConditionsMet(printed).split('Show the remaining steps')[0]!);
+    assert.equal(node.isRunning, false);
+  }
+  for (const node of site.nodes) await runAsPrinted(node, await printedOn(node));
+  await site.assertHealthy();
+});
+
+test('starts an old copy only under a condition if its original lies nearby', { skip }, async (t) => {
+  const { nodes } = await Site.start(t, 'systemd', '3.6');
+  const [a] = nodes;
+  await a.restartAfter(() => cpSync(join(a.dataDir, 'member'), join(a.dataDir, 'copy'), { recursive: true }));
+  await a.untilServing();
+  await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
+  for (const node of nodes) await node.stop('SIGTERM');
+  assert.match(await printedOn(a), /^ +systemctl start/m);
+  rename(a, { to: 'original' });
+  rename(a, { from: 'copy' });
+  assert.match(await printedOn(a), /original\s+has\s+its\s+revision.*# systemctl start/s);
+});
