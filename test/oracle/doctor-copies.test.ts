@@ -48,3 +48,21 @@ test('starts an old copy only under a condition if its original lies nearby', { 
   rename(a, { from: 'copy' });
   assert.match(await printedOn(a), /original\s+has\s+its\s+revision.*# systemctl start/s);
 });
+
+test('starts a member beside a cluster that was founded anew only under a condition', { skip }, async (t) => {
+  const { nodes } = await Site.start(t, 'systemd', '3.6');
+  const [a, b, c] = nodes;
+  for (const value of 'abcd') await succeeded(a.etcdctl('put', 'key', value));
+  await succeeded(a.etcdctl('compact', '5', '--physical'));
+  for (const node of nodes) await node.stop('SIGTERM');
+  for (const node of [b, c]) rename(node, { to: 'wanted' });
+  for (const node of [b, c]) node.start();
+  for (const node of [b, c]) await node.untilServing();
+  await succeeded(c.etcdctl('put', 'key', 'other'));
+  await b.stop();
+  rename(b, { to: 'other' });
+  rename(b, { from: 'wanted' });
+  // A leader notices its lost quorum only after an election timeout.
+  await c.untilLogged(/lost leader/);
+  assert.match(await printedOn(b), /cannot be compared with the running.*# systemctl start/s);
+});

@@ -1,5 +1,6 @@
 /** Judges two clusters that claim the same hosts, as after a restore for a lost quorum. */
 import { isLoopbackUrl } from '../../format/urls.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { dialUrlOf } from '../certificates.ts';
 import { describeMissingMount } from '../mounts.ts';
 import { hostOfUrl } from '../readers/static-pod.ts';
@@ -114,17 +115,32 @@ function reachesLeader(facts: HostFacts): boolean {
 }
 
 /**
- * Returns the members that could have been restored without this one. Only a leader of its cluster rules that out.
- * `isRunning` is set if any port of such a member answers.
+ * Returns the members that could have another history, as after a restore or a start without their data. A leader of
+ * this cluster or a hash would show that. `isRunning` is set if such a member answers, unless it is still starting.
  */
 export function findUncompared(facts: HostFacts): Array<{ name: string; isRunning: boolean }> {
   const { data, peers, occupiedIds } = facts;
   if (data.wal !== 'used' || reachesLeader(facts)) return [];
   const answering = peers.filter(({ failure, distrust }) => failure?.kind === 'rejected' || distrust);
-  return absenteesOf(facts).map(({ member }) => ({
+  const absent = absenteesOf(facts).map(({ member }) => ({
     name: nameOfMember(member),
     isRunning: occupiedIds.includes(member.id) || answering.some(({ url }) => member.peerUrls.includes(url)),
   }));
+  const present = facts.isRunning ? [] : (ownClusterOf(facts)?.peers ?? []);
+  const unhashed = present
+    .filter((peer) => !hasComparableHash(facts, peer))
+    .map(({ member, metrics }) => ({ name: nameOfMember(member!), isRunning: metrics !== undefined }));
+  return [...absent, ...unhashed];
+}
+
+/** All histories have the same hash before their first key. */
+function hasComparableHash({ hashes, data }: HostFacts, { member, metrics }: Peer): boolean {
+  const [own, other] = [hashes?.get(data.memberId!), hashes?.get(member!.id)];
+  if (!own || own.compactRevision !== other?.compactRevision) return false;
+  return (
+    own.hashRevision > EMPTY_STORE_REVISION ||
+    Math.max(data.revision ?? 0, metrics?.revision ?? 0) <= EMPTY_STORE_REVISION
+  );
 }
 
 /** Returns a client URL on another host that this member has last published. */

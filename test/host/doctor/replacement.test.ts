@@ -7,6 +7,10 @@ import { parseVersion } from '../../../src/store/versions.ts';
 import { commandsOf, diagnoseCluster, MEMBERS, METRICS, pod, unit } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
+const ledByB = (peer: Peer): Peer => ({
+  ...peer,
+  metrics: { ...peer.metrics!, isLeader: peer.member!.name === 'b' },
+});
 const WIPED = { hasLeader: false, isRunning: false, own: {}, data: { wal: 'absent' } } as const;
 
 const VERSION_CASES: ReadonlyArray<[own: string, others: string[], cause: CauseId, isReplaced: boolean]> = [
@@ -146,7 +150,7 @@ test('stops an outvoted leader that stalls the others', async (t) => {
 });
 
 test('replaces no member that its peers list and reject as removed', async (t) => {
-  const { causes } = await diagnoseCluster(t, (peer) => ({ ...peer, hasRemoved: true }), {
+  const { causes } = await diagnoseCluster(t, (peer) => ({ ...ledByB(peer), hasRemoved: true }), {
     hasLeader: false,
     isRunning: false,
     own: {},
@@ -198,8 +202,9 @@ test('starts or replaces a member that has last run on another host only under a
       );
       const host = findHost({ root: hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest! }) });
       const data = { wal, memberId: 1n, clusterId: 7n };
-      const [cause] = (await diagnoseCluster(t, (peer) => ({ ...peer, members }), { ...WIPED, host, data }))
-        .causes;
+      const [cause] = (
+        await diagnoseCluster(t, (peer) => ({ ...ledByB(peer), members }), { ...WIPED, host, data })
+      ).causes;
       assert.equal(commandsOf(cause) === '', name === 'old', JSON.stringify(cause));
     }
 });
