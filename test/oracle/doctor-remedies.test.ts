@@ -74,6 +74,8 @@ test('judges the process of a unit whose data directory was edited', { skip }, a
   await a.restartAfter(() => (a.wrapper = ['env', 'INVOCATION_ID=abc']));
   a.configure({ 'data-dir': '/srv/etcd' });
   await assertNoAlarm(a, ['not-loaded']);
+  a.write('/etc/default/etcd', '');
+  await assertNoAlarm(a, ['not-loaded']);
 });
 
 test('restarts an etcd that still uses an expired certificate', { skip }, async (t) => {

@@ -432,6 +432,7 @@ test('finds the data above a data directory that is too deep', { skip: fullOnly 
 for (const version of ['3.5', '3.6'] as const)
   for (const [title, change] of Object.entries({
     deleted: (member: string) => rmSync(member, { recursive: true }),
+    'left without its WAL': (member: string) => rmSync(join(member, 'wal'), { recursive: true }),
     replaced: (member: string) => {
       renameSync(member, `${member}.old`);
       cpSync(`${member}.old`, member, { recursive: true });
@@ -445,10 +446,14 @@ for (const version of ['3.5', '3.6'] as const)
         for (const node of [c, b]) await succeeded(a.etcdctl('member', 'remove', await node.memberId()));
         await a.untilServing();
         change(join(a.dataDir, 'member'));
-        await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
         const report = await examine(a);
         assert.deepEqual(report.causes, ['data-detached'], report.text);
-        await runAsPrinted(a, (await a.shell(doctorOf(a))).stdout.split(/^WARNING/m)[0]!);
+        const [save, stop] = (await a.shell(doctorOf(a))).stdout.split(/Stop etcd|Show the remaining steps/);
+        await runAsPrinted(a, save!);
+        await succeeded(a.etcdctl('put', 'last', 'acknowledged'));
+        // The script for systemctl would kill etcd before it commits that write.
+        await a.stop('SIGTERM');
+        await runAsPrinted(a, stop!);
         assert.match((await a.shell('etcdkit kv get backup-*.db last')).stdout, /acknowledged/);
       },
     );

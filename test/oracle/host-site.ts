@@ -266,6 +266,8 @@ export class Node {
   ): Promise<{ code: number | null; stdout: string; output: string }> {
     const prelude = [
       `etcdkit() { ${[process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')].map(argument).join(' ')} "$@"; }`,
+      // A background job must not keep the control pipe open.
+      'nohup() { exec nohup "$@" 3>&-; }',
       ...['systemctl', 'kubeadm'].map(
         (name) => `${name}() { echo "$*" >&3; read -r code <&3; return "$code"; }`,
       ),

@@ -2,7 +2,7 @@
 import { type Host, isRancher, lacksSettings } from '../host.ts';
 import type { HostFault, HostCheck } from './checks/check.ts';
 import * as data from './checks/data.ts';
-import { checkDetached } from './checks/detached.ts';
+import { checkDataVolume, checkDetached } from './checks/detached.ts';
 import { checkDivergence } from './checks/divergence.ts';
 import { checkJoin } from './checks/join.ts';
 import * as machine from './checks/machine.ts';
@@ -95,7 +95,7 @@ const CHECKS = [
   ['manifest-doubled', 'cause', settings.checkDoubledManifest],
   ['binary-too-old', 'start', settings.checkVersion],
   ['binary-too-new', 'start', settings.checkSkippedVersion],
-  ['data-off-volume', 'cause', settings.checkDataVolume],
+  ['data-off-volume', 'cause', checkDataVolume],
   ['data-detached', 'cause', checkDetached, 'data-off-volume'],
   ['disk-unmounted', 'cause', machine.checkMount, 'data-detached'],
   ['wal-misplaced', 'cause', data.checkStrandedWal, 'data-off-volume', 'data-detached', 'disk-unmounted'],

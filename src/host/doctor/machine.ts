@@ -16,6 +16,7 @@ import {
   type Host,
   type HostKind,
   hostWalDirOf,
+  isRancher,
   lacksSettings,
   type Mount,
 } from '../host.ts';
@@ -25,6 +26,7 @@ import {
   hasMemberOpen,
   isSuspended,
   listOpenFiles,
+  listPids,
   listSockets,
   readProcessFile,
   readProcessLink,
@@ -33,6 +35,7 @@ import {
 } from '../processes.ts';
 import { findProgram, passesArguments } from '../program.ts';
 import { readMemberProcess } from '../readers/process.ts';
+import { usesServerData } from '../readers/rancher.ts';
 import { apiServerOf } from '../readers/static-pod.ts';
 import { linkAt, Root } from '../root.ts';
 import type { ServeFlag } from '../settings/flags.ts';
@@ -58,8 +61,6 @@ export interface Holder {
 /** An open file that was deleted, moved or replaced. */
 export interface DetachedFile {
   part: 'database' | 'WAL';
-  /** The link below `/proc` that still opens it. */
-  link: string;
   isDeleted: boolean;
   /** Its new path. Undefined if it was deleted, or if only the container of etcd still shows it. */
   path: string | undefined;
@@ -69,6 +70,8 @@ export interface MachineFacts {
   /** The process of this etcd, if it is visible. */
   pid: number | undefined;
   isSuspended?: boolean;
+  /** The link below `/proc` that opens the database of that process. */
+  databaseLink?: string | undefined;
   /** Whether that process has a WAL open, but no file for its next segment. */
   lacksNextSegment?: boolean;
   /** False if that process has a network namespace of its own. */
@@ -146,9 +149,11 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
       ({ link, target }) =>
         target.endsWith('.wal') && isSameFile(link, join(hostWalDirOf(host), basename(target))),
     );
+  const listeners = lacksSettings(host)
+    ? sockets.filter(({ isListening }) => isListening)
+    : urls.flatMap((url) => listenersAt(url, sockets));
   // etcd listens before it opens its database, and keeps running if that is deleted.
-  const listening = urls
-    .flatMap((url) => listenersAt(url, sockets))
+  const listening = listeners
     .flatMap(({ pids }) => pids)
     .filter(
       (one) => writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one) || hasOnlyWal(one),
@@ -170,6 +175,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     pid,
     isSuspended: pid !== undefined && isSuspended(pid),
     lacksNextSegment: pid !== undefined && lacksNextSegment(pid),
+    databaseLink: pid === undefined ? undefined : listOpenParts(pid, 'database').at(-1)?.link,
     sharesNetwork,
     ...(pid !== undefined && { openFiles: { count: listOpenFiles(pid).length, countMax: fileLimitOf(pid) } }),
     portHolders: sharesNetwork ? urls.flatMap((url) => findPortHolders(url, sockets, pid)) : [],
@@ -236,31 +242,40 @@ function sortClientUrls(
   };
 }
 
+/** A file that has left the volume of a container has no name there, so only its kind of lock identifies it. */
+function listOpenParts(
+  pid: number,
+  part: DetachedFile['part'],
+): Array<{ link: string; name: string; isDeleted: boolean }> {
+  const [lock, pattern] = part === 'WAL' ? ['OFDLCK', /\.wal$/] : ['FLOCK', /\/snap[^/]*\/db[^/]*$/];
+  const hasLock = (link: string): boolean =>
+    readProcessFile(link.replace('/fd/', '/fdinfo/'))?.includes(` ${lock} `) ?? false;
+  return listOpenFiles(pid)
+    .map(({ link, target }) => ({
+      link,
+      name: target.replace(/ \(deleted\)$/, ''),
+      isDeleted: target.endsWith(' (deleted)'),
+    }))
+    .filter(({ name, link }) => pattern.test(name) || (name === '/' && hasLock(link)));
+}
+
 /** etcd keeps its database and its last WAL segments open, and serves from them whatever happens to their paths. */
 function findDetached(pid: number, host: Host, kind: HostKind): DetachedFile[] {
   // A unit can have mounts that its settings do not show. The next container of a pod gets the paths of the host.
   const roots = kind === 'systemd' ? ['', `/proc/${pid}/root`] : [''];
-  const open = listOpenFiles(pid).map(({ link, target }) => ({
-    link,
-    name: target.replace(/ \(deleted\)$/, ''),
-    isDeleted: target.endsWith(' (deleted)'),
-  }));
   const parts = [
-    ['database', 'FLOCK', /\/snap[^/]*\/db[^/]*$/, () => memberDatabaseOf(join(dataDirOf(host), 'member'))],
-    ['WAL', 'OFDLCK', /\.wal$/, (name: string) => join(hostWalDirOf(host), basename(name))],
+    ['database', () => memberDatabaseOf(join(dataDirOf(host), 'member'))],
+    ['WAL', (name: string) => join(hostWalDirOf(host), basename(name))],
   ] as const;
-  return parts.flatMap(([part, lock, pattern, expectedPath]) => {
-    // A file that has left the volume of a container has no name there, so only its kind of lock identifies it.
-    const hasLock = (link: string): boolean =>
-      readProcessFile(link.replace('/fd/', '/fdinfo/'))?.includes(` ${lock} `) ?? false;
-    const files = open.filter(({ name, link }) => pattern.test(name) || (name === '/' && hasLock(link)));
+  return parts.flatMap(([part, expectedPath]) => {
+    const files = listOpenParts(pid, part);
     const isAttached = files.some(({ link, name }) =>
       roots.some((root) => isSameFile(link, root + expectedPath(name))),
     );
     const last = files.at(-1);
     if (!last || isAttached) return [];
     const { link, name, isDeleted } = last;
-    return { part, link, isDeleted, path: isSameFile(link, name) ? name : undefined };
+    return { part, isDeleted, path: isSameFile(link, name) ? name : undefined };
   });
 }
 
@@ -291,17 +306,17 @@ export function readRunningHost(pid: number): Host | undefined {
 }
 
 /** Returns the etcd that the host's unit runs, if it has other data or other ports than the files now name. */
-export function findOutdatedProcess(
-  { root, log }: Host,
-  machine: MachineFacts | undefined,
-): Host | undefined {
+export function findOutdatedProcess(host: Host, machine: MachineFacts | undefined): Host | undefined {
+  const { root, log } = host;
   if (!machine || machine.pid !== undefined || !log || !('unit' in log)) return undefined;
   // systemd gives each start of a unit an id, and passes it to the process.
   const id = linkAt(`${root.resolve('/run/systemd/units')}/invocation:${log.unit}.service`);
-  const isOfUnit = ({ pid }: Holder): boolean =>
+  if (id === undefined) return undefined;
+  const isOfUnit = (pid: number): boolean =>
     readProcessFile(`/proc/${pid}/environ`)?.split('\0').includes(`INVOCATION_ID=${id}`) ?? false;
-  const holder = [...machine.portHolders, ...machine.lockHolders].find(isOfUnit);
-  return holder && readRunningHost(holder.pid!);
+  return listPids()
+    .filter((pid) => isOfUnit(pid) && hasMemberOpen(pid) && !hasSameSettings(pid, host))
+    .flatMap((pid) => readRunningHost(pid) ?? [])[0];
 }
 
 /** Returns the flags of ports that were edited since the start of the running etcd. */
@@ -327,7 +342,8 @@ export const hasMemberOnPorts = (machine: MachineFacts | undefined): boolean =>
 
 /** Returns whether a process is an etcd with the data directory and the peer port of the host's. */
 function hasSameSettings(pid: number, host: Host): boolean {
-  if (lacksSettings(host)) return hasMemberOpen(pid);
+  if (isRancher(host) && usesServerData(pid, host.source)) return true;
+  if (lacksSettings(host)) return false;
   const running = readRunningHost(pid);
   const portsOf = ({ settings }: Host): string => settingText(settings, 'listen-peer-urls');
   if (!running || portsOf(running) !== portsOf(host)) return false;

@@ -20,6 +20,7 @@ import {
   endpointsOfOthers,
   findNeededStalls,
   hasBareQuorum,
+  hasPeers,
   knownMembersOf,
   ownClusterOf,
   ownNameOf,
@@ -206,7 +207,7 @@ function conditionOfDoubt(facts: HostFacts): string | undefined {
   if (isRunning) return undefined;
   const unknown = joinWithAnd(findUncompared(facts).flatMap((one) => (one.isRunning ? one.name : [])));
   if (unknown)
-    return `The data of this member cannot be compared with the running ${unknown}. Run etcdkit doctor there, and check again. Start etcd before that only if no member was restored, forced or wiped since this one ran`;
+    return `The data of this member cannot be compared with the running ${unknown}. Run etcdkit doctor there, and check again. Start etcd before that only if no member was restored, forced, wiped or started without its disk since this one ran`;
   // A single member needs no vote, and a wipe or a restore erases its peers. The default peer port admits no other host.
   const isAlone = data.wal !== 'absent' && data.schema?.members.length === 1;
   if (!isAlone || !host.settings.values.has('listen-peer-urls')) return undefined;
@@ -267,7 +268,7 @@ export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
 }
 
 const START_CAUTION =
-  'If the cluster was restored without this member, stop here, and keep etcd stopped: its vote can lose writes. The same holds for an old copy of its data, as on a clone or a former host.';
+  'If the cluster was restored without this member, stop here, and keep etcd stopped: its vote can lose writes. The same holds for an old copy of its data, as on a clone or a former host. If other members were started without their data, stop those first.';
 
 /** Returns the caution for a vote beside silent members. They may be down, or serve behind a firewall. */
 const cautionSteps = (facts: HostFacts): RemedyStep[] =>
@@ -285,6 +286,16 @@ export function startSteps(facts: HostFacts): RemedyStep[] {
   if (condition === '') return [...cautionSteps(facts), plainStartStep(facts)];
   return [...cautionSteps(facts), conditionalStep(condition, ...(facts.host.service?.start ?? []))];
 }
+
+/** Returns the caution for a member that returns to its data. Equal settings give an empty cluster the ids of the real one. */
+export const sharedFaultSteps = (facts: HostFacts): RemedyStep[] =>
+  hasPeers(facts)
+    ? [
+        step(
+          'Run etcdkit doctor on the other hosts. If most members have this fault, follow their steps until all are stopped, before you start any. They can form another cluster with the same ids.',
+        ),
+      ]
+    : [];
 
 /** Returns the step that follows the first start of a member. */
 export const afterJoinSteps = ({ data }: HostFacts): RemedyStep[] =>

@@ -1,12 +1,12 @@
 /** Reads etcd from k3s and RKE2, which write its configuration file at each start. */
 import { posix } from 'node:path';
-import { isThere } from '../../bytes/disk/directory.ts';
+import { isThere, realPathOf } from '../../bytes/disk/directory.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
 import { findMissingMount } from '../mounts.ts';
-import { listOpenFiles, listPids } from '../processes.ts';
+import { listOpenFiles, listPids, readProcessFile } from '../processes.ts';
 import type { Root } from '../root.ts';
 import { type EtcdSettings, readLaunch, settingList } from '../settings/launch.ts';
 import { readPodProgram } from './static-pod.ts';
@@ -115,10 +115,18 @@ function lacksDisk(root: Root, kind: RancherKind): boolean {
 function hasEtcd(root: Root, server: string): boolean {
   if (root.list(`${server}/db/etcd`).some((name) => name === 'config' || name === 'member')) return true;
   if (root.list(server).length === 0) return false;
-  const prefix = root.resolve(`${server}/db`);
-  return listPids()
-    .flatMap(listOpenFiles)
-    .some(({ target }) => target.startsWith(prefix) && target.includes('/member/snap/db'));
+  const config = root.resolve(`${server}/db/etcd/config`);
+  return listPids().some((pid) => usesServerData(pid, config));
+}
+
+/** Returns whether a process has a database of the server open. That of RKE2 can have lost its path with its volume. */
+export function usesServerData(pid: number, config: string): boolean {
+  const paths = listOpenFiles(pid).flatMap(({ target }) => (target.includes('/snap/db') ? target : []));
+  if (paths.length === 0) return false;
+  const directory = posix.join(config, '../..');
+  const places = [directory, realPathOf(directory), realPathOf(posix.dirname(config))];
+  const hasConfig = readProcessFile(`/proc/${pid}/cmdline`)?.includes(`--config-file=${config}`) ?? false;
+  return hasConfig || paths.some((path) => places.some((place) => path.startsWith(place)));
 }
 
 /** A start on a full disk leaves the file empty. The data and the name still have their fixed places. */

@@ -27,6 +27,7 @@ import {
   restartSteps,
   settingsPlace,
   step,
+  sharedFaultSteps,
   stopSteps,
   underCondition,
   walParentSteps,
@@ -287,6 +288,7 @@ export const checkMount: HostCheck = (facts) => {
       ...(isOccupied ? [`umount ${pathArgument(point)}`] : []),
       unit ? `systemctl start ${argument(unit)}` : `mount ${pathArgument(point)}`,
     ),
+    ...sharedFaultSteps(facts),
     step('Check again before you start etcd', doctorCommand(facts)),
   ];
   // The line can be out of date. But a WAL on a disk of its own has its writes even if the database is not mounted.

@@ -228,31 +228,6 @@ export const checkVersion: HostCheck = (facts) => {
   };
 };
 
-export const checkDataVolume: HostCheck = (facts) => {
-  const proof = unmountedPaths(facts.host, ['data-dir', 'wal-dir']);
-  if (proof.length === 0) return undefined;
-  const mayRun = facts.isRunning || (facts.machine?.portHolders.length ?? 0) > 0;
-  // A mistyped flag may be meant as data-dir. etcd exits at it, and never uses the default.
-  const isUnset = !facts.host.settings.values.has('data-dir');
-  const { errors } = facts.host.settings;
-  if (!mayRun && isUnset && 'proof' in (checkSettings(facts) ?? {})) return undefined;
-  const save = `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`;
-  return {
-    summary: 'etcd keeps its data in its container, which is new at each start',
-    proof: [...proof, ...errors],
-    steps: [
-      ...(mayRun ? [step('If clients have written to it, save a backup while it still runs', save)] : []),
-      step(
-        `Edit ${settingsPlace(facts.host)}: correct that path, or give it a hostPath volume with the wanted data.`,
-      ),
-      step('Check again', doctorCommand(facts)),
-    ],
-    avoid: mayRun
-      ? 'Do not edit the manifest before that: the kubelet then deletes the container with its data.'
-      : 'Do not let clients write before the volume is there: a restart would lose those writes.',
-  };
-};
-
 /** Returns whether the running etcd has itself started with a fatal setting. At some, it neither serves nor exits. */
 function hasLoadedError({ loaded, own }: HostFacts): boolean {
   const version = knownVersion(own.metrics?.release ?? '');

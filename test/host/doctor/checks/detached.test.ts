@@ -2,13 +2,16 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Cause } from '../../../../src/host/doctor/diagnosis.ts';
 import type { HostFacts } from '../../../../src/host/doctor/facts.ts';
-import { commandsOf, diagnoseCluster, idsOf, MACHINE } from '../../../support/doctor-facts.ts';
+import { findHost } from '../../../../src/host/find.ts';
+import { commandsOf, diagnoseCluster, idsOf, MACHINE, pod } from '../../../support/doctor-facts.ts';
+import { hostTree } from '../../../support/host-trees.ts';
 
 async function causeWith(t: TestContext, over: Partial<HostFacts> & { hasLeader?: boolean }): Promise<Cause> {
-  const detached = [{ part: 'database', link: '/proc/1/fd/9', isDeleted: true, path: undefined } as const];
+  const detached = [{ part: 'database', isDeleted: true, path: undefined } as const];
   const { causes } = await diagnoseCluster(t, (peer) => peer, {
     hasLeader: true,
-    machine: { ...MACHINE, detached },
+    host: findHost({ root: hostTree(t, pod()) }),
+    machine: { ...MACHINE, detached, databaseLink: '/proc/1/fd/9' },
     data: { wal: 'absent' },
     ...over,
   });
@@ -29,7 +32,9 @@ test('advises no restore over a database with a higher revision', async (t) => {
   assert.match(textOf(cause), /Do not restore.*higher revision/);
 });
 
-test('stops etcd only under a condition if other keys are in its place', async (t) => {
-  assert.match(commandsOf(await causeWith(t, {})), /^mv /m);
-  assert.doesNotMatch(commandsOf(await causeWith(t, { data: { wal: 'used', revision: 3 } })), /^mv /m);
+test('copies the database before the stop, and waits for its update after it', async (t) => {
+  assert.match(
+    commandsOf(await causeWith(t, {})),
+    /^cp .*\nnohup .*\netcdkit verify .*\nmv .*\nflock .*first-copy/,
+  );
 });
