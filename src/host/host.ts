@@ -78,6 +78,8 @@ export interface Host {
   /** The URLs of the probes whose failure makes the kubelet stop etcd. */
   probeUrls?: string[] | undefined;
   manifestFault?: ManifestFault | undefined;
+  /** A sentence for each configuration file of k3s or RKE2 that does not parse. */
+  configFaults?: readonly string[];
   /** Set if the caller has selected this installation, so that printed commands must select it too. */
   isSelected?: boolean;
   /** The reason why only a running process shows the settings, such as `takes NODE from the kubelet`. */

@@ -56,6 +56,13 @@ const BAD_SETTINGS: ReadonlyArray<[files: Record<string, string>, proof: RegExp]
     { ...unit('ETCD_CONFIG_FILE=/c'), c: `initial-cluster-token: "${SECRET}\nname: [` },
     /cannot read the configuration file/,
   ],
+  [
+    {
+      'var/lib/rancher/k3s/server/db/etcd/config': 'name: a',
+      'etc/rancher/k3s/config.yaml.d/token.yaml': `debug: true\ntoken: ${SECRET}: b`,
+    },
+    /token.yaml: line 2 is not valid YAML/,
+  ],
 ];
 
 for (const [files, proof] of BAD_SETTINGS)

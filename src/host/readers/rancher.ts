@@ -2,7 +2,7 @@
 import { posix } from 'node:path';
 import { isThere, realPathOf } from '../../bytes/disk/directory.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
-import { parseYaml } from '../../format/yaml.ts';
+import { parseGoYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
 import type { Host } from '../host.ts';
 import { findMissingMount } from '../mounts.ts';
@@ -79,15 +79,17 @@ export function readRancherToken(root: Root, kind: RancherKind): RancherSetting 
     : readRancherSetting(root, kind, 'token');
 }
 
-/** Returns undefined for an invalid file, because the error of the parser would quote it. */
 function valueIn(config: string | undefined, name: string): string | undefined {
-  try {
-    const value =
-      config && (parseYaml(config, { logLevel: 'error' }) as Record<string, unknown> | null)?.[name];
-    return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
-  } catch {
-    return undefined;
-  }
+  const value = (parseGoYaml(config ?? '').value as Record<string, unknown> | null | undefined)?.[name];
+  return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
+}
+
+/** Returns a sentence for each configuration file at which k3s or RKE2 exits, before it starts etcd. */
+function listConfigFaults(root: Root, kind: RancherKind): string[] {
+  return configFilesOf(root, kind).flatMap((path) => {
+    const { fault } = parseGoYaml(root.read(path) ?? '');
+    return fault === undefined ? [] : `${root.resolve(path)}: ${fault}`;
+  });
 }
 
 /** Returns the path on the host of the directory with the data and the certificates. */
@@ -170,6 +172,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     source: root.resolve(config),
     settings: readSettings(root, `${server}/db/etcd`),
     view: { root, workingDirectory: server, mounts: [] },
+    configFaults: listConfigFaults(root, kind),
     version,
     release,
     account,

@@ -6,7 +6,7 @@ import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
-import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
+import { parseGoYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
@@ -69,9 +69,10 @@ function withoutNullFields(value: unknown): unknown {
 
 /** Returns the container that runs `program`, or the reason why the text has none. The reason quotes no argument. */
 export function readPodProgram(text: string, program: string, root: Root): PodProgram | string {
+  const { value, fault } = parseGoYaml(text);
+  if (fault !== undefined) return fault;
   try {
-    const parsed = parseYaml(firstDocumentOf(text), { uniqueKeys: false, logLevel: 'error' });
-    const pod = withoutNullFields(parsed) as Pod | null;
+    const pod = withoutNullFields(value) as Pod | null;
     const runs = ({ command = [], args = [], name }: PodContainer): boolean =>
       basename(command[0] ?? name ?? '') === program && startsMember([...command.slice(1), ...args]);
     const wraps = ({ command: [first = ''] = [], name }: PodContainer): boolean =>
@@ -87,9 +88,8 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
     if (dangling) return `the mount at ${dangling.mountPath} names a volume that the pod lacks`;
     const [rejection] = checkPod(pod!);
     return { ...programOf(pod!, container, root), rejection };
-  } catch (error) {
-    const line = (error as { linePos?: Array<{ line: number }> }).linePos?.[0]?.line;
-    return line === undefined ? 'a field of its pod has the wrong type' : `line ${line} is not valid YAML`;
+  } catch {
+    return 'a field of its pod has the wrong type';
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { UsageError } from '../../errors.ts';
-import { firstDocumentOf, parseYaml } from '../../format/yaml.ts';
+import { parseGoYaml } from '../../format/yaml.ts';
 import { isServeFlag, OWN_FLAGS, SERVE_FLAG_NAMES, SERVE_FLAGS, type ServeFlag } from './flags.ts';
 
 /** A value and its origin for messages: `--name`, `ETCD_NAME` or `name in etcd.yml`. */
@@ -101,22 +101,36 @@ export function readConfigFileLeniently(file: string): Omit<Reading, 'file'> {
   return reading;
 }
 
+/** A configuration file from which etcd reads no setting. */
+export class ConfigFileError extends UsageError {
+  /** The reason as a clause. It quotes nothing from the file. */
+  readonly fault: string;
+
+  constructor(file: string, fault: string, cause?: unknown) {
+    super('usage', `cannot read the configuration file: ${fault}`, { where: { file }, cause });
+    this.fault = fault;
+  }
+}
+
 function parseFile(file: string): unknown {
+  const { value, fault } = parseGoYaml(readText(file));
+  if (fault !== undefined) throw new ConfigFileError(file, fault);
+  return value;
+}
+
+function readText(file: string): string {
   try {
-    // etcd reads YAML 1.1, in which `yes` and `on` mean true. The last of two equal keys wins.
-    return parseYaml(firstDocumentOf(readFileSync(file, 'utf8')), { version: '1.1', uniqueKeys: false });
+    return readFileSync(file, 'utf8');
   } catch (cause) {
-    throw new UsageError('usage', `cannot read the configuration file: ${(cause as Error).message}`, {
-      where: { file },
-      cause,
-    });
+    const { code, message } = cause as NodeJS.ErrnoException;
+    throw new ConfigFileError(file, code === 'ENOENT' ? 'it is missing' : message, cause);
   }
 }
 
 /** Returns the keys in lower case. etcd ignores their case, and prefers the one that has no capital. */
 function entriesOf(group: unknown, what: string, file: string): Array<[string, unknown]> {
   if (typeof group !== 'object' || group === null || Array.isArray(group))
-    throw new UsageError('usage', `${what} must hold keys and values`, { where: { file } });
+    throw new ConfigFileError(file, `${what} must hold keys and values`);
   const isLower = (key: string): number => Number(key === key.toLowerCase());
   return Object.entries(group)
     .sort(([a], [b]) => isLower(a) - isLower(b))

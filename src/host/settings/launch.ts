@@ -2,8 +2,8 @@
  * Determines the settings with which etcd starts. A configuration file replaces all flags and variables; otherwise a
  * setting is either a flag or a variable (etcd v3.6 server/etcdmain/config.go). No message repeats a value, which can be a secret.
  */
-import { isInaccessible, ToolError } from '../../errors.ts';
-import { readConfigFileLeniently, type Setting } from './config-file.ts';
+import { ToolError } from '../../errors.ts';
+import { ConfigFileError, readConfigFileLeniently, type Setting } from './config-file.ts';
 import {
   isServeFlag,
   OWN_FLAGS,
@@ -88,19 +88,10 @@ function withFile(file: string, { flags, errors }: Pick<EtcdSettings, 'flags' | 
       errors,
     };
   } catch (error) {
-    if (!(error instanceof ToolError)) throw error;
+    if (!(error instanceof ConfigFileError)) throw error;
     const { code } = (error.cause ?? {}) as NodeJS.ErrnoException;
-    if (code === 'EACCES' || isInaccessible(error))
-      throw new ToolError('io.permission', error.message, error);
-
-    // The message of the error can quote the file.
-    const line = (error.cause as { linePos?: Array<{ line: number }> } | undefined)?.linePos?.[0]?.line;
-    const fault =
-      code === undefined
-        ? 'it or one of its groups does not hold keys and values'
-        : line === undefined
-          ? 'it is missing'
-          : `line ${line} is not valid YAML`;
+    if (code === 'EACCES') throw new ToolError('io.permission', error.message, error);
+    const { fault } = error;
     const reason = `cannot read the configuration file ${file}: ${fault}`;
     return { values: new Map(), flags, file, unknownKeys: [], fileFault: fault, errors: [...errors, reason] };
   }

@@ -80,9 +80,9 @@ test('rejects values of the wrong type, as etcd does', (t) => {
     'a: [': /^cannot read the configuration file: /,
   };
   for (const [yaml, message] of Object.entries(wrong))
-    assert.throws(() => read(t, yaml), { name: 'UsageError', message }, yaml);
+    assert.throws(() => read(t, yaml), { code: 'usage', message }, yaml);
 });
 
 test('rejects a missing file', () => {
-  assert.throws(() => readConfigFile('/nonexistent/etcd.yml'), { message: /ENOENT/ });
+  assert.throws(() => readConfigFile('/nonexistent/etcd.yml'), { message: /it is missing/ });
 });

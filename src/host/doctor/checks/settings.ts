@@ -244,8 +244,17 @@ function editStep(host: Host, hints: readonly string[]): RemedyStep {
   return step(`Edit ${settingsPlace(host)}${hints.length > 0 ? `: ${hints.join('; ')}` : ''}.`);
 }
 
+const NO_DATA_REMOVAL = 'Do not delete the data: that does not correct a setting.';
+
 export const checkSettings: HostCheck = (facts) => {
   const { host } = facts;
+  if (host.configFaults?.length)
+    return {
+      summary: `${host.kind} cannot read its configuration`,
+      proof: [...host.configFaults],
+      steps: [step('Correct that file.'), step('Check again', doctorCommand(facts))],
+      avoid: NO_DATA_REMOVAL,
+    };
   const known = facts.version && knownVersion(formatMinor(facts.version));
   const version = known && isSupportedVersion(known) ? known : undefined;
   const fatal =
@@ -297,7 +306,7 @@ export const checkSettings: HostCheck = (facts) => {
           ...(isCurrent ? [step('Restart etcd, which still runs with that setting.')] : []),
           step('Check again', doctorCommand(facts)),
         ],
-    avoid: 'Do not delete the data: that does not correct a setting.',
+    avoid: NO_DATA_REMOVAL,
     isCurrent,
   };
 };
