@@ -18,7 +18,8 @@ const PLAIN_VALUE = /^[\w=,:/.[\]-]+$/;
 /** Returns the commands, or undefined if the operator must edit the files. */
 export function editCommands(host: Host, changes: SettingChanges): string[] | undefined {
   const { service, root, settings } = host;
-  if (!service || isRancher(host)) return undefined;
+  // With an error, a setting can be both a flag and a variable.
+  if (!service || isRancher(host) || settings.errors.length > 0) return undefined;
   const files = service.files.map((file) => ({
     ...file,
     text: (root.read(file.path) ?? '').replaceAll(/^\s*#.*$/gm, ''),
@@ -28,9 +29,11 @@ export function editCommands(host: Host, changes: SettingChanges): string[] | un
   for (const [name, value] of [...changes].sort(
     ([, a], [, b]) => Number(a === undefined) - Number(b === undefined),
   )) {
-    const isFlag = settings.flags.has(name) && (!settings.file || value === undefined);
+    const isFlag = settings.flags.has(name) && !settings.file;
     const old = isFlag ? settings.flags.get(name) : settings.values.get(name)?.text;
     if (old === value) continue;
+    // An earlier use would take the place of the changed one.
+    if (isFlag && settings.replacedFlags?.some(([one]) => one === name)) return undefined;
     if (value !== undefined && !PLAIN_VALUE.test(value)) return undefined;
     const found = isFlag
       ? changeFlag(files, { name, old: old!, value })
@@ -94,6 +97,9 @@ function changeKey({ root, settings }: Host, name: ServeFlag, value: string | un
   const isUnindentedBlock = /^["'\w]/.test(
     text.split('\n').find((line) => !/^\s*(?:#|---|$)/.test(line)) ?? name,
   );
+  // etcd also reads the key in quotes and in capitals.
+  const useCount = text.match(new RegExp(`^["']?${name}["']? *:`, 'gim'))?.length ?? 0;
+  if (useCount > 1) return [];
   // A line at the end of the file would be outside of the first document.
   if (!isUnindentedBlock || firstDocumentOf(text) !== text || (settings.values.has(name) && !isOneLine))
     return [];

@@ -32,6 +32,10 @@ const TREES: Record<string, Record<string, string>> = {
     ...unit('EnvironmentFile=/e\nExecStart=/bin/etcd $ARGS'),
     e: `ARGS="${FLAGS.join(' ')}"`,
   },
+  'a configuration file beside flags that etcd ignores': {
+    ...unit('ExecStart=/bin/etcd --config-file=/c --force-new-cluster'),
+    c: `name: a\ninitial-cluster: '${OLD}'\ninitial-cluster-token: t\nforce-new-cluster: true`,
+  },
   'a configuration file': {
     ...unit('ExecStart=/bin/etcd --config-file=/c'),
     c: `name: a\ninitial-cluster: '${OLD}'\ninitial-cluster-token: t\nforce-new-cluster: true`,
@@ -67,6 +71,21 @@ test('has no commands for a value that the file does not hold literally', (t) =>
     unit(`Environment=MEMBERS=${OLD}\nExecStart=/bin/etcd --initial-cluster=\${MEMBERS}`),
   );
   assert.equal(editCommands(findHost({ root }), CHANGES), undefined);
+});
+
+test('has no commands for a setting that is given twice', (t) => {
+  const trees = [
+    { [MANIFEST]: podManifest({ args: [...FLAGS, '--force-new-cluster=true'] }) },
+    { [MANIFEST]: podManifest({ args: [...FLAGS, '-force-new-cluster'] }) },
+    unit(`ExecStart=/bin/etcd ${FLAGS.join(' ')} --force-new-cluster`),
+    unit(`Environment=ETCD_FORCE_NEW_CLUSTER=1\nExecStart=/bin/etcd ${FLAGS.join(' ')}`),
+    {
+      ...unit('ExecStart=/bin/etcd --config-file=/c'),
+      c: 'force-new-cluster: true\n"force-new-cluster": true',
+    },
+  ];
+  for (const files of trees)
+    assert.equal(editCommands(findHost({ root: hostTree(t, files) }), CHANGES), undefined);
 });
 
 test('has no commands for a configuration file whose keys are indented', (t) => {

@@ -71,7 +71,7 @@ export function readLaunch({ args, environment }: Launch, resolve: (path: string
     if (flag !== undefined) values.set(name, { text: flag, origin: `--${name}` });
     else if (text && name !== 'version') values.set(name, { text, origin: variable });
   }
-  const replacedFlags = given.filter(([name, text]) => flags.get(name) !== text);
+  const replacedFlags = given.filter(([name], at) => given.findLastIndex(([one]) => one === name) > at);
   return { values, flags, replacedFlags, file: undefined, unknownKeys: [], errors };
 }
 
