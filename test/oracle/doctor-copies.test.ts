@@ -1,11 +1,13 @@
 /** Puts several copies of its data on a host of real etcd. The remedies must keep the one with the last writes. */
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
 import { skipReason } from './cache.ts';
-import { printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
+import { doctorOf, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
 import { type Node, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
 
@@ -65,4 +67,27 @@ test('starts a member beside a cluster that was founded anew only under a condit
   // A leader notices its lost quorum only after an election timeout.
   await c.untilLogged(/lost leader/);
   assert.match(await printedOn(b), /cannot be compared with the running.*# systemctl start/s);
+});
+
+test('gives a member its vote beside a wiped peer only under a condition', { skip }, async (t) => {
+  const { nodes, initialCluster } = await Site.start(t, 'systemd', '3.6');
+  const [a, , c] = nodes;
+  for (const node of nodes) await node.stop('SIGTERM');
+  rename(a, { to: 'wiped' });
+  a.configure({ 'initial-cluster': initialCluster });
+  a.start();
+  await a.untilLogged(/is starting a new election/);
+  const condition = /wiped\s+or\s+restored:\s+a\s+has\s+never\s+seen.*# systemctl start/s;
+  const { stdout } = await c.shell(doctorOf(c));
+  assert.match(stdout, condition);
+  assert.doesNotMatch(stdout, /first\s+start|founded\s+anew/);
+  // The etcd that waits for the lock would vote as soon as its holder ends.
+  const holder = spawn('flock', [join(c.dataDir, 'member/snap/db'), '-c', 'echo; exec cat']);
+  t.after(() => holder.stdin.end());
+  await once(holder.stdout, 'data');
+  c.start();
+  await c.untilLogged(/flocked/);
+  const printed = await printedOn(c);
+  assert.match(printed, condition);
+  assert.match(printed, /# kill/);
 });

@@ -133,7 +133,14 @@ export const clusterToJoin = (facts: HostFacts): ClusterView | undefined =>
 
 /** Returns the best known members of this member's own cluster. */
 export function knownMembersOf(facts: HostFacts): Member[] {
-  return facts.own.peer?.members ?? ownClusterOf(facts)?.members ?? facts.data.schema?.members ?? [];
+  if (facts.own.peer?.members) return facts.own.peer.members;
+  const [cluster, stored] = [ownClusterOf(facts), facts.data.schema?.members ?? []];
+  if (!cluster) return stored;
+  if (ledVotersOf(cluster).length > 0) return cluster.members;
+  // A peer without a leader may have been wiped, and then lists no member as started.
+  return cluster.members.map((one) =>
+    hasStarted(one) ? one : (stored.find((old) => old.id === one.id && hasStarted(old)) ?? one),
+  );
 }
 
 /** Returns whether this host needs its peer certificate, in its own cluster or in one that lists it. */
@@ -447,10 +454,10 @@ export function evidenceOfBeingAhead(facts: HostFacts, cluster: ClusterView): st
 }
 
 /**
- * Returns a sign that either this member or a peer was restored without the other. Without a leader, that looks like a lag,
- * and proves nothing.
+ * Returns a sign that either this member or a peer was wiped or restored without the other. Without a leader, that looks
+ * like a lag, and proves nothing.
  */
-export function signOfRestore(facts: HostFacts): string | undefined {
+export function signOfReplacedData(facts: HostFacts): string | undefined {
   const { wal, memberId, revision = 0, schema } = facts.data;
   const cluster = ownClusterOf(facts);
   if (wal !== 'used' || !schema || !cluster || hasAnsweringLeader(cluster)) return undefined;

@@ -196,7 +196,7 @@ const CHECKS = [
     ...TLS_FAULTS,
     ...IDENTITY,
   ],
-  ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY, 'diverged'],
+  ['nospace', 'cause', data.checkQuotaAlarm, ...IDENTITY],
   ['slow-disk', 'cause', machine.checkSlowDisk],
   ['killed', 'cause', data.checkKills],
   ['old-cluster', 'warning', quorum.checkOldCluster, ...IDENTITY],
@@ -353,8 +353,9 @@ function firstSteps(facts: HostFacts, id: CauseId, later: readonly Cause[]): Rem
   const isStartDeferred = later.some((one) => mayEndEtcd(one.id));
   const steps = stepsAfterHold(facts, hold, isStartDeferred);
   if (isReplaced(id)) return steps;
+  const endings = [doctorCommand(facts), facts.host.service?.start.at(-1)];
   const isContinued = steps.some(
-    (one) => one.conditionalCommands ?? one.commands.includes(doctorCommand(facts)),
+    (one) => one.conditionalCommands ?? one.commands.some((command) => endings.includes(command)),
   );
   const last =
     hold.length > 0 && !isContinued ? [step('Run etcdkit doctor again: etcd is still stopped.')] : [];

@@ -26,7 +26,7 @@ import {
   ownNameOf,
   ownRevisionOf,
   peerNamesOf,
-  signOfRestore,
+  signOfReplacedData,
 } from './cluster.ts';
 import type { HostFacts } from './facts.ts';
 import { advertisedUrlsOf, movedUrlsOf } from './listeners.ts';
@@ -159,8 +159,8 @@ export const plainStartStep = ({ host: { service } }: HostFacts): RemedyStep =>
 export function guardRepair(facts: HostFacts, steps: RemedyStep[]): RemedyStep[] {
   const cautioned = [...cautionSteps(facts), ...steps.filter(({ text }) => text !== START_CAUTION)];
   if (!facts.isRunning) return facts.host.manifestFault?.kind === 'moved' ? steps : cautioned;
-  const ofCopy = conditionOfCopy(facts);
-  const guarded = ofCopy ? underCondition(`${ofCopy}. Otherwise stop etcd.`, cautioned) : cautioned;
+  const condition = [conditionOfCopy(facts), conditionOfReplacedData(facts)].filter(Boolean).join('. ');
+  const guarded = condition ? underCondition(`${condition}. Otherwise stop etcd.`, cautioned) : cautioned;
   const rivals = joinWithAnd(findDisplaced(facts));
   if (!rivals) return guarded;
   return underCondition(
@@ -194,10 +194,15 @@ function conditionOfHazard(facts: HostFacts): string | undefined {
   if (isUnusedRestore(facts)) return restoreConditionOf(facts);
   if (rivals)
     return `Another cluster runs in the place of ${rivals}. Start etcd only if the data of this member is right, and after you have stopped that cluster`;
-  const sign = isRunning ? undefined : signOfRestore(facts);
+  return isRunning ? undefined : conditionOfReplacedData(facts);
+}
+
+/** Returns the condition for a vote beside a member that has forgotten its entries, or has those of another history. */
+function conditionOfReplacedData(facts: HostFacts): string | undefined {
+  const sign = facts.own.metrics?.hasLeader ? undefined : signOfReplacedData(facts);
   return (
     sign &&
-    `A restore may have left out a member: ${sign}. ${LEFT_OUT} Start etcd only if no such member would run`
+    `A member may have been wiped or restored: ${sign}. The vote of a wiped member can lose writes, so stop that one first, and check again. ${LEFT_OUT} Go on only if neither kind of member would run`
   );
 }
 
@@ -258,12 +263,12 @@ const LEFT_OUT =
 
 /** Returns the caution for a remedy that connects this member to running peers whose history is unknown. */
 export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
-  const { data, own, isRunning } = facts;
+  const { data, own } = facts;
   if (data.wal !== 'used') return [];
   // A restored cluster has never seen the start of a member that was left out.
   const isUnknown = own.metrics?.hasLeader
     ? data.isBootstrapped === false && knownMembersOf(facts).some(isAbsentFounder)
-    : findUncompared(facts).some((one) => one.isRunning) || (isRunning && signOfRestore(facts) !== undefined);
+    : findUncompared(facts).some((one) => one.isRunning);
   return isUnknown ? [step(`Make sure that no restore has left out a member. ${LEFT_OUT}`)] : [];
 }
 
@@ -271,8 +276,11 @@ const START_CAUTION =
   'If the cluster was restored without this member, stop here, and keep etcd stopped: its vote can lose writes. The same holds for an old copy of its data, as on a clone or a former host. If other members were started without their data, stop those first.';
 
 /** Returns the caution for a vote beside silent members. They may be down, or serve behind a firewall. */
-const cautionSteps = (facts: HostFacts): RemedyStep[] =>
-  findUncompared(facts).length === 0 || facts.own.health?.isHealthy ? [] : [step(START_CAUTION)];
+function cautionSteps(facts: HostFacts): RemedyStep[] {
+  const isNeeded = findUncompared(facts).length > 0 && !facts.own.health?.isHealthy;
+  // With a sign, the commands have a condition instead.
+  return isNeeded && conditionOfReplacedData(facts) === undefined ? [step(START_CAUTION)] : [];
+}
 
 export function startSteps(facts: HostFacts): RemedyStep[] {
   if (facts.isStartDeferred) return [step('Check again before you start etcd', doctorCommand(facts))];

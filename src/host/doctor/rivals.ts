@@ -109,7 +109,7 @@ export function findDisplaced(facts: HostFacts): string[] {
 }
 
 /** Returns whether this member has a leader, or that of its cluster has answered. */
-function reachesLeader(facts: HostFacts): boolean {
+export function reachesLeader(facts: HostFacts): boolean {
   const cluster = ownClusterOf(facts);
   return facts.own.metrics?.hasLeader === true || (cluster !== undefined && hasAnsweringLeader(cluster));
 }

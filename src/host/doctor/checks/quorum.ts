@@ -41,7 +41,7 @@ import {
   underCondition,
 } from '../remedies.ts';
 import { giveUpSteps } from '../replacement.ts';
-import { findOldMembers, findServingRival } from '../rivals.ts';
+import { findOldMembers, findServingRival, reachesLeader } from '../rivals.ts';
 import { type CheckResult, type HostCheck, notChecked } from './check.ts';
 import { withoutMachine } from './machine.ts';
 
@@ -425,6 +425,7 @@ export const checkPeers: HostCheck = (facts) => {
         ),
       ),
     ],
-    avoid: 'Do not stop another member meanwhile.',
+    // Without a leader, there is no quorum to protect, and a wiped member may have to stop.
+    ...(reachesLeader(facts) && { avoid: 'Do not stop another member meanwhile.' }),
   };
 };

@@ -342,6 +342,9 @@ export const checkForcedCluster: HostCheck = (facts) => {
     'Save a backup. If etcd elects no leader after the restart, restore it as in docs/recovery/all-members-gone.md',
     `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`,
   );
+  const keep = step(
+    'Keep the files of the members that it has removed: they can have writes that this one lacks. Run etcdkit doctor on their hosts.',
+  );
   const servesAlone = memberCount === 1 && facts.own.health?.isHealthy;
   return {
     summary: 'force-new-cluster is still set',
@@ -349,6 +352,7 @@ export const checkForcedCluster: HostCheck = (facts) => {
       `with ${settings.values.get('force-new-cluster')!.origin}, every start removes all other members`,
     ],
     steps: [
+      ...(memberCount === 1 && facts.data.schema?.removedMembers.length ? [keep] : []),
       ...(servesAlone ? [...loginSteps(facts), save] : []),
       ...changeSteps(facts, { text: 'Remove the setting', changes }, startSteps(changed)),
     ],
