@@ -2,8 +2,9 @@
 import { resolve } from 'node:path';
 import { ToolError, UsageError } from '../errors.ts';
 import type { Version } from '../store/versions.ts';
+import { settingsPlace } from './doctor/remedies.ts';
 import { assertDataReachable, findHost, type HostOptions, hostUsing } from './find.ts';
-import { dataDirOf, type Host, localPathIn, settingPath } from './host.ts';
+import { dataDirOf, type Host, isRancher, localPathIn, settingPath } from './host.ts';
 import { readPodProgram } from './readers/static-pod.ts';
 import { Root } from './root.ts';
 import { readLaunch } from './settings/launch.ts';
@@ -38,10 +39,7 @@ export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
       : configFile === undefined
         ? hostUsing(question.path, root)
         : undefined;
-  if (host?.manifestFault?.kind === 'invalid' || host?.manifestFault?.kind === 'missing')
-    throw new ToolError('host.none', `cannot read the settings in ${host.source}`, {
-      hint: 'etcdkit doctor',
-    });
+  if (host) assertSettingsKnown(host);
   if (host) assertDataReachable(host);
   const data = { path: question.path ?? dataDirOf(host!), walDir: host && settingPath(host, 'wal-dir') };
   if (configFile !== undefined) return { ...data, config: judgeFile(configFile, to, root) };
@@ -55,12 +53,26 @@ export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
     : data;
 }
 
+/** Throws `host.none` unless the next start would use exactly the settings that were read. */
+function assertSettingsKnown({ manifestFault: fault, configFaults = [], source }: Host): void {
+  const [reason] =
+    fault?.kind === 'doubled' ? [`the kubelet also loads ${fault.others.join(' and ')}`] : configFaults;
+  if (reason === undefined && fault?.kind !== 'invalid' && fault?.kind !== 'missing') return;
+  const message = reason
+    ? `the settings in ${source} may not be those of the next start: ${reason}`
+    : `cannot read the settings in ${source}`;
+  throw new ToolError('host.none', message, { hint: 'etcdkit doctor' });
+}
+
 /** A unit spreads its settings over several files. Each finding names the last one that has its setting. */
-function judgeHost({ settings, source, service, root }: Host, to: Version): ConfigVerdict {
+function judgeHost(host: Host, to: Version): ConfigVerdict {
+  const { settings, source, service, root } = host;
   const verdict = judgeSettings(settings, to, source);
   const files = settings.file ? [] : (service?.files ?? []);
   const findings = verdict.findings.map(({ where, ...finding }) => {
     const file = files.findLast(({ path }) => where.field && root.read(path)?.includes(where.field));
+    // k3s and RKE2 write their file again at each start.
+    if (isRancher(host) && finding.hint) finding.hint += `, through ${settingsPlace(host)}`;
     return { ...finding, where: file ? { ...where, file: file.path } : where };
   });
   return { ...verdict, findings };
@@ -70,8 +82,10 @@ function judgeFile(file: string, to: Version, root: Root): ConfigVerdict {
   const text = new Root().read(resolve(file)) ?? '';
   if (!/\b(?:apiVersion|containers)"?:/.test(text)) return judgeConfigFile(file, to);
   const program = readPodProgram(text, 'etcd', root);
-  if (typeof program === 'string')
-    throw new UsageError('usage', `cannot read the static pod: ${program}`, { where: { file } });
+  if (typeof program === 'string' || program.unresolved) {
+    const reason = typeof program === 'string' ? program : `it ${program.unresolved}`;
+    throw new UsageError('usage', `cannot read the static pod: ${reason}`, { where: { file } });
+  }
   return judgeSettings(
     readLaunch(program.launch, (path) => localPathIn(program.view, path)),
     to,

@@ -53,3 +53,27 @@ for (const file of [MANIFEST, 'etc/kubernetes/etcd.yaml'])
     assert.throws(() => ask('var/lib/etcd'), /cannot read the settings/);
     assert.equal(ask('copy').config, undefined);
   });
+
+test('refuses settings that may not be those of the next start', (t) => {
+  const manifest = podManifest({ args: ['--data-dir=/var/lib/etcd'] });
+  const root = hostTree(t, {
+    [MANIFEST]: manifest,
+    [`${MANIFEST}.bak`]: manifest,
+    'shell.yaml': manifest.replace('    - etcd\n', '    - sh\n    - -c\n'),
+    'k3s.yaml': 'etcd-arg: [experimental-initial-corrupt-check=true]',
+    'broken.yaml': 'initial-cluster-token: secret: b',
+  });
+  const ask = (name?: string) => () =>
+    readUpgradeSubject({ root, path: name && 'b.db', configFile: name && join(root, name), to: '3.7' });
+  assert.throws(ask(), /the kubelet also loads .*etcd\.yaml\.bak/);
+  assert.throws(ask('shell.yaml'), /starts etcd through sh/);
+  assert.throws(ask('k3s.yaml'), /has no setting of etcd/);
+  assert.throws(ask('broken.yaml'), /line 1 is not valid YAML$/);
+});
+
+test('reads a pod whose arguments begin with the program', (t) => {
+  const manifest = podManifest({ args: ['--quota-backend-bytes=8'] }).replace('command:', 'args:');
+  const root = hostTree(t, { [MANIFEST]: manifest });
+  const { config } = readUpgradeSubject({ root, path: undefined, configFile: undefined, to: '3.7' });
+  assert.deepEqual([config!.findings, config!.quotaBytes], [[], 8]);
+});

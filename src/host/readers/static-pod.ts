@@ -77,7 +77,12 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
       basename(command[0] ?? name ?? '') === program && startsMember([...command.slice(1), ...args]);
     const wraps = ({ command: [first = ''] = [], name }: PodContainer): boolean =>
       name === program && WRAPPERS.includes(basename(first));
-    const containers = (pod?.kind === 'Pod' && pod.spec?.containers) || [];
+    // The image of etcd has no entry point, so the arguments can begin with the program.
+    const withCommand = (one: PodContainer): PodContainer =>
+      !one.command && [program, ...WRAPPERS].includes(basename(String(one.args?.[0])))
+        ? { ...one, command: one.args!, args: [] }
+        : one;
+    const containers = ((pod?.kind === 'Pod' && pod.spec?.containers) || []).map(withCommand);
     const container = containers.find(runs) ?? containers.find(wraps);
     if (!container) return `it has no pod with a container that runs ${program}`;
     if (program === 'etcd' && pod!.apiVersion !== 'v1') return 'its apiVersion is not v1';

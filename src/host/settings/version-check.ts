@@ -4,7 +4,7 @@
  */
 import type { ErrorCode, Finding, Severity } from '../../errors.ts';
 import { isSupportedVersion, type Version } from '../../store/versions.ts';
-import { readConfigFileLeniently, type Setting } from './config-file.ts';
+import { ConfigFileError, readConfigFileLeniently, type Setting } from './config-file.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag, variableOf } from './flags.ts';
 import { FLAG_RULES, gateNamesIn, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
 import { launchErrorsOf, parseGoInteger } from './launch-errors.ts';
@@ -25,6 +25,9 @@ const CODE: ErrorCode = 'upgrade.setting';
 export function judgeConfigFile(file: string, to: Version): ConfigVerdict {
   const { settings: values, unknown: unknownKeys, mistyped, valueless } = readConfigFileLeniently(file);
   for (const [name, error] of mistyped) if (isKnownTo(to, name)) throw error;
+  // The file of another program says nothing about the settings of etcd.
+  if (values.size + mistyped.size + valueless.length === 0)
+    throw new ConfigFileError(file, 'it has no setting of etcd');
   return judgeSettings({ values, unknownKeys, valueless, file, flags: new Map(), errors: [] }, to, file);
 }
 
