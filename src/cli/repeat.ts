@@ -1,5 +1,6 @@
 /** Builds a command line from that of the running command. */
 import { argument, pathArgument } from '../bytes/text/shell.ts';
+import { formatUntil } from '../state/until-text.ts';
 import type { Until } from '../state/until.ts';
 import type { CommandCall } from './command.ts';
 import { flagText } from './flags.ts';
@@ -16,9 +17,7 @@ export function repeatCommand(
 ): string {
   const words = [...given].flatMap(([flag, text]) => {
     if (NOT_REPEATED.includes(flag) || omitted.includes(flag)) return [];
-    // A time such as `2m ago` would mean a later point at the next run.
-    if (flag === 'until' && until && 'timeMs' in until)
-      return `${flagText(flag)} ${new Date(until.timeMs).toISOString().replace('.000', '')}`;
+    if (flag === 'until' && until) return `${flagText(flag)} ${argument(formatUntil(until))}`;
     const value = (flags as Record<string, unknown>)[flag];
     if (typeof value === 'boolean') return value ? flagText(flag) : [];
     return (Array.isArray(value) ? (value as string[]) : [text]).map(

@@ -18,6 +18,14 @@ export function parseUntil(text: string, notice?: Notice): Until {
   });
 }
 
+/** Returns the text for {@link parseUntil}. A time is absolute, because `2m ago` would mean a later point at the next run. */
+export function formatUntil(until: Until): string {
+  if ('revision' in until) return String(until.revision);
+  if ('index' in until) return `index:${until.index}`;
+  if ('deletedKey' in until) return `before-delete:${until.deletedKey}`;
+  return new Date(until.timeMs).toISOString().replace('.000', '');
+}
+
 /** Returns the value of `--since` in milliseconds since 1970. Throws and notifies like {@link parseUntil}. */
 export function parseSince(text: string, notice?: Notice): number {
   const time = parseTime(text, Date.now());

@@ -22,8 +22,10 @@ import type { Context } from '../../input/context.ts';
 import { openInput } from '../../input/input.ts';
 import { recognise } from '../../member/paths.ts';
 import { readOpenedState } from '../../state/state.ts';
+import { formatUntil } from '../../state/until-text.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
+import type { RestoreOptions } from './restore.ts';
 import { isTooOld } from './restore/next-steps.ts';
 import { verifyOpened } from './verify.ts';
 
@@ -32,16 +34,31 @@ const HASH_DIGITS = 12;
 /** The settings that decide the directory, the name and the peer URL of the member. */
 const IDENTITY_SETTINGS = ['config', 'data-dir', 'node-name', 'node-ip', 'flannel-iface'] as const;
 
-export interface HandoverOptions {
+export interface HandoverOptions extends Pick<
+  RestoreOptions,
+  'until' | 'keepsTail' | 'sourceWalDir' | 'isClusterIdIgnored'
+> {
   kind: RancherKind;
   root: Root;
-  /** Whether the caller has asked for an earlier point in time. */
-  hasUntil: boolean;
   /** The version for which the caller wants the data. */
   targetVersion: Version | undefined;
   /** The version that the server has started last, if its files show that. */
   hostVersion: Version | undefined;
   environment: Readonly<Record<string, string | undefined>>;
+}
+
+/** Returns the command that writes the state for which the caller has asked as a backup. */
+function rescueCommand(path: string, options: HandoverOptions): string {
+  const { until, keepsTail, sourceWalDir, isClusterIdIgnored } = options;
+  return [
+    recoverCommand(path, sourceWalDir),
+    until && `--until ${argument(formatUntil(until))}`,
+    keepsTail && '--keep-tail',
+    isClusterIdIgnored && '--ignore-cluster-id',
+    '-o rescued.db',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 /**
@@ -55,7 +72,7 @@ export async function planHandover(
 ): Promise<RefusedError> {
   const { kind, root } = options;
   using input = await openInput(path, {}, context);
-  const recover = `${recoverCommand(path, undefined)} -o rescued.db`;
+  const recover = rescueCommand(path, options);
   // A mistyped path is not a directory that needs a recovery.
   if (!input.isDirectory && !input.isFile) recognise(input.path, input);
   const report = input.isFile ? await input.withDisplayPaths(verifyOpened(input)) : undefined;
@@ -69,10 +86,9 @@ export async function planHandover(
   const canUnpack = input.isUnpacked && !isThere(plainPath);
   const unpack = `${recoverCommand(path, undefined)} -o ${pathArgument(plainPath)}`;
   const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
-  if (!isReadable || options.hasUntil) {
-    const text = 'write one first, with any --until. Then restore that with the other flags';
+  if (!isReadable || options.until) {
     return new RefusedError('restore.handover', `${kind} restores its etcd itself, from a plain backup`, {
-      steps: [{ text, command: recover }],
+      steps: [{ text: 'write one first, and then restore rescued.db', command: recover }],
     });
   }
   const version = knownVersion(report.facts.storageVersion ?? report.facts.clusterVersion ?? '');

@@ -57,7 +57,7 @@ export async function prepareHost(
   const hosts = (ifReadable(() => listServices(root)) ?? []).filter((host) =>
     matchesInstallation(host, options.installation),
   );
-  const { target, environment } = options;
+  const { target } = options;
   const isAllMembers = 'allMembers' in target;
   const directory = isAllMembers ? target.allMembers : target.dataDir;
   const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
@@ -73,17 +73,13 @@ export async function prepareHost(
     kinds.find(isTarget) ?? (isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined);
   if (kind !== undefined) {
     const { planHandover } = await import('./handover.ts');
-    const { targetVersion, until } = options;
+    const { targetVersion } = options;
     const host = hosts.find((one) => one.kind === kind);
     if (host) assertMounted(host);
     const hostVersion = host && (await knownVersionOf(host));
     if (options.bump)
       context.notice?.(`--bump-revision has no effect, because ${kind} restores the backup itself`);
-    throw await planHandover(
-      path,
-      { kind, root, environment, targetVersion, hostVersion, hasUntil: until !== undefined },
-      context,
-    );
+    throw await planHandover(path, { ...options, kind, root, targetVersion, hostVersion }, context);
   }
   if (!isAllMembers) for (const host of hosts) assertWalInPlace(host, target);
   // The steps of a service would control this machine, and copy to the mount point on the other hosts.

@@ -157,6 +157,18 @@ test('hands no backup over to an RKE2 whose etcd is too old for it', async (t) =
   });
 });
 
+test('keeps the wanted state in the command that precedes a hand-over', async (t) => {
+  const root = hostTree(t, {
+    'var/lib/rancher/k3s/server/db/etcd/config': 'name: a',
+    'b.db': backupWith('a key'),
+  });
+  const state = { until: { deletedKey: 'a key' }, keepsTail: true };
+  const options = { root, target: { allMembers: 'out' }, environment: {}, ...state };
+  await assert.rejects(prepareHost(join(root, 'b.db'), options, plainContext()), {
+    hint: /recover \S+ --until 'before-delete:a key' --keep-tail -o rescued.db$/,
+  });
+});
+
 test('stops the pod of any host, although that of this host is stopped', async (t) => {
   const manifest = podManifest({
     args: ['--data-dir=/var/lib/etcd', '--listen-peer-urls=http://127.0.0.1:0'],
