@@ -94,7 +94,7 @@ async function runCommand(
     return command.run(call);
   };
   const outputs = outputsOf(command, flags);
-  checkPaths([...(command.operands.areKeys ? [] : line.operands), ...outputs.map(({ name }) => name)]);
+  checkUtf8([...line.operands, ...Object.values(flags).flat()]);
   const ending = await (outputs.length === 0
     ? start()
     : (await import('./output-names.ts')).withOutputs(outputs, line.operands, start));
@@ -161,10 +161,10 @@ function checkKeys(keys: readonly string[]): void {
   });
 }
 
-/** Node replaces the bytes of an argument that are not UTF-8, so a new file would get another name. */
-function checkPaths(paths: readonly string[]): void {
-  if (paths.some((path) => path.includes('\ufffd') && !existsSync(path)))
-    throw new UsageError('usage', 'a path in an argument must be UTF-8, without U+FFFD');
+/** Rejects any other value with that character, unless it is the path of a file. */
+function checkUtf8(values: readonly unknown[]): void {
+  if (values.some((value) => typeof value === 'string' && value.includes('\ufffd') && !existsSync(value)))
+    throw new UsageError('usage', 'an argument must be UTF-8, without U+FFFD');
 }
 
 function countText(min: number, max: number): string {

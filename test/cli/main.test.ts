@@ -44,6 +44,19 @@ test('refuses a target that may not have been UTF-8', () => {
   assert.match(stderr, /must be UTF-8/);
 });
 
+test('refuses the value of a flag that may not have been UTF-8', () => {
+  const { exitCode, stderr } = runProgram([
+    'recover',
+    'b.db',
+    '-o',
+    'c.db',
+    '--until',
+    'before-delete:\ufffd',
+  ]);
+  assert.equal(exitCode, 2);
+  assert.match(stderr, /must be UTF-8/);
+});
+
 test('refuses a key argument that may not have been UTF-8', () => {
   const { exitCode, stderr } = runProgram(['kv', 'restore', 'backup.db', 'bad\ufffd', '--endpoints', 'h:1']);
   assert.equal(exitCode, 2);
