@@ -53,6 +53,10 @@ const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
   [/not supported for learner/, 'run this on the host of a voter, or give its endpoint'],
   [/before secure TLS connection/, 'use http:// for a server without TLS'],
   [
+    /does not match certificate's altnames/,
+    'use a name or an address that the certificate of the server lists',
+  ],
+  [
     /certificate(?![\w.-]*[\w-])/,
     'give --cacert, --cert and --key; kubeadm keeps them in /etc/kubernetes/pki/etcd',
   ],

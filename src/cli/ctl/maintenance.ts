@@ -57,6 +57,8 @@ async function saveBackup(call: CtlCall, output: string): Promise<void> {
       ...(error.hint && { hint: error.hint }),
     });
   });
+  const { warnWithoutLeader } = await import('../../ops/backup/member.ts');
+  await warnWithoutLeader(options, context);
   writeOut(lines(`Snapshot saved at ${output}`, serverVersion ? `Server version ${serverVersion}` : []));
 }
 

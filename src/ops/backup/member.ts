@@ -76,15 +76,13 @@ function probeMember(
   });
 }
 
-/** Returns whether a member reports that it has no leader. Returns false if it does not answer. */
-export async function reportsNoLeader(
-  server: EndpointOptions,
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
+/** Warns that a backup may be old, if its member reports that it has no leader. */
+export async function warnWithoutLeader(server: EndpointOptions, { signal, notice }: Context): Promise<void> {
   const status = await withClient({ ...server, fallbacks: [] }, signal, (client) =>
     client.call('Status', {}, { timeoutMs: ANSWER_TIMEOUT_MS }),
   ).catch(failureOfMember);
-  return 'leader' in status && status.leader === 0n;
+  if ('leader' in status && status.leader === 0n)
+    notice?.(`${server.endpoint} has no leader, so the backup may lack the last writes of its cluster`);
 }
 
 /**

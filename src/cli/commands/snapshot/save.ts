@@ -92,13 +92,10 @@ async function run(call: SaveCall): Promise<void> {
     if (call.flags[name])
       throw new UsageError('usage.arguments', `${flagText(name)} requires ${flagText('data-dir')}`);
   const { fetchSnapshot } = await import('../../../ops/snapshot/fetch.ts');
-  const { reportsNoLeader } = await import('../../../ops/backup/member.ts');
+  const { warnWithoutLeader } = await import('../../../ops/backup/member.ts');
   const context = await call.context();
   const report = await fetchSnapshot({ ...server, output }, context);
-  if (await reportsNoLeader(server, context.signal))
-    context.notice?.(
-      `${server.endpoint} has no leader, so the backup may lack the last writes of its cluster`,
-    );
+  await warnWithoutLeader(server, context);
   if (isSimple) writeReport(fetchText(report));
   else print({ entries: [fetchEntry(report)] });
 }
