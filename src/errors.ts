@@ -247,6 +247,7 @@ export const CODES = {
   'recover.until': ['call', 'the point to stop at cannot be found in the inputs'],
   'edit.in-place': ['call', 'a member cannot be edited in place'],
   'edit.rejected': ['call', 'an edit is not possible in this state'],
+  'kv.clusters': ['call', 'the endpoints lead to several clusters'],
   'kv.record': ['call', 'the file is not a record of kv restore'],
   'kv.preview': ['call', 'the cluster does not have the revision of the reviewed preview'],
 

@@ -212,3 +212,25 @@ test('reaches a member whose first listeners are sockets', { skip }, async (t) =
   await assertNoAlarm(a);
   assert.equal((await a.shell(`etcdkit ctl --host --root ${a.root} put a b`)).code, 0);
 });
+
+test('writes no keys to the endpoints of two clusters', { skip }, async (t) => {
+  const { nodes } = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b] = nodes;
+  await succeeded(b.etcdctl('snapshot', 'save', a.path('backup.db')));
+  await a.restartAfter(() => wipe(a));
+  const flags = `--host --root ${a.root} --endpoints ${a.clientUrl},${b.clientUrl}`;
+  const { code, output } = await a.shell(`etcdkit kv restore backup.db key- --prefix ${flags}`);
+  assert.equal(code, 1, output);
+  assert.match(output, /cannot write to several\s+clusters/);
+  assert.equal((await a.etcdctl('get', 'key-', '--prefix')).stdout, '');
+});
+
+test('warns of a backup from a member without a leader', { skip }, async (t) => {
+  const { nodes } = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b, c] = nodes;
+  for (const node of [b, c]) await node.stop();
+  await a.untilLogged(/lost leader(?![^]*elected leader)/);
+  const { code, output } = await a.shell(`etcdkit ctl --host --root ${a.root} snapshot save backup.db`);
+  assert.equal(code, 0, output);
+  assert.match(output, /has no leader, so the backup may lack/);
+});

@@ -29,11 +29,11 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../snapshot/verify.ts';
+import { assertOneCluster } from './one-cluster.ts';
 
 const SAMPLE_SIZE = 32;
 const LISTED_KEYS_MAX = 1000;
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-const STATUS_TIMEOUT_MS = 5000;
 const OWN_WRITES = 'so it may have writes that the cluster lacks';
 
 /** Like `verifySnapshot`, and compares an undamaged input with the cluster of `server`. Throws `rpc.status`. */
@@ -43,7 +43,7 @@ export function verifyAgainstCluster(
   context: Context,
 ): Promise<VerifyReport> {
   const compare: VerifySnapshotOptions['compare'] = async (input, { isSound }) => {
-    await assertOneCluster(input, server);
+    await assertComparable(input, server);
     return (
       (await findMemberMismatch(input, server)) ?? (isSound ? compareWithCluster(input, server) : undefined)
     );
@@ -55,23 +55,12 @@ export function verifyAgainstCluster(
  * Throws `backup.unhealthy` unless the endpoints lead to one cluster that has a leader. A member without one can lag, so
  * it proves nothing about the input.
  */
-function assertOneCluster({ name, context }: OpenedInput, server: EndpointOptions): Promise<void> {
+function assertComparable({ name, context }: OpenedInput, server: EndpointOptions): Promise<void> {
   return withClient(server, context.signal, async (client) => {
-    const answers = await Promise.allSettled(
-      client.endpoints.map(async (endpoint) => {
-        const { leader, header } = await client
-          .at(endpoint)
-          .call('Status', {}, { timeoutMs: STATUS_TIMEOUT_MS });
-        return { endpoint, hasLeader: leader !== 0n, cluster: formatId(header?.clusterId ?? 0n) };
-      }),
-    );
-    const answered = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-    if (new Set(answered.map(({ cluster }) => cluster)).size > 1) {
-      const list = answered.map(({ endpoint, cluster }) => `${endpoint} is of ${cluster}`).join(', ');
-      throw new ToolError('backup.unhealthy', `cannot compare ${name} with several clusters: ${list}`, {
-        hint: 'pass the endpoints of one cluster; etcdkit doctor on each host shows why they differ',
-      });
-    }
+    const answered = await assertOneCluster(client, {
+      code: 'backup.unhealthy',
+      action: `cannot compare ${name} with`,
+    });
     if (answered.length === 0 || answered.some(({ hasLeader }) => hasLeader)) return;
     throw new ToolError(
       'backup.unhealthy',

@@ -19,6 +19,7 @@ import { readState, type StateOptions } from '../../state/state.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
+import { assertOneCluster } from './one-cluster.ts';
 import {
   type GuardOptions,
   isAsInSource,
@@ -63,8 +64,8 @@ export interface RestoreKeysReport {
 }
 
 /**
- * Restores the keys. The caller must check `missed`. Throws `CorruptError` before any write if the file is damaged, and
- * `rpc.status`.
+ * Restores the keys. The caller must check `missed`. Throws `CorruptError` before any write if the file is damaged,
+ * `kv.clusters` and `rpc.status`.
  */
 export async function restoreKeys(
   path: string,
@@ -126,6 +127,8 @@ interface Run extends Job {
 async function run(job: Job, context: Context): Promise<RestoreKeysReport> {
   const { state, client, options } = job;
   const { from = Uint8Array.of(0), to = new Uint8Array() } = options.range;
+  if (client.endpoints.length > 1)
+    await assertOneCluster(client, { code: 'kv.clusters', action: 'cannot write to' });
   let rejectionCount = 0;
   const onFailure = (error: unknown): void => {
     if (lacksLeader(error) && ++rejectionCount === client.endpoints.length)
