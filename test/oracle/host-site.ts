@@ -11,6 +11,7 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statSync,
@@ -214,6 +215,12 @@ export class Node {
     );
   }
 
+  /** Waits for the background job of a remedy, which copies the database when etcd ends. */
+  async untilCopied(): Promise<void> {
+    for (const name of readdirSync(this.root).filter((one) => one.startsWith('first-copy-')))
+      await once(spawn('flock', [this.path(name), 'true']), 'close');
+  }
+
   deleteLog(): void {
     for (const path of [JOURNAL, POD_LOGS]) rmSync(this.path(path), { recursive: true, force: true });
   }
@@ -332,6 +339,7 @@ export class Site {
     ) as Site['nodes'];
     t.after(async () => {
       await Promise.all(site.nodes.map((node) => node.stop()));
+      await Promise.all(site.nodes.map((node) => node.untilCopied()));
       for (const cleanup of site.cleanups) cleanup();
       rmSync(site.folder, { recursive: true, force: true });
     });
