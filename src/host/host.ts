@@ -80,6 +80,8 @@ export interface Host {
   manifestFault?: ManifestFault | undefined;
   /** A sentence for each configuration file of k3s or RKE2 that does not parse. */
   configFaults?: readonly string[];
+  /** Whether a server of k3s or RKE2 has run before, and neither joins another one nor has a datastore besides etcd. */
+  isFormerFounder?: boolean;
   /** Set if the caller has selected this installation, so that printed commands must select it too. */
   isSelected?: boolean;
   /** The reason why only a running process shows the settings, such as `takes NODE from the kubelet`. */

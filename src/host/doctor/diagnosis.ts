@@ -84,6 +84,7 @@ const OF_SOURCE: readonly string[] = ['manifest-invalid', 'manifest-doubled', 'b
 const OF_DIRECTORY: readonly string[] = [
   'data-detached',
   'disk-unmounted',
+  'data-wiped',
   'disk-read-only',
   'disk-full',
   'low-disk',
@@ -247,7 +248,7 @@ const CHECKS = [
     'disk-full',
   ],
   ['low-disk', 'warning', machine.checkLowDisk, 'disk-full'],
-  ['learner', 'warning', membership.checkLearner, ...REPLACED],
+  ['learner', 'warning', membership.checkLearner, ...REPLACED, 'no-quorum'],
 ] as const satisfies ReadonlyArray<readonly [string, Effect, HostCheck, ...string[]]>;
 
 /** The stable name of a cause or a warning. */

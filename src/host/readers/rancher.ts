@@ -17,12 +17,13 @@ export type RancherKind = keyof typeof RANCHER_UNITS;
 
 /** The short flag of each setting, and the end of the name of its variable. */
 const SETTINGS = {
-  config: { letter: 'c' },
+  config: { letter: 'c', variable: 'CONFIG_FILE' },
   'data-dir': { letter: 'd' },
   'node-name': { variable: 'NODE_NAME' },
   'node-ip': { letter: 'i' },
   'flannel-iface': {},
-  server: { letter: 's' },
+  server: { letter: 's', variable: 'URL' },
+  'datastore-endpoint': { variable: 'DATASTORE_ENDPOINT' },
   token: { letter: 't', variable: 'TOKEN' },
   'token-file': { variable: 'TOKEN_FILE' },
 } as const;
@@ -102,8 +103,23 @@ export function rancherServerDirectory(root: Root, kind: RancherKind): string {
 export function readRancherServers(root: Root): Host[] {
   const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
   return kinds
-    .filter((kind) => hasEtcd(root, rancherServerDirectory(root, kind)) || lacksDisk(root, kind))
+    .filter(
+      (kind) =>
+        hasEtcd(root, rancherServerDirectory(root, kind)) ||
+        lacksDisk(root, kind) ||
+        isFormerFounder(root, kind),
+    )
     .map((kind) => hostOf(root, kind));
+}
+
+/** The first start of a server writes its token. */
+function isFormerFounder(root: Root, kind: RancherKind): boolean {
+  const server = rancherServerDirectory(root, kind);
+  if (!root.list(server).includes('token') || root.list(`${server}/db`).includes('state.db')) return false;
+  const hasOtherSource = (['server', 'datastore-endpoint'] as const).some((name) =>
+    readRancherSetting(root, kind, name),
+  );
+  return hasRancherUnit(root, kind) && !hasOtherSource && listConfigFaults(root, kind).length === 0;
 }
 
 /** Returns whether a missing mount can hide the etcd of a server. */
@@ -173,6 +189,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     settings: readSettings(root, `${server}/db/etcd`),
     view: { root, workingDirectory: server, mounts: [] },
     configFaults: listConfigFaults(root, kind),
+    isFormerFounder: isFormerFounder(root, kind),
     version,
     release,
     account,

@@ -1,11 +1,11 @@
 /** Checks of the identity of this member, against what its peers know. */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { joinWithAnd } from '../../../bytes/text/humanize.ts';
 import { pathArgument } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
 import { isAbsentFounder } from '../../../member/history.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
-import { dataDirOf, hostWalDirOf, isRancher, settingPath } from '../../host.ts';
+import { dataDirOf, hostWalDirOf, isRancher, lacksSettings, settingPath } from '../../host.ts';
 import { initialMembersOf, settingText } from '../../settings/launch.ts';
 import {
   absenteesOf,
@@ -338,8 +338,34 @@ export const checkRemoval: HostCheck = (facts) => {
   };
 };
 
+/** The settings of etcd lie in its data directory on k3s and RKE2, so no peer is known after a wipe. */
+function wipedServerFault(facts: HostFacts): CheckResult {
+  const { data, host, isRunning } = facts;
+  if (!host.isFormerFounder || isRunning || data.wal !== 'absent' || !data.isDatabaseMissing)
+    return notChecked(host.settings.errors.join('; '));
+  return {
+    summary: 'the data of this member is missing',
+    proof: [
+      `${dataDirOf(host)} has no WAL, no database and no settings of etcd`,
+      `${host.kind} has run here before, and has neither server nor datastore-endpoint set`,
+    ],
+    steps: [
+      ...stopSteps(facts),
+      step('If the data was only moved, move it back, and check again.'),
+      step(
+        `If there are other servers, run etcdkit doctor on one. Only if it is HEALTHY, delete this node there with kubectl. Then set server and token in the configuration of ${host.kind} here, remove cluster-init, and start it.`,
+      ),
+      step(
+        `If this was the only server, pass the newest file in ${dirname(dataDirOf(host))}/snapshots to etcdkit restore.`,
+      ),
+    ],
+    avoid: `Do not start ${host.kind} without the setting server: it would found an empty cluster.`,
+  };
+}
+
 export const checkWipedData: HostCheck = (facts) => {
   const { data, host } = facts;
+  if (lacksSettings(host)) return wipedServerFault(facts);
   // That etcd may be this member, which still runs on the data directory of its earlier settings.
   if (hasMemberOnPorts(facts.machine) || isJoining(facts)) return undefined;
   if (data.wal !== 'absent' && (data.wal !== 'unused' || facts.own.metrics?.hasLeader)) return undefined;
