@@ -40,6 +40,7 @@ import {
   unexplainedErrorOf,
 } from '../host/doctor/diagnosis.ts';
 import { gatherFacts, type GatherOptions, type HostFacts } from '../host/doctor/facts.ts';
+import { withoutStaleLeaders } from '../host/doctor/learners.ts';
 import { readMachine } from '../host/doctor/machine.ts';
 import { accessOf, askFurther, askHashes, type Peer } from '../host/doctor/peers.ts';
 import { askCurrentRevision, askMetrics, type HashPoint, type ProbeFailure } from '../host/doctor/probes.ts';
@@ -159,7 +160,8 @@ export async function diagnoseHost(options: DoctorOptions, context: Context): Pr
 
 /** Gathers the facts, and checks the files in full if etcd is down and nothing else explains that. */
 async function gatherWithFiles(host: Host, options: GatherOptions, context: Context): Promise<HostFacts> {
-  const facts = await gatherFacts(host, options);
+  const gather = async (): Promise<HostFacts> => withoutStaleLeaders(await gatherFacts(host, options));
+  const facts = await gather();
   const { data, isRunning, machine, peers } = facts;
   const hasData =
     data.wal !== 'absent' || data.isDatabaseUnreadable || (data.schema?.consistentIndex ?? 0) > 0;
@@ -172,7 +174,7 @@ async function gatherWithFiles(host: Host, options: GatherOptions, context: Cont
   // etcd can have started meanwhile. Its WAL may only be compared with answers that are later than the check.
   const isStale =
     machine && (peers.some(({ metrics }) => metrics) || (await readMachine(host))?.pid !== undefined);
-  const current = isStale ? await gatherFacts(host, options) : facts;
+  const current = isStale ? await gather() : facts;
   return current.isRunning ? current : { ...current, verify: checked, walCommitIndex, scannedRevision };
 }
 
@@ -185,11 +187,11 @@ function failsWhileRunning(facts: HostFacts): boolean {
   return isRunning && fails && data.wal === 'used' && diagnose(facts).causes.length === 0;
 }
 
-/** A template can put a key in the place of its path, as PEM or as base64 of that. A slip in the YAML can add a token to a path. Any text may quote such a path. */
+/** A template can put a key in the place of its path, as PEM or as base64 of that. A lost line break can add a token to a path. Any text may quote such a path. */
 function withoutKeys<T>(value: T): T {
   if (typeof value === 'string')
     return value
-      .replaceAll(/(--(?:initial-cluster|discovery)-token=)[^\s'"]+/g, '$1***')
+      .replaceAll(/((?:token|password)=)[^\s'"]+/gi, '$1***')
       .replaceAll(/\/\/[^\s/:@]*:[^\s/]+@/g, '//***@')
       .replace(
         /(?:-----BEGIN|LS0tLS1CRUdJT).*/s,
@@ -563,10 +565,10 @@ function undecidedWhileDown(
   const isPending =
     machine && facts.host.kind === 'kubeadm' && facts.nowMs - facts.times.sourceMovedMs < POD_START_MS_MAX;
   const starter =
-    facts.host.kind === 'kubeadm' && fix.length === 0
+    isKnown && facts.host.kind === 'kubeadm' && fix.length === 0
       ? [
           step(
-            'If it does not start, check the kubelet and the container runtime with journalctl -u kubelet.',
+            'Check the kubelet and the container runtime with journalctl -u kubelet. If one is down, read the next steps before you start it, because that starts etcd too.',
           ),
         ]
       : [];
@@ -583,7 +585,8 @@ function undecidedWhileDown(
           ]
         : []),
       ...fix,
-      ...(isKnown ? [...restartSteps(facts), ...starter, ...afterJoinSteps(facts)] : []),
+      ...starter,
+      ...(isKnown ? [...restartSteps(facts), ...afterJoinSteps(facts)] : []),
     ],
   };
 }

@@ -106,7 +106,12 @@ test('does not print a token that has slipped into a path', async (t) => {
     pod(`--peer-cert-file=${pki}/a --initial-cluster-token=${SECRET}`, `--peer-key-file=${pki}/b`),
   );
   assert.match(JSON.stringify(report), /token=\*\*\*/);
-  assert.doesNotMatch(JSON.stringify(report), new RegExp(SECRET));
+  const glued = await examine(
+    t,
+    unit(`ETCD_PEER_CERT_FILE=/aETCD_INITIAL_CLUSTER_TOKEN=${SECRET}\nETCD_PEER_KEY_FILE=/b`),
+  );
+  assert.match(JSON.stringify(glued), /TOKEN=\*\*\*/);
+  assert.doesNotMatch(JSON.stringify([report, glued]), new RegExp(SECRET));
 });
 
 test('names a listener with TLS that has no certificate', async (t) => {

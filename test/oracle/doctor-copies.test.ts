@@ -6,8 +6,9 @@ import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fullOnly } from '../support/tier.ts';
+import { until } from '../support/wait.ts';
 import { skipReason } from './cache.ts';
-import { doctorOf, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
+import { doctorOf, examine, printedOn, runAsPrinted, withConditionsMet } from './doctor-runs.ts';
 import { type Node, Site } from './host-site.ts';
 import { succeeded } from './tools.ts';
 
@@ -90,4 +91,20 @@ test('gives a member its vote beside a wiped peer only under a condition', { ski
   const printed = await printedOn(c);
   assert.match(printed, condition);
   assert.match(printed, /# kill/);
+});
+
+test('names the lost quorum on a learner whose only voter has begun anew', { skip }, async (t) => {
+  const { nodes } = await Site.start(t, 'kubeadm', '3.6');
+  const [a, b, c] = nodes;
+  for (const node of [b, c]) await node.stop();
+  await a.restartAfter(() => rename(a, { to: 'first' }));
+  rename(b, { to: 'first' });
+  await succeeded(a.etcdctl('member', 'add', 'b', '--learner', `--peer-urls=${b.peerUrl}`));
+  b.configure({ 'initial-cluster': `a=${a.peerUrl},b=${b.peerUrl}`, 'initial-cluster-state': 'existing' });
+  b.start();
+  await b.untilLogged(/ready to serve client requests/);
+  await succeeded(a.etcdctl('put', 'only', 'copy'));
+  await until(async () => (await b.etcdctl('get', 'only', '--consistency=s')).stdout !== '');
+  await a.restartAfter(() => rename(a, { to: 'second' }));
+  assert.equal((await examine(b)).causes[0], 'no-quorum');
 });

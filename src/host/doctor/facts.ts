@@ -140,7 +140,7 @@ export interface HostFacts {
   registered: PeerAnswer[];
   /** The answers at the URLs that may be those of former peers. */
   guessed: PeerAnswer[];
-  /** The other members in the data that report a leader on their client ports. */
+  /** The other voters in the data that report a leader on their client ports. */
   ledMembers: Member[];
   /** The other members at whose client URL a server answers, even one with another id. */
   occupiedIds: bigint[];

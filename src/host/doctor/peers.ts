@@ -163,8 +163,9 @@ export async function askClientPorts(
     ),
   );
   return {
-    ledMembers: others.filter(({ id }) =>
-      answers.some((one) => 'id' in one && one.id === id && one.hasLeader),
+    ledMembers: others.filter(
+      ({ id, isLearner }) =>
+        !isLearner && answers.some((one) => 'id' in one && one.id === id && one.hasLeader),
     ),
     occupiedIds: answers.flatMap((one) =>
       ('id' in one ? one.id !== memberId : one.kind === 'rejected') ? one.askedId : [],
