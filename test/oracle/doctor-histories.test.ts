@@ -503,5 +503,5 @@ test('starts no left-out member beside restored ones with expired certificates',
   await startAll(a, b);
   for (const node of [a, b]) await node.issue('peer', { from: -2, until: -1 });
   assert.match(await printedOn(c), /# systemctl start/);
-  assert.match(await printedOn(a), /no restore has left out a member/);
+  assert.match(await printedOn(a), /no member was left out/);
 });

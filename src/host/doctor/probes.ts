@@ -57,6 +57,8 @@ export interface ProbeFailure {
   isAboutCertificate: boolean;
   /** Whether that alert is about the dates. Go sends it for a certificate that is not yet valid too. */
   isAboutDates?: boolean;
+  /** Whether the name leads to an address that only this host has for it, so that other hosts may succeed. */
+  isLocalAlias?: boolean;
   /** Whether the server does not speak TLS, although the URL says so. */
   lacksTls?: boolean;
   /** The address from which this host has called. Set only if the server has completed the handshake, and sent no alert. */
@@ -235,6 +237,7 @@ function failureOf(
     reason: sourceAddress ? `${text} after the TLS handshake` : text + place,
     isAboutCertificate: false,
     lacksTls,
+    ...(address === OWN_NAME_ADDRESS && { isLocalAlias: true }),
     sourceAddress,
     ...(sourceAddress && { serverAddress }),
   };

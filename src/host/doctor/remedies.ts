@@ -202,7 +202,7 @@ function conditionOfReplacedData(facts: HostFacts): string | undefined {
   const sign = facts.own.metrics?.hasLeader ? undefined : signOfReplacedData(facts);
   return (
     sign &&
-    `A member may have been wiped or restored: ${sign}. The vote of a wiped member can lose writes, so stop that one first, and check again. ${LEFT_OUT} Go on only if neither kind of member would run`
+    `A member may have been wiped or restored: ${sign}. The vote of a wiped member can lose writes, so stop that one first, and check again. A member with data from before a restore can overwrite the restored ones, so keep that one stopped until etcdkit doctor on its host reaches their leader. Go on only if neither kind of member would run`
   );
 }
 
@@ -258,9 +258,6 @@ function restoreConditionOf({ data }: HostFacts): string {
   return `A restore begins a new cluster. Run etcdkit doctor on the other hosts. Start etcd only when all members of the old cluster are stopped, and ${rest}`;
 }
 
-const LEFT_OUT =
-  'A member with data from before a restore can overwrite the restored ones. Keep it stopped until etcdkit doctor on its host reaches their leader.';
-
 /** Returns the caution for a remedy that connects this member to running peers whose history is unknown. */
 export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
   const { data, own } = facts;
@@ -269,7 +266,13 @@ export function reconnectionSteps(facts: HostFacts): RemedyStep[] {
   const isUnknown = own.metrics?.hasLeader
     ? data.isBootstrapped === false && knownMembersOf(facts).some(isAbsentFounder)
     : findUncompared(facts).some((one) => one.isRunning);
-  return isUnknown ? [step(`Make sure that no restore has left out a member. ${LEFT_OUT}`)] : [];
+  return isUnknown
+    ? [
+        step(
+          'If the cluster was restored, make sure that no member was left out. Stop any such member first: its old data can overwrite the restored ones.',
+        ),
+      ]
+    : [];
 }
 
 const START_CAUTION =
@@ -354,6 +357,11 @@ export function restartSteps(facts: HostFacts): RemedyStep[] {
   const { service, kind } = facts.host;
   if (service && !facts.isStartDeferred && !isStartUnsafe(facts))
     return [...cautionSteps(facts), step('Start etcd again', ...service.stop, ...service.start)];
+  const isOnlyDoubt =
+    knownMembersOf(facts).length === 1 && !isStartHazardous(facts) && !conditionOfCopy(facts);
+  // A manifest that is left outside of its directory would be a second fault.
+  if (kind === 'kubeadm' && isOnlyDoubt && !facts.isStartDeferred)
+    return [conditionalStep(conditionOfDoubt(facts)!, ...service!.stop, ...service!.start)];
   // The kubelet would start it by itself.
   const needsStop = facts.isRunning || (kind === 'kubeadm' && !facts.isStartDeferred);
   return [...(needsStop ? stopSteps(facts) : []), ...startSteps(facts)];

@@ -77,6 +77,7 @@ export const checkPeerUrl: HostCheck = (facts) => {
   const failures = own.peerUrls.flatMap((url) => silenceAt(facts, url) ?? []);
   if (own.peerUrls.some((url) => mayLeadHere(facts, url))) {
     if (isAlone || failures.length < own.peerUrls.length) return undefined;
+    if (facts.registered.some(({ failure }) => failure?.isLocalAlias)) return notChecked(failures.join('; '));
     return {
       summary: 'this member does not answer here at its own peer URL',
       proof: failures,
@@ -233,10 +234,12 @@ export const checkClientUrls: HostCheck = (facts) => {
         `${rejection.url} accepts no certificate of this host (${rejection.reason}); to try that of a client, export ETCDCTL_CERT and ETCDCTL_KEY`,
       )
     );
+  const texts = failures.map(({ url, reason }) => `${url}: ${reason}`);
+  if (failures.every(({ isLocalAlias }) => isLocalAlias)) return unused || notChecked(texts.join('; '));
   return {
     summary: 'clients cannot use an advertised URL of this member',
     proof: [
-      ...failures.map(({ url, reason }) => `${url}: ${reason}`),
+      ...texts,
       `etcd listens on ${settingText((facts.loaded ?? facts).host.settings, 'listen-client-urls')}`,
       ...(allowed && failures.some(({ isAboutCertificate }) => isAboutCertificate)
         ? [`client-cert-allowed-hostname admits only certificates for ${allowed}`]

@@ -104,3 +104,20 @@ test('names an advertised client URL with another scheme than its listener', asy
   const { causes } = diagnose(await factsOf(t, { machine: MACHINE, own: { health, clientFailures } }));
   assert.deepEqual(idsOf(causes), ['client-url']);
 });
+
+test('does not judge a URL whose name leads elsewhere only on this host', async (t) => {
+  const failure = { kind: 'silent', reason: '', isAboutCertificate: false, isLocalAlias: true } as const;
+  const host = findHost({ root: hostTree(t, pod('--listen-peer-urls=http://10.0.0.1:2380')) });
+  const own = {
+    peer: { url: 'http://10.0.0.1:2380', clusterId: 7n, members: MEMBERS },
+    metrics: METRICS,
+    health: { isHealthy: true, alarm: undefined, reason: '' },
+    clientFailures: [{ ...failure, url: 'http://a:2379' }],
+  };
+  const registered = [{ url: 'http://a:2380', failure }];
+  const { notChecked } = await diagnoseCluster(t, (peer) => peer, { host, hasLeader: true, own, registered });
+  assert.deepEqual(
+    notChecked.map(({ id }) => id).filter((id) => id.includes('url')),
+    ['peer-url-changed', 'client-url'],
+  );
+});
