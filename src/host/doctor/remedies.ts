@@ -245,9 +245,7 @@ function wouldBeginEmpty({ host, data }: HostFacts): boolean {
 export const isUnusedRestore = ({ data }: HostFacts): boolean =>
   data.wal === 'unused' && !data.isBootstrapped && (data.revision ?? 0) > 1;
 
-/** k3s and RKE2 set `force-new-cluster` only for their `--cluster-reset`, and write the settings again at each start. */
-export const isForced = (host: Host): boolean =>
-  !isRancher(host) && isSwitchedOn(host.settings, 'force-new-cluster');
+export const isForced = (host: Host): boolean => isSwitchedOn(host.settings, 'force-new-cluster');
 
 /** Restores with different lists of members begin separate clusters. */
 function restoreConditionOf({ data }: HostFacts): string {

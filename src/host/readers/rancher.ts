@@ -28,6 +28,8 @@ const SETTINGS = {
   'token-file': { variable: 'TOKEN_FILE' },
 } as const;
 
+const FORCING_WORD = /^-*(?:etcd-arg\+?=-*)?(force-new-cluster|cluster-reset)(?:=true)?$/;
+
 /** A setting of k3s or RKE2, and the file on this machine that has it. */
 interface RancherSetting {
   text: string;
@@ -162,6 +164,28 @@ function readSettings(root: Root, dataDir: string): EtcdSettings {
   return { ...settings, values, fileFault, errors: [`cannot read ${settings.file}: ${fileFault}`] };
 }
 
+/** Returns the setting with which the next start would remove all other members. */
+function findForcingSetting(root: Root, kind: RancherKind): string | undefined {
+  const unit = readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`);
+  const files = configFilesOf(root, kind).map((path) => ({
+    source: root.resolve(path),
+    words: Object.entries(parseGoYaml(root.read(path) ?? '').value ?? {}).flatMap(([key, value]) =>
+      [value].flat().map((one) => `${key}=${String(one)}`),
+    ),
+  }));
+  return [...(unit ? [unit] : []), ...files].flatMap(({ source, words }) =>
+    words.flatMap((word) => FORCING_WORD.exec(word)?.[1] ?? []).map((name) => `${name} in ${source}`),
+  )[0];
+}
+
+/** The file of etcd has `force-new-cluster` after every reset. Only the settings of k3s or RKE2 show the next start. */
+function withNextForce(settings: EtcdSettings, origin: string | undefined): EtcdSettings {
+  const values = new Map(settings.values);
+  values.delete('force-new-cluster');
+  if (origin !== undefined) values.set('force-new-cluster', { text: 'true', origin });
+  return { ...settings, values };
+}
+
 /** After their first start, k3s and RKE2 have the peer URL of the host only among the listen URLs. */
 function withPeerUrl(settings: EtcdSettings): EtcdSettings {
   const flag = 'initial-advertise-peer-urls';
@@ -186,7 +210,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     kind,
     root,
     source: root.resolve(config),
-    settings: readSettings(root, `${server}/db/etcd`),
+    settings: withNextForce(readSettings(root, `${server}/db/etcd`), findForcingSetting(root, kind)),
     view: { root, workingDirectory: server, mounts: [] },
     configFaults: listConfigFaults(root, kind),
     isFormerFounder: isFormerFounder(root, kind),

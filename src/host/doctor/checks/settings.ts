@@ -12,7 +12,7 @@ import {
   type Version,
 } from '../../../store/versions.ts';
 import type { SettingChanges } from '../../edit.ts';
-import { dataDirOf, type Host, mountOf, unmountedPaths } from '../../host.ts';
+import { dataDirOf, type Host, isRancher, mountOf, unmountedPaths } from '../../host.ts';
 import { freePathFor, POD_MANIFEST_NAME, STOP_MS_MAX } from '../../readers/static-pod.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag } from '../../settings/flags.ts';
 import { isKnownTo } from '../../settings/known-flags.ts';
@@ -29,6 +29,7 @@ import {
   doctorCommand,
   isForced,
   loginSteps,
+  remainingStep,
   type RemedyStep,
   settingsPlace,
   startSteps,
@@ -345,16 +346,18 @@ export const checkForcedCluster: HostCheck = (facts) => {
   const keep = step(
     'Keep the files of the members that it has removed: they can have writes that this one lacks. Run etcdkit doctor on their hosts.',
   );
+  const { origin } = settings.values.get('force-new-cluster')!;
+  const removal = isRancher(facts.host)
+    ? [step(`Remove ${origin}.`), remainingStep(facts)]
+    : changeSteps(facts, { text: 'Remove the setting', changes }, startSteps(changed));
   const servesAlone = memberCount === 1 && facts.own.health?.isHealthy;
   return {
     summary: 'force-new-cluster is still set',
-    proof: [
-      `with ${settings.values.get('force-new-cluster')!.origin}, every start removes all other members`,
-    ],
+    proof: [`with ${origin}, every start removes all other members`],
     steps: [
       ...(memberCount === 1 && facts.data.schema?.removedMembers.length ? [keep] : []),
       ...(servesAlone ? [...loginSteps(facts), save] : []),
-      ...changeSteps(facts, { text: 'Remove the setting', changes }, startSteps(changed)),
+      ...removal,
     ],
     avoid: 'Do not restart etcd before the setting is removed.',
     isWarning: memberCount === 1,
