@@ -291,11 +291,12 @@ export const checkSplit: HostCheck = (facts) => {
   // kubeadm creates a CA for each cluster.
   const hasOwnCa =
     host.kind === 'kubeadm' && pairs.some(({ role, authorities }) => role === 'peer' && authorities);
-  // The host of a removed member can run an unrelated etcd.
+  // The host of a removed member can run an unrelated etcd, or keep its name in an unrelated cluster.
   const isReused = ({ url, members: others = [] }: Peer): boolean =>
     (facts.data.schema?.removedMembers.length ?? 0) > 0 &&
     !givenUrls.includes(url) &&
-    others.every(({ name }) => !initialMembersOf(host.settings).has(name));
+    others.filter(({ name }) => initialMembersOf(host.settings).has(name)).length <=
+      (members.length > 1 && others.length > 1 ? 1 : 0);
   const separate = [...peers, ...guessed]
     .filter(({ url, distrust }) => named.includes(url) || (hasOwnCa && distrust === undefined))
     .filter(

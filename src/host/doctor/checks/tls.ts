@@ -69,9 +69,12 @@ function wrongNames(facts: HostFacts): Mismatch[] {
   return facts.pairs.flatMap((pair) => {
     const [leaf] = pair.certificates;
     const lacking = calledHostsOf(facts, pair).filter((host) => leaf && !isForHost(leaf, host));
+    // A peer tries the next URL of a member.
+    const hasOtherUrl =
+      facts.own.health?.isHealthy === true && lacking.length < calledHostsOf(facts, pair).length;
     return lacking.map((host) => ({
       pair,
-      isHarmless: pair.role === 'server' && isSpareHost(facts, host),
+      isHarmless: pair.role === 'server' ? isSpareHost(facts, host) : hasOtherUrl,
       text: `${pair.path} is for ${leaf!.subjectAltName ?? 'no name'}, but ${pair.role === 'peer' ? 'its peers' : 'its clients'} call ${host}`,
     }));
   });

@@ -67,7 +67,9 @@ function mayLeadHere(facts: HostFacts, url: string): boolean {
     isServedBy(url, one),
   );
   if (silenceAt(facts, url) === undefined || isLocalUrl(url)) return listeners.length > 0;
-  return !listeners.every(isLoopbackUrl) && !isOfNeighbour(facts, url);
+  // A floating address can lie in the network of the host. The connections of the peers then show that it leads here.
+  const isCalled = facts.own.health?.isHealthy === true && facts.machine?.isPeerPortIdle === false;
+  return !listeners.every(isLoopbackUrl) && (isCalled || !isOfNeighbour(facts, url));
 }
 
 export const checkPeerUrl: HostCheck = (facts) => {

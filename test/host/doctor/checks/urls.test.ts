@@ -32,6 +32,25 @@ for (const [listened, registered, causeIds] of [
     assert.ok(idsOf([...causes, ...warnings]).includes('peer-url-changed'));
   });
 
+test('only warns of a silent URL in the network of the host while peers are connected', async (t) => {
+  const url = 'http://10.0.0.9:2380';
+  const members = MEMBERS.with(0, { ...MEMBERS[0]!, peerUrls: [url] });
+  const { causes, warnings } = await diagnoseCluster(t, (peer) => ({ ...peer, members }), {
+    host: findHost({ root: hostTree(t, pod('--listen-peer-urls=http://0.0.0.0:2380')) }),
+    hasLeader: true,
+    machine: {
+      ...MACHINE,
+      sharesNetwork: true,
+      addresses: ['10.0.0.1'],
+      subnets: ['10.0.0.1/24'],
+      isPeerPortIdle: false,
+    },
+    registered: [{ url, failure: { kind: 'silent', reason: '', isAboutCertificate: false } }],
+  });
+  assert.deepEqual(causes, []);
+  assert.ok(idsOf(warnings).includes('peer-url-changed'));
+});
+
 test('registers the advertised URL of a single member that was restored at localhost', async (t) => {
   const url = 'http://10.0.0.1:2380';
   const host = findHost({
