@@ -6,6 +6,7 @@ import { argument, pathArgument } from '../bytes/text/shell.ts';
 import { firstDocumentOf } from '../format/yaml.ts';
 import { type Host, isRancher, type Service } from './host.ts';
 import { type ServeFlag, variableOf } from './settings/flags.ts';
+import type { EtcdSettings } from './settings/launch.ts';
 
 /** New values by flag name. Undefined removes a setting. */
 export type SettingChanges = ReadonlyMap<ServeFlag, string | undefined>;
@@ -39,7 +40,7 @@ export function editCommands(host: Host, changes: SettingChanges): string[] | un
       ? changeFlag(files, { name, old: old!, value })
       : settings.file
         ? changeKey(host, name, value)
-        : changeOther(files, { name, old, value });
+        : changeOther(files, settings, { name, old, value });
     if (found.length === 0) return undefined;
     commands.push(...found);
   }
@@ -107,14 +108,19 @@ function changeKey({ root, settings }: Host, name: ServeFlag, value: string | un
 }
 
 /** Changes a variable, or adds a setting. */
-function changeOther(files: readonly TextFile[], { name, old, value }: Change): string[] {
+function changeOther(
+  files: readonly TextFile[],
+  { flags }: EtcdSettings,
+  { name, old, value }: Change,
+): string[] {
   const last = files.at(-1)!;
   const variable = variableOf(name);
   if (last.form === 'manifest') {
-    // Another container of the pod can have the same flag.
-    const anchor = ['--data-dir=', '--name='].find(
-      (flag) => last.text.split(flag).length === 2 && new RegExp(`^\\s*- +["']?${flag}`, 'm').test(last.text),
-    );
+    // Only a flag of etcd that occurs once cannot be in another container of the pod.
+    const anchor = ['data-dir', 'name']
+      .filter((flag) => flags.has(flag) && last.text.split(`--${flag}`).length === 2)
+      .map((flag) => `--${flag}=`)
+      .find((start) => new RegExp(`^\\s*- +["']?${start}`, 'm').test(last.text));
     if (old !== undefined || anchor === undefined || last.text.includes(variable)) return [];
     return [sed(`s#^\\( *- *\\).*${anchor}.*#&\\n\\1--${name}=${value}#`, last)];
   }

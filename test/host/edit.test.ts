@@ -22,6 +22,12 @@ const unit = (lines: string): Record<string, string> => ({
 const TREES: Record<string, Record<string, string>> = {
   'a manifest': { [MANIFEST]: podManifest({ args: FLAGS }) },
   'a manifest with quotes': { [MANIFEST]: podManifest({ args: FLAGS.map((flag) => `"${flag}"`) }) },
+  'a manifest with a sidecar': {
+    [MANIFEST]: podManifest({ args: FLAGS }).replace(
+      '  hostNetwork',
+      '  - name: backup\n    image: b\n    args:\n    - --data-dir=/d\n$&',
+    ),
+  },
   'flags in a unit': unit(
     `ExecStart=/bin/etcd \\\n  ${FLAGS.map((flag) => flag.replace('=', ' ')).join(' \\\n  ')}`,
   ),
