@@ -36,8 +36,8 @@ export type ManifestFault =
   | { kind: 'missing' }
   /** `isCertain` is false if the name of the file suggests an old copy. */
   | { kind: 'moved'; isCertain: boolean }
-  /** `isCertain` is false if another manifest may have the current data. */
-  | { kind: 'doubled'; others: string[]; isCertain: boolean };
+  /** `isCertain` is false if another manifest may have the current data. `dataDirs` has the directory of each other one. */
+  | { kind: 'doubled'; others: string[]; dataDirs: string[]; isCertain: boolean };
 
 /** The commands that control etcd. */
 export interface Service {

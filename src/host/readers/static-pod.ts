@@ -196,16 +196,17 @@ export function readStaticPods(root: Root): Host[] {
   const marks = loaded.flatMap(marksOf);
   if (new Set(marks).size === marks.length) return loaded.map((path) => hostAt(root, path, undefined));
   // The manifest whose data is in use is the current one, whatever its name.
-  const databaseOf = (path: string): string =>
-    memberDatabaseOf(`${dataDirOf(hostAt(root, path, undefined))}/member`);
+  const directoryOf = (path: string): string => dataDirOf(hostAt(root, path, undefined));
+  const databaseOf = (path: string): string => memberDatabaseOf(`${directoryOf(path)}/member`);
   const used = loaded.filter((path) => isLockedByOther(databaseOf(path)));
   const candidates = used.length > 0 ? used : loaded;
   const path = candidates.includes(usual) ? usual : candidates[0]!;
-  const others = loaded.filter((one) => one !== path).map((one) => root.resolve(one));
+  const others = loaded.filter((one) => one !== path);
   return [
     hostAt(root, path, {
       kind: 'doubled',
-      others,
+      others: others.map((one) => root.resolve(one)),
+      dataDirs: others.map(directoryOf),
       // The kubelet can have started an empty member from the wrong manifest, so use proves nothing about other data.
       isCertain: loaded
         .map(databaseOf)

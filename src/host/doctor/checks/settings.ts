@@ -84,17 +84,21 @@ export const checkDoubledManifest: HostCheck = (facts) => {
         step(`Stop etcd, and keep only ${basename(source)}`, [...moves, stop].join(' && '), ...wait),
         ...startSteps(facts),
       ];
+  const [paths, dataDirs] = [
+    [source, ...fault.others],
+    [dataDirOf(facts.host), ...fault.dataDirs],
+  ];
   return {
     summary: 'the kubelet has several manifests of etcd',
     proof: [
-      `${[source, ...fault.others].join(' and ')} each define etcd`,
+      ...paths.map((path, at) => `${path} defines etcd, with its data in ${dataDirs[at]}`),
       'the kubelet loads every file in that directory whose name does not start with a dot',
     ],
     steps: fault.isCertain
       ? keep
       : [
           step(
-            'They use different data directories. Keep the one with the current data, and move the others out of that directory. After a restore, that is the restored data, even if the old data has a longer WAL or a higher revision.',
+            'Keep the manifest with the current data, and move the others out of that directory. etcdkit verify shows the revision of each data directory. After a restore, that is the restored data, even if the old data has a longer WAL or a higher revision.',
           ),
         ],
     avoid: 'Do not keep copies of a manifest in its directory.',
