@@ -405,7 +405,7 @@ export const checkWipedData: HostCheck = (facts) => {
       ...replaceSteps(facts, cluster),
     ],
     avoid:
-      'Do not only set initial-cluster-state to existing: the leader remembers the lost entries, and etcd panics.',
+      'Do not rely on initial-cluster-state=existing alone: the leader remembers the lost entries, and etcd panics.',
   };
 };
 
