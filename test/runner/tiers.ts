@@ -174,7 +174,7 @@ export const LONGEST_FIRST: Readonly<Record<Tier, readonly string[]>> = {
     ],
   ],
   full: [
-    ...within('oracle', 'auth-matrix verify convert disasters etcdctl ctl-admin ctl-kv'),
+    ...within('oracle', 'doctor auth-matrix verify convert disasters etcdctl ctl-admin ctl-kv'),
     'oracle/auth-matrix on level',
     'cli/golden',
     ...within('crash', 'kills log-power faults moments'),
