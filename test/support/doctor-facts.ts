@@ -1,11 +1,13 @@
 /** Hosts and facts for the checks of `doctor`, without a running etcd. */
 import type { TestContext } from 'node:test';
+import type { Member } from '../../src/format/proto/member-json.ts';
 import { type Cause, diagnose, type Diagnosis } from '../../src/host/doctor/diagnosis.ts';
 import { gatherFacts, type HostFacts } from '../../src/host/doctor/facts.ts';
 import type { Peer } from '../../src/host/doctor/peers.ts';
 import { findHost } from '../../src/host/find.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { diagnoseHost, type DoctorReport } from '../../src/ops/doctor.ts';
+import type { SchemaState } from '../../src/store/schema/state.ts';
 import { hostTree, podManifest, UNIT_TEXT } from './host-trees.ts';
 
 export const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
@@ -47,6 +49,14 @@ export const METRICS = {
   syncs: [],
   hasUsers: false,
 };
+export const HEALTH = { isHealthy: true, alarm: undefined, reason: '' };
+
+/** Returns the data of member a, with these members in its database. */
+export function dataWith(members: Member[], removedMembers: bigint[] = []): HostFacts['data'] {
+  const schema = { members, removedMembers, alarms: [] } as Partial<SchemaState> as SchemaState;
+  return { wal: 'used', memberId: 1n, clusterId: 7n, schema };
+}
+
 export const MACHINE = {
   pid: 1,
   portHolders: [],

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { HostFacts } from '../../../src/host/doctor/facts.ts';
 import { guardQuorum, restartSteps, startSteps } from '../../../src/host/doctor/remedies.ts';
 import { findHost } from '../../../src/host/find.ts';
-import { factsOf, MEMBERS, METRICS, pod } from '../../support/doctor-facts.ts';
+import { dataWith, factsOf, MEMBERS, METRICS, pod } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
 test('restarts a member only under a condition if no peer has answered', async (t) => {
@@ -33,8 +32,7 @@ test('starts a member only under a condition if a failed bootstrap has written i
 
 test('moves the manifest of a single member only together with its start', async (t) => {
   const host = findHost({ root: hostTree(t, pod('--listen-peer-urls=http://10.0.0.1:2380')) });
-  const schema = { members: MEMBERS.slice(0, 1) } as NonNullable<HostFacts['data']['schema']>;
-  const facts = await factsOf(t, { host, isRunning: false, data: { wal: 'used', memberId: 1n, schema } });
+  const facts = await factsOf(t, { host, isRunning: false, data: dataWith(MEMBERS.slice(0, 1)) });
   assert.deepEqual(
     restartSteps(facts).map(({ commands, conditionalCommands }) => [commands, conditionalCommands]),
     [[[], [...host.service!.stop, ...host.service!.start]]],

@@ -6,6 +6,7 @@ import { findHost } from '../../../src/host/find.ts';
 import {
   diagnoseCluster,
   factsOf,
+  HEALTH,
   idsOf,
   MACHINE,
   MEMBERS,
@@ -35,7 +36,7 @@ for (const [state, id, { isBootstrapped = false, hasLeader = false, revision = 5
       own: {
         peer: ALONE,
         metrics: { ...METRICS, id: 9n },
-        health: { isHealthy: true, alarm: undefined, reason: '' },
+        health: HEALTH,
       },
     });
     assert.equal(idsOf([...causes, ...warnings])[0], id);

@@ -1,7 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Peer } from '../../../../src/host/doctor/peers.ts';
-import { diagnoseCluster, idsOf, MACHINE, MEMBERS, METRICS } from '../../../support/doctor-facts.ts';
+import { findHost } from '../../../../src/host/find.ts';
+import {
+  dataWith,
+  diagnoseCluster,
+  HEALTH,
+  idsOf,
+  MACHINE,
+  MEMBERS,
+  METRICS,
+  pod,
+} from '../../../support/doctor-facts.ts';
+import { hostTree } from '../../../support/host-trees.ts';
 
 const withoutClientPort = (peer: Peer): Peer =>
   peer.member!.name === 'c' ? { ...peer, metrics: undefined } : peer;
@@ -26,7 +37,7 @@ test('warns of a member that has started only before this cluster was founded', 
     own: {
       peer: { url: 'http://a:2380', clusterId: 7n, members },
       metrics: METRICS,
-      health: { isHealthy: true, alarm: undefined, reason: '' },
+      health: HEALTH,
     },
   });
   assert.ok(idsOf(warnings).includes('peer-down'));
@@ -42,3 +53,27 @@ test('draws no conclusion from silent peers if etcd has another network', async 
   });
   assert.equal(verdict, 'UNDECIDED');
 });
+
+for (const [title, names, removed, isCause] of [
+  ['that has left it for an unrelated cluster', 'dxy', [4n], false],
+  ['that it has never removed', 'dxy', [], true],
+  ['that forms a cluster with another former member', 'dey', [4n, 5n], true],
+] as const)
+  test(`${isCause ? 'names' : 'only warns of'} a host in initial-cluster ${title}`, async (t) => {
+    const urlOf = (name: string): string => `http://${name}:2380`;
+    const initial = [...'abcde'].map((name) => `${name}=${urlOf(name)}`).join();
+    const members = [...names].map((name, at) => ({
+      ...MEMBERS[0]!,
+      id: BigInt(20 + at),
+      name,
+      peerUrls: [urlOf(name)],
+    }));
+    const { causes, warnings } = await diagnoseCluster(t, (peer) => peer, {
+      host: findHost({ root: hostTree(t, pod('--name=a', `--initial-cluster=${initial}`)) }),
+      hasLeader: true,
+      data: dataWith(MEMBERS, [...removed]),
+      guessed: [{ url: urlOf('d'), clusterId: 8n, members }],
+    });
+    const found = [causes, warnings].map((list) => idsOf(list).includes('split-cluster'));
+    assert.deepEqual(found, [isCause, !isCause]);
+  });

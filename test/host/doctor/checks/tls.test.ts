@@ -1,10 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { doctorText } from '../../../../src/cli/commands/doctor-printer.ts';
-import { hostConnectionOf } from '../../../../src/host/certificates.ts';
+import { hostConnectionOf, readPairFiles } from '../../../../src/host/certificates.ts';
 import { findHost } from '../../../../src/host/find.ts';
 import { Authority, type Issued } from '../../../support/authority.ts';
-import { commandsOf, examine, idsOf, pod } from '../../../support/doctor-facts.ts';
+import {
+  commandsOf,
+  diagnoseCluster,
+  examine,
+  HEALTH,
+  idsOf,
+  MEMBERS,
+  METRICS,
+  pod,
+} from '../../../support/doctor-facts.ts';
 import { hostTree, podManifest } from '../../../support/host-trees.ts';
 
 const PKI = '/etc/kubernetes/pki/etcd';
@@ -137,4 +146,35 @@ test('names cipher suites of TLS 1.2 that are for another kind of key', async (t
   assert.deepEqual(await causesWith('RSA', 'TLS1.2'), ['certificate-mismatch']);
   assert.deepEqual(await causesWith('RSA', 'TLS1.3'), []);
   assert.deepEqual(await causesWith('ECDSA', 'TLS1.2'), []);
+});
+
+test('only warns of a peer URL that the certificate lacks while the peers can call another one', async (t) => {
+  const authority = await Authority.create('etcd-ca', 999);
+  const files = {
+    ...pod(
+      '--listen-peer-urls=https://0.0.0.0:2380',
+      `--peer-cert-file=${PKI}/peer.crt`,
+      `--peer-key-file=${PKI}/peer.key`,
+      `--peer-trusted-ca-file=${CA_FILE}`,
+    ),
+    [CA_FILE]: authority.cert,
+    ...filesOf('peer', await authority.issue({ names: ['10.0.0.1'], until: 365 })),
+  };
+  const host = findHost({ root: hostTree(t, files) });
+  const foundWith = async (...addresses: string[]): Promise<boolean[]> => {
+    const members = MEMBERS.with(0, {
+      ...MEMBERS[0]!,
+      peerUrls: addresses.map((one) => `https://${one}:2380`),
+    });
+    const own = {
+      peer: { url: members[0]!.peerUrls[0]!, clusterId: 7n, members },
+      metrics: METRICS,
+      health: HEALTH,
+    };
+    const over = { host, pairs: readPairFiles(host), own, hasLeader: true };
+    const { causes, warnings } = await diagnoseCluster(t, (peer) => ({ ...peer, members }), over);
+    return [causes, warnings].map((list) => idsOf(list).includes('certificate-mismatch'));
+  };
+  assert.deepEqual(await foundWith('10.0.0.1', '10.0.0.9'), [false, true]);
+  assert.deepEqual(await foundWith('10.0.0.9'), [true, false]);
 });

@@ -6,6 +6,7 @@ import {
   commandsOf,
   diagnoseCluster,
   factsOf,
+  HEALTH,
   idsOf,
   MACHINE,
   MEMBERS,
@@ -119,8 +120,9 @@ test('warns of an advertised URL that names the host of another member', async (
 test('names an advertised client URL with another scheme than its listener', async (t) => {
   const url = 'https://127.0.0.1:2379';
   const clientFailures = [{ url, kind: 'rejected', reason: '', isAboutCertificate: false } as const];
-  const health = { isHealthy: true, alarm: undefined, reason: '' };
-  const { causes } = diagnose(await factsOf(t, { machine: MACHINE, own: { health, clientFailures } }));
+  const { causes } = diagnose(
+    await factsOf(t, { machine: MACHINE, own: { health: HEALTH, clientFailures } }),
+  );
   assert.deepEqual(idsOf(causes), ['client-url']);
 });
 
@@ -130,7 +132,7 @@ test('does not judge a URL whose name leads elsewhere only on this host', async 
   const own = {
     peer: { url: 'http://10.0.0.1:2380', clusterId: 7n, members: MEMBERS },
     metrics: METRICS,
-    health: { isHealthy: true, alarm: undefined, reason: '' },
+    health: HEALTH,
     clientFailures: [{ ...failure, url: 'http://a:2379' }],
   };
   const registered = [{ url: 'http://a:2380', failure }];
