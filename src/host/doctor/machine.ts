@@ -40,11 +40,11 @@ import { apiServerOf } from '../readers/static-pod.ts';
 import { linkAt, Root } from '../root.ts';
 import type { ServeFlag } from '../settings/flags.ts';
 import { type EtcdSettings, settingList, settingText } from '../settings/launch.ts';
+import { guessNeighbourUrls } from './neighbours.ts';
 
 /** The flags of the ports that can serve `/health` and `/metrics`, the best one first. */
 export const HEALTH_FLAGS = ['listen-metrics-urls', 'listen-client-http-urls', 'listen-client-urls'] as const;
 const LISTEN_FLAGS = ['listen-peer-urls', ...HEALTH_FLAGS.toReversed()] as const;
-const ARP_INCOMPLETE = '0x0';
 /** A node of Kubernetes can have an address for each service. The addresses of its own interfaces come first. */
 const OWN_ADDRESSES_MAX = 8;
 const PORT_FLAGS = [...LISTEN_FLAGS, 'advertise-client-urls'] as const;
@@ -189,7 +189,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     replacedVolumes: findReplacedVolumes(host, running),
     callerUrls: callersOf(host, sockets),
     isPeerPortIdle: pid !== undefined && isPeerPortIdle(running, sockets, pid),
-    neighbourUrls: neighboursOf(host),
+    neighbourUrls: await guessNeighbourUrls(settingList(host.settings, 'initial-advertise-peer-urls')),
   };
 }
 
@@ -406,19 +406,6 @@ function callersOf(host: Host, sockets: readonly TcpSocket[]): string[] {
     );
   });
   return [...new Set(urls)];
-}
-
-/** The calls of former peers to a closed port leave no socket, but keep them in the ARP table of its interface. */
-function neighboursOf({ settings }: Host): string[] {
-  const rows = (readProcessFile('/proc/net/arp') ?? '').split('\n').map((line) => line.split(/\s+/));
-  const interfaces = networkInterfaces();
-  return settingList(settings, 'initial-advertise-peer-urls').flatMap((url) => {
-    const own = URL.parse(url)?.hostname ?? '';
-    return rows.flatMap(([address, , flags, , , device = '']) => {
-      const isOnLink = interfaces[device]?.some((one) => one.address === own);
-      return isOnLink && flags !== ARP_INCOMPLETE ? url.replace(own, address!) : [];
-    });
-  });
 }
 
 /** Returns the version of the image, or runs `etcd --version`. The program of another machine is not run. */
