@@ -231,7 +231,9 @@ export function issueSteps(
   }
   if (kind !== 'kubeadm') {
     const files = unique.map(({ path }) => path).join(' and ');
-    return [step(`Issue ${files} again from the CA of the cluster${reload}.`), ...restart];
+    const issue = `${files} again from the CA of the cluster${reload}.`;
+    const correction = `If a path is wrong, correct it in ${settingsPlace(facts.host)}, and check again.`;
+    return [step(how === 'create' ? `${correction} Otherwise issue ${issue}` : `Issue ${issue}`), ...restart];
   }
   const correction = putBackCaStep(facts, pairs[0]?.authorities);
   if (correction) return [correction];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
 import { Authority } from '../../../support/authority.ts';
-import { diagnoseCluster, idsOf } from '../../../support/doctor-facts.ts';
+import { diagnoseCluster, examine, idsOf, unit } from '../../../support/doctor-facts.ts';
 
 const YEAR_MS = 365 * 24 * 3_600_000;
 
@@ -35,4 +35,18 @@ test('names the clock if the peers reject the dates of a current certificate', a
     { hasLeader: true },
   );
   assert.deepEqual([ofOne.verdict, idsOf(ofOne.warnings).includes('clock-skew')], ['HEALTHY', true]);
+});
+
+test('asks for the right path of a missing key before a new certificate', async (t) => {
+  const { cert, key } = await (await Authority.create('etcd-ca', 999)).issue({ until: 365 });
+  const variables = [
+    'ETCD_LISTEN_CLIENT_URLS=https://127.0.0.1:2379',
+    'ETCD_ADVERTISE_CLIENT_URLS=https://127.0.0.1:2379',
+    'ETCD_CERT_FILE=/pki/server.crt',
+    'ETCD_KEY_FILE=/pki/mistyped.key',
+  ];
+  const files = { 'pki/server.crt': cert, 'pki/server.key': key };
+  const { causes } = await examine(t, { ...unit(variables.join('\n')), ...files });
+  assert.deepEqual(idsOf(causes), ['tls-file']);
+  assert.match(JSON.stringify(causes[0]!.steps), /correct it in .*etc\/default\/etcd, .*Otherwise issue /);
 });
