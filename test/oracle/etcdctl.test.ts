@@ -10,6 +10,7 @@ import { fullOnly, isFull } from '../support/tier.ts';
 import { ask, BUILT_VERSIONS, etcdctl, getAll, skipReason } from './etcd.ts';
 import { SCRIPTS } from './etcdctl-scripts.ts';
 import { differentLines, transcript } from './etcdctl-transcript.ts';
+import { untilStorageVersion } from './healthy.ts';
 import { ownServerSkip, startBoth, subjectSkip } from './subject.ts';
 
 const DIFFERENCES_SHOWN = 6;
@@ -22,6 +23,8 @@ for (const version of BUILT_VERSIONS) {
       const folder = scratch(t);
       const options = { args: script.serverArgs ?? [] };
       const { real, subject } = await startBoth(t, folder, options);
+      // etcd writes its storage version some time after its start, and this script prints it.
+      if (name === 'endpoint') await untilStorageVersion(real, '3.6.0');
       const [theirs, ours] = await Promise.all(
         [real, subject].map((server, side) =>
           transcript(version, server, script, join(folder, `files-${side}`)),
