@@ -45,9 +45,8 @@ export async function withClient<T>(
 const ADVICE: ReadonlyArray<readonly [when: RegExp, hint: string]> = [
   [/user name is empty/, 'the server has users: set ETCDCTL_USER=root and ETCDCTL_PASSWORD'],
   [/permission denied/, 'log in as a user who has the permission; a backup needs the role root'],
-  [/database space exceeded/, 'free space on the server, then run: etcdkit ctl alarm disarm'],
   [
-    /no leader|certificate (?:has )?expired|certificate is not yet valid/,
+    /no leader|database space exceeded|certificate (?:has )?expired|certificate is not yet valid/,
     'run etcdkit doctor on the host of that member',
   ],
   [/not supported for learner/, 'run this on the host of a voter, or give its endpoint'],

@@ -259,7 +259,7 @@ function comparisonSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] |
     differ
       ? step('Find the right data first, as in docs/recovery/corrupt-member.md.')
       : step(
-          'Check again. If that does not help, compare them with etcdkit ctl endpoint hashkv, and follow docs/recovery/corrupt-member.md',
+          `Check again. If that does not help, compare them with ${ctlCommand(facts, endpointsOfOthers(cluster))} endpoint hashkv, and follow docs/recovery/corrupt-member.md`,
           `${doctorCommand(facts)} --timeout 60s`,
         ),
   ];

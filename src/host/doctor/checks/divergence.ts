@@ -20,6 +20,7 @@ import {
 import type { HostFacts } from '../facts.ts';
 import {
   conditionalStep,
+  ctlCommand,
   doctorCommand,
   remainingStep,
   type RemedyStep,
@@ -125,7 +126,7 @@ function noMajorityStep(facts: HostFacts, unheard: readonly bigint[]): RemedySte
   );
   if (lacking.length > 0)
     return step(
-      `There is no comparable hash of ${joinWithAnd(lacking)}, so the majority is unknown. Check again with more time. If that does not help, use etcdkit ctl endpoint hashkv`,
+      `There is no comparable hash of ${joinWithAnd(lacking)}, so the majority is unknown. Check again with more time. If that does not help, use ${ctlCommand(facts)} endpoint hashkv --cluster`,
       `${doctorCommand(facts)} --timeout 60s`,
     );
   return step(

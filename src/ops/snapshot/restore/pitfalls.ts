@@ -101,7 +101,7 @@ interface Restored {
 export function peerUrlNotes({ members: [member, ...others] }: Restored): string[] {
   if (others.length > 0 || member?.peerUrls.join() !== DEFAULT_PEER_URLS) return [];
   return [
-    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run: etcdkit ctl member update ${formatId(member.id)} --peer-urls=URL`,
+    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host: etcdkit ctl --host member update ${formatId(member.id)} --peer-urls=URL`,
   ];
 }
 

@@ -155,7 +155,7 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
   const notes: string[] = [];
   for (const { memberId, alarm } of report.alarms) {
     notes.push(
-      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; once its cause is gone, run: etcdkit ctl alarm disarm`,
+      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; to clear it after the start, follow: etcdkit doctor`,
     );
   }
   if (hasDowngrade)

@@ -43,7 +43,7 @@ const ONE_OF_THREE = {
 test('default-peer-url: notes the default URL and the command that changes it', async (t) => {
   assert.match(
     unwrapped(restoreText(await restore(t, {}), { isVerbose: false })),
-    /note .*localhost:2380.*etcdkit ctl member update 8e9e05c52164694d --peer-urls/,
+    /note .*localhost:2380.*etcdkit ctl --host member update 8e9e05c52164694d --peer-urls/,
   );
   assert.deepEqual((await restore(t, {}, ALONE)).notes, []);
 });
