@@ -55,14 +55,14 @@ test('draws no conclusion from silent peers if etcd has another network', async 
 });
 
 for (const [title, names, removed, isCause] of [
-  ['that has left it for an unrelated cluster', 'dxy', [4n], false],
-  ['that it has never removed', 'dxy', [], true],
-  ['that forms a cluster with another former member', 'dey', [4n, 5n], true],
+  ['that has left it for an unrelated cluster', ['d', 'x', 'y'], [4n], false],
+  ['that it has never removed', ['d', 'x', 'y'], [], true],
+  ['that forms a cluster with another former member', ['d', 'e', 'y'], [4n, 5n], true],
 ] as const)
   test(`${isCause ? 'names' : 'only warns of'} a host in initial-cluster ${title}`, async (t) => {
     const urlOf = (name: string): string => `http://${name}:2380`;
-    const initial = [...'abcde'].map((name) => `${name}=${urlOf(name)}`).join();
-    const members = [...names].map((name, at) => ({
+    const initial = ['a', 'b', 'c', 'd', 'e'].map((name) => `${name}=${urlOf(name)}`).join();
+    const members = names.map((name, at) => ({
       ...MEMBERS[0]!,
       id: BigInt(20 + at),
       name,
