@@ -98,7 +98,7 @@ export const checkDoubledManifest: HostCheck = (facts) => {
       ? keep
       : [
           step(
-            'Keep the manifest with the current data, and move the others out of that directory. etcdkit verify shows the revision of each data directory. After a restore, that is the restored data, even if the old data has a longer WAL or a higher revision.',
+            'Keep the manifest with the current data, and move the others out of that directory. After a restore, that is the restored data, even if the old data has a longer WAL or a higher revision. etcdkit verify shows the revision of each data directory.',
           ),
         ],
     avoid: 'Do not keep copies of a manifest in its directory.',
