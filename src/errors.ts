@@ -133,7 +133,6 @@ export const CODES = {
   'bundle.bomb': ['archive', 'an archive exceeds the limit for unpacked size or number of entries'],
   'bundle.trailing': ['archive', 'data follows the end of an archive or compressed stream'],
   'bundle.compression': ['access', 'the compression or encryption of the file is not supported'],
-  'bundle.package': ['access', 'a required optional package is not installed'],
   'bundle.part': ['archive', 'a part of an archive is missing, or does not match the manifest'],
   'apply.rejected': ['wal', 'a request in the WAL was rejected and had no effect'],
   'apply.panic': ['wal', 'etcd panics on a request in the WAL, which therefore has no effect'],

@@ -1,21 +1,16 @@
 /** Writes databases with LevelDB itself, through the optional package classic-level. */
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClassicLevel } from 'classic-level';
+import type { Level, LevelPackage } from '../../src/server/backend/level-database.ts';
 
-let found: { ClassicLevel: typeof ClassicLevel } | undefined;
-try {
-  found = await import('classic-level');
-} catch {
-  found = undefined;
-}
+const found: LevelPackage | undefined = await import('classic-level' as string).catch(() => undefined);
 
 /** Test options that skip the test, with a reason, if the package is missing. */
 export const NEEDS_LEVELDB = {
   skip: found ? false : 'needs classic-level',
 };
 
-export type LevelWriter = ClassicLevel<Buffer, Buffer>;
+export type LevelWriter = Level<Buffer>;
 
 interface WriterOptions {
   compression?: boolean;
@@ -26,7 +21,7 @@ interface WriterOptions {
 
 /** Opens a database for writing, tuned to create many small files. */
 export async function openWriter(path: string, options: WriterOptions = {}): Promise<LevelWriter> {
-  const database = new found!.ClassicLevel<Buffer, Buffer>(path, {
+  const database = new found!.ClassicLevel<Buffer>(path, {
     keyEncoding: 'buffer',
     valueEncoding: 'buffer',
     compression: false,

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import test from 'node:test';
-import { ClassicLevel } from 'classic-level';
 import { realDisk } from '../../../src/bytes/disk/disk.ts';
 import { Pacer } from '../../../src/bytes/work/pacer.ts';
 import type { Finding } from '../../../src/errors.ts';
@@ -10,6 +9,7 @@ import { LevelBulkWriter } from '../../../src/format/level/bulk.ts';
 import { LevelDirectory } from '../../../src/format/level/directory.ts';
 import type { LevelRow } from '../../../src/format/level/rows.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
+import { NEEDS_LEVELDB, openWriter } from '../../support/level-writer.ts';
 import { scratch } from '../../support/scratch.ts';
 
 /** Incompressible bytes. */
@@ -47,26 +47,27 @@ async function assertHolds(path: string, count: number): Promise<void> {
   directory.close();
 }
 
-test('LevelDB reads every row, has nothing to compact, and can write to the directory', async (t) => {
-  const path = scratch(t);
-  const writer = await build(path, 10_000);
-  await writer.finishNew();
-  assert.ok(readdirSync(path).filter((name) => name.endsWith('.ldb')).length > 1);
-  await assertHolds(path, 10_000);
-  const level = new ClassicLevel<Uint8Array, Uint8Array>(path, {
-    keyEncoding: 'view',
-    valueEncoding: 'view',
-  });
-  await level.open({ createIfMissing: false });
-  for (const { key, value } of rows(10_000)) assert.ok(Buffer.from(value).equals(level.getSync(key)!));
-  const stats = level.getProperty('leveldb.stats');
-  assert.match(stats, /^ +[1-6] +\d+ +\d+ +0 +0 +0$/m, stats);
-  await level.put(Buffer.from('key/00000001'), Buffer.from('new'));
-  await level.close();
-  const again = LevelDirectory.open(path);
-  assert.equal(Buffer.from(again.get(Buffer.from('key/00000001'))!).toString(), 'new');
-  again.close();
-});
+test(
+  'LevelDB reads every row, has nothing to compact, and can write to the directory',
+  NEEDS_LEVELDB,
+  async (t) => {
+    const path = scratch(t);
+    const writer = await build(path, 10_000);
+    await writer.finishNew();
+    assert.ok(readdirSync(path).filter((name) => name.endsWith('.ldb')).length > 1);
+    await assertHolds(path, 10_000);
+    const level = await openWriter(path);
+    for (const { key, value } of rows(10_000))
+      assert.ok(Buffer.from(value).equals(level.getSync(Buffer.from(key))!));
+    const stats = level.getProperty('leveldb.stats');
+    assert.match(stats, /^ +[1-6] +\d+ +\d+ +0 +0 +0$/m, stats);
+    await level.put(Buffer.from('key/00000001'), Buffer.from('new'));
+    await level.close();
+    const again = LevelDirectory.open(path);
+    assert.equal(Buffer.from(again.get(Buffer.from('key/00000001'))!).toString(), 'new');
+    again.close();
+  },
+);
 
 test('writes an empty database if there are no rows', async (t) => {
   const path = scratch(t);
