@@ -1,6 +1,6 @@
 /** Rejects the files of a running member. */
 import { dirname, join, resolve } from 'node:path';
-import { isLockedByOther } from '../bytes/disk/lock.ts';
+import { isLockedByOther, isSegmentLocked } from '../bytes/disk/lock.ts';
 import { RefusedError, ToolError } from '../errors.ts';
 import { WAL_DIRECTORY } from '../format/datadir.ts';
 import { listSegments } from '../format/wal/reader.ts';
@@ -17,7 +17,7 @@ export function isInUse(database: string): boolean {
   if (memberDatabaseOf(memberDir) !== resolve(database)) return false;
   try {
     const last = listSegments(join(memberDir, WAL_DIRECTORY)).segments.at(-1);
-    return last !== undefined && isLockedByOther(last.path);
+    return last !== undefined && isSegmentLocked(last.path);
   } catch (error) {
     if (error instanceof ToolError) return false;
     throw error;

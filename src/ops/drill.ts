@@ -113,7 +113,8 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     'initial-cluster': initialCluster,
     'quota-backend-bytes': Math.max(QUOTA_BYTES_MIN, 2 * statSync(database).size),
   };
-  const program = etcd === undefined ? [...ownCommand(), 'serve'] : [etcd];
+  // No other process knows the temporary directory, so a host without locks can run a drill too.
+  const program = etcd === undefined ? [...ownCommand(), 'serve', '--no-lock'] : [etcd];
   const command = [...program, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
   const label = etcd ?? 'the bundled server';
   const starting = {

@@ -3,6 +3,7 @@
  * file. If the file is replaced meanwhile, that etcd continues with the old, unlinked file. A caller that replaces a
  * database must therefore check for writers again before it releases the old file's lock.
  */
+import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 
 /** Identity of a file, independent of its name. */
@@ -27,10 +28,28 @@ export function isSameFile(path: string, otherPath: string): boolean {
 }
 
 /**
- * Returns the pids of other processes that have the file open for writing. Misses processes that `/proc` hides, such as
- * those of other users or containers.
+ * Returns the pids of other processes that have the file open for writing. Misses processes that the system hides, such
+ * as those of other users or containers.
  */
-export const writersOf = (file: FileIdentity): number[] => holdersOf(file, isWritable);
+export function writersOf(file: FileIdentity): number[] {
+  return process.platform === 'darwin' ? writersByLsof(file) : holdersOf(file, isWritable);
+}
+
+/** Asks lsof(8), since macOS has no `/proc`. It lists all files, because this one may no longer have its name. */
+function writersByLsof({ dev, ino }: FileIdentity): number[] {
+  const { stdout } = spawnSync('lsof', ['-nPlw', '-F0faDi'], { encoding: 'utf8', maxBuffer: Infinity });
+  const writers = new Set<number>();
+  let pid = 0;
+  // The line of a process is followed by those of its files. Each field starts with a letter and ends with NUL.
+  for (const line of stdout?.split('\n') ?? []) {
+    if (line.startsWith('p')) pid = Number.parseInt(line.slice(1), 10);
+    const fields = line.split('\0');
+    const isFile = fields.includes(`i${ino}`) && fields.includes(`D0x${dev.toString(16)}`);
+    const canWrite = fields.includes('aw') || fields.includes('au');
+    if (isFile && canWrite && pid !== process.pid) writers.add(pid);
+  }
+  return [...writers];
+}
 
 /** Like {@link writersOf}, for the processes that hold a flock on the file. A child inherits the lock of its parent. */
 export const lockersOf = (file: FileIdentity): number[] =>

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../bytes/closing.ts';
-import { isLockedByOther, type Lock } from '../../bytes/disk/lock.ts';
+import { isLockedByOther, isSegmentLocked, type Lock } from '../../bytes/disk/lock.ts';
 import { identityOf } from '../../bytes/disk/open-file-holders.ts';
 import { commit, stagedList, type StagedFile } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
@@ -202,13 +202,14 @@ async function lockMember(
 ): Promise<Lock | undefined> {
   const { timeoutMs, noLock, isDryRun } = options;
   if (isDryRun) {
-    assertUnlocked(paths.database);
+    if (isLockedByOther(paths.database)) throw lockedError(paths.database);
     assertNoWriter(paths.database, identityOf(paths.database));
   }
   const lock = isDryRun ? undefined : await lockDatabase(paths.database, { timeoutMs, noLock }, context);
   try {
     if (existsSync(paths.walDir))
-      for (const { path } of listSegments(paths.walDir).segments) assertUnlocked(path);
+      for (const { path } of listSegments(paths.walDir).segments)
+        if (isSegmentLocked(path)) throw lockedError(path);
     return lock;
   } catch (error) {
     lock?.release();
@@ -216,9 +217,8 @@ async function lockMember(
   }
 }
 
-function assertUnlocked(path: string): void {
-  if (!isLockedByOther(path)) return;
-  throw new RefusedError('lock.held', `${path} is locked by another process: a running etcd?`, {
+function lockedError(path: string): RefusedError {
+  return new RefusedError('lock.held', `${path} is locked by another process: a running etcd?`, {
     where: { file: path },
     hint: 'stop that etcd first',
   });
