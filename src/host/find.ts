@@ -14,7 +14,7 @@ import { Root } from './root.ts';
 import { settingText } from './settings/launch.ts';
 
 export interface HostOptions {
-  /** Directory below which the files of the host lie. Defaults to `/`. */
+  /** Directory below which the files of the host lie. Defaults to `ETCDKIT_ROOT`, or `/`. */
   root?: string | undefined;
   /** Selects one of several installations, by its kind, its data directory or the path that defines it. */
   installation?: string | undefined;
@@ -72,7 +72,7 @@ export function listServices(root: Root): Host[] {
 }
 
 /** Returns the root. It is foreign if it is a copy of this machine, whose etcd runs. Throws `io.not-a-directory`. */
-export function openRoot(path: string | undefined): Root {
+export function openRoot(path = process.env['ETCDKIT_ROOT'] || undefined): Root {
   const root = new Root(path);
   try {
     const isCopy = root.path !== '/' && !root.isForeign && listServices(root).some(runsOutsideRoot);

@@ -51,7 +51,7 @@ export function nearestExisting(path: string): string {
 /** Returns whether `path` leads to a regular file. Returns false if it cannot be examined. */
 export function isFile(path: string): boolean {
   try {
-    return statSync(path).isFile();
+    return statSync(path, { throwIfNoEntry: false })?.isFile() ?? false;
   } catch {
     return false;
   }
@@ -76,7 +76,7 @@ export function pathExists(path: string): boolean {
 /** Returns whether `path` is a directory. Returns false on error; opening the path reports that error later. */
 export function isDirectory(path: string): boolean {
   try {
-    return statSync(path).isDirectory();
+    return statSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;
   } catch {
     return false;
   }
