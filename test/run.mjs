@@ -1,4 +1,4 @@
-// Builds the checkout, then runs one tier of tests: `node test/run.mjs fast|gate|full [AREA…] [--minutes N]`.
+// Builds the checkout, then runs one tier of tests: `node test/run.mjs fast|gate|full|search [AREA…]`.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { runtimeOf, RUNTIMES } from '../packaging/runtime.mjs';

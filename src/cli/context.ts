@@ -2,13 +2,19 @@
  * Creates the context of an operation: a pino logger on stderr, a progress line if stderr is a terminal, and an abort
  * signal. The first Ctrl-C aborts the signal; the second exits immediately.
  */
-import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import { escapeControls } from '../bytes/text/go-text.ts';
 import { type Context, type Log, plainContext } from '../input/context.ts';
 import type { CommandCall } from './command.ts';
 import { endNow, EXIT_CODES } from './exit.ts';
-import { onBeforeText, writeData, writeError, writeNotice, writeProgress } from './output.ts';
+import {
+  isTerminalOutput,
+  onBeforeText,
+  writeData,
+  writeError,
+  writeNotice,
+  writeProgress,
+} from './output.ts';
 import { encodeJson } from './print/json.ts';
 import type { ReportValue } from './print/report.ts';
 import { Progress } from './progress.ts';
@@ -91,7 +97,7 @@ function stopSignal(): AbortSignal {
 }
 
 function progressOnTerminal(): Pick<Context, 'progress' | 'expectPhases'> {
-  if (!isatty(STDERR)) return {};
+  if (!isTerminalOutput(STDERR)) return {};
   const progress = new Progress({
     write: writeProgress,
     now: () => performance.now(),

@@ -1,10 +1,9 @@
 /** Applies the names of a command's outputs before the command runs. */
 import { fstatSync, statSync } from 'node:fs';
-import { isatty } from 'node:tty';
 import { isFile } from '../bytes/disk/directory.ts';
 import { UsageError } from '../errors.ts';
 import { assertOutputName, formOf, type OutputKind } from '../ops/output-name.ts';
-import { withStdoutReserved } from './output.ts';
+import { isTerminalOutput, withStdoutReserved } from './output.ts';
 
 const STDOUT = 1;
 const STDERR = 2;
@@ -28,7 +27,7 @@ export function withOutputs<T>(
   for (const { name, kind, label } of outputs) assertOutputName(name, kind, label);
   const piped = outputs.find(({ name }) => formOf(name) === 'stdout');
   if (!piped) return run();
-  if (isatty(STDOUT)) {
+  if (isTerminalOutput(STDOUT)) {
     throw new UsageError('usage.arguments', `${piped.label} cannot write to a terminal`, {
       hint: 'send stdout to a file or a program, or give a path',
     });

@@ -49,6 +49,8 @@ export async function run(invocation: Invocation): Promise<number> {
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
     return codeOf(exitStatusOf(error), style, { command: line?.command, error });
+  } finally {
+    setInputFlags('');
   }
 }
 

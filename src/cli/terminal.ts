@@ -1,6 +1,6 @@
 /** Detects the width and colour support of stdout. Pipes and files have neither. */
-import { isatty } from 'node:tty';
 import { styleText } from 'node:util';
+import { isTerminalOutput } from './output.ts';
 
 const STDOUT = 1;
 
@@ -15,7 +15,7 @@ export interface Terminal {
 
 /** Describes stdout. Colours require a terminal and are disabled by `NO_COLOR` (no-color.org). */
 export function terminalOf(environment: Readonly<Record<string, string | undefined>>): Terminal {
-  const isTerminal = isatty(STDOUT);
+  const isTerminal = isTerminalOutput(STDOUT);
   const isPlain = !isTerminal || (environment['NO_COLOR'] ?? '') !== '' || environment['TERM'] === 'dumb';
   return {
     width: isTerminal ? process.stdout.columns || 80 : undefined,

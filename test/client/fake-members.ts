@@ -12,7 +12,7 @@ import { startRpcServer } from '../../src/server/transport/http2-server.ts';
 import { NEVER_MS } from '../support/fake-time.ts';
 
 /** An endpoint that refuses connections. */
-export const DOWN = 'http://127.0.0.1:1';
+export const DOWN = 'http://127.0.0.1:0';
 export const EMPTY = new Uint8Array();
 export const NO_LEADER = new RpcError(STATUS.unavailable, 'etcdserver: no leader');
 const PROBE = Buffer.from(API.Range.request.encode(PROBE_READ));

@@ -38,7 +38,7 @@ test('verifies and restores a sound backup, and defragments the result', async (
   });
   const database = join(target, 'member', 'snap', 'db');
   const { ino } = statSync(database);
-  run(0, 'defrag', '--data-dir', target);
+  run(0, 'defrag', '--no-lock', '--data-dir', target);
   assert.notEqual(statSync(database).ino, ino);
   assert.match(run(0, 'verify', target), /GOOD/);
   assert.equal(hashOf(target), HASH);

@@ -1,4 +1,4 @@
-/** The operations that write to disk, by command. `cases.test.ts` fails if a command that writes is missing. */
+/** The operations that write to disk, by command. `cases.gate.test.ts` fails if a command that writes is missing. */
 import { readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';

@@ -1,11 +1,9 @@
 /** Starts victim processes and monitors them. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { BIN, ROOT } from '../cli/program.ts';
+import { BIN } from '../cli/program.ts';
 import type { Job } from './victim.ts';
 
 /** `victim.ts`, as `build.mjs` bundles it. */
@@ -53,17 +51,16 @@ export function startVictim(job: Job): Victim {
   return { child, hasBegun, ending };
 }
 
-/** Starts the program, from the JavaScript bundle if it exists. */
+/** Starts the program. */
 export function startProgram(
   args: readonly string[],
   environment: Record<string, string> = {},
 ): { child: ChildProcess; ending: Promise<Omit<ExitStatus, 'trace'> & { tookMs: number }> } {
-  const program = existsSync(join(ROOT, 'dist/bundle/main.js')) ? BIN : join(ROOT, 'dist/src/cli/main.js');
   const { ETCDKIT_COMPAT: _, ...inherited } = process.env;
   const env = { ...inherited, ...environment };
   const began = performance.now();
   // Uses a separate process group as a terminal does, so that Ctrl-C reaches every process in it.
-  const child = spawn(process.execPath, [program, ...args], {
+  const child = spawn(process.execPath, [BIN, ...args], {
     stdio: ['ignore', 'ignore', 'pipe'],
     env,
     detached: true,

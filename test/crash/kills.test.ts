@@ -14,7 +14,7 @@ const leftovers = new Tally('what they left beside', ['times']);
 
 /**
  * Selects the operations to kill at. Before the first rename or link nothing is visible, and "go dead" in
- * `faults.test.ts` covers each step, so the first and last operation of each kind suffice. All later ones are used.
+ * `faults.gate.test.ts` covers each step, so the first and last operation of each kind suffice. All later ones are used.
  */
 function sampled(calls: readonly DiskCall[]): DiskCall[] {
   const isVisible = ({ operation }: DiskCall): boolean => operation === 'rename' || operation === 'link';

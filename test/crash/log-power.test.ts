@@ -13,7 +13,7 @@ import { type DiskCall, hastyDisk, recordingDisk } from '../support/faulty-disk.
 import { type Random, randomFor } from '../support/mutate.ts';
 import { beginAll, openAt, takeSnapshot } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
-import { fullOnly, isFull, SEED } from '../support/tier.ts';
+import { fullOnly, SEED } from '../support/tier.ts';
 import { describeCall, failureText, stateAfterCut } from './power-cut.ts';
 import { judgeWalImage } from './sector-cut.ts';
 import { Tally } from './tally.ts';
@@ -21,7 +21,7 @@ import { plantTree, type Tree } from './tree.ts';
 
 const ROUNDS = 24;
 /** Runs continue until this many images are checked. One run has about 700. */
-const IMAGES_MIN = isFull ? 2000 : 500;
+const IMAGES_MIN = 1000;
 /** Number of images per operation. */
 const CUTS = 2;
 const NO_TREE: Tree = new Map();

@@ -2,34 +2,29 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { adviceText } from '../../src/check/advice.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CODES } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import { type CommandResult, runCommand } from '../support/command.ts';
 import { randomFor } from '../support/mutate.ts';
-import { ProgramRuns } from '../support/program-runs.ts';
 import { scratch } from '../support/scratch.ts';
 import { rounds, SEED } from '../support/tier.ts';
 import { type Damaged, damagedByHand, damagedBySeed, originals } from './damaged-members.ts';
 
-const DIRECTORY_COUNT = rounds(200);
+const DIRECTORY_COUNT = rounds(80);
 const folder = scratch({ after });
 const RESCUED = join(folder, 'rescued.db');
-let runs: ProgramRuns;
-before(async () => {
-  runs = await ProgramRuns.start(join(folder, 'runs'));
-});
-after(() => runs.stop());
 
-const run = (...argv: string[]): ReturnType<ProgramRuns['run']> => runs.run(argv, { directory: folder });
+const run = (...argv: string[]): Promise<CommandResult> => runCommand(argv, { directory: folder });
 
 async function keysOf(path: string): Promise<{ revision: number; kvs: unknown }> {
   const { exitCode, stdout, stderr } = await run('kv', 'get', path, '', '--prefix', '-w', 'json');
   assert.equal(exitCode, 0, stderr);
-  const { header, kvs } = JSON.parse(stdout.toString()) as { header: { revision: number }; kvs: unknown };
+  const { header, kvs } = JSON.parse(stdout) as { header: { revision: number }; kvs: unknown };
   return { revision: header.revision, kvs };
 }
 

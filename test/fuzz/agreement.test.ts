@@ -11,7 +11,7 @@ import { RecordView } from '../../src/store/mvcc/record.ts';
 import { assertLog } from '../check/directories.ts';
 import { damage, flipBit, type Random, randomFor, type Run } from '../support/mutate.ts';
 import { contentOf, SimulatedMember, UNSYNCED_DISK } from '../support/simulated-member.ts';
-import { isFull, rounds, SEED } from '../support/tier.ts';
+import { rounds, SEED } from '../support/tier.ts';
 import { compact, runWorkload, WORKLOADS } from '../support/workloads.ts';
 
 const PAGE_SIZE = 4096;
@@ -19,7 +19,7 @@ const PAGE_SIZE = 4096;
 const HEALTHY_COUNT = rounds(30);
 const MIXED_COUNT = rounds(50);
 /** The histories of the bit flips. The gate has one each without compaction, with it, and with a purged WAL. */
-const FLIP_ROUNDS = isFull ? [...Array(12).keys()] : [0, 5, 10];
+const FLIP_ROUNDS = [...Array(12).keys()];
 
 test(`raises no finding for ${10 * HEALTHY_COUNT} healthy directories (seed ${SEED})`, async (t) => {
   for (let round = 0; round < HEALTHY_COUNT; round++) {

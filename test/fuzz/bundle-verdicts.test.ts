@@ -32,8 +32,8 @@ import { rounds, SEED } from '../support/tier.ts';
 import { directoryBases } from './directories.ts';
 import { Histogram } from './histogram.ts';
 
-const ROUNDS = rounds(1000);
-const DIRECTORY_ROUNDS = rounds(150);
+const ROUNDS = rounds(300);
+const DIRECTORY_ROUNDS = rounds(40);
 const SECTOR_SIZE = 512;
 const LAYERS: ReadonlyArray<readonly Layer[] | undefined> = [undefined, ['file', 'pages', 'log']];
 const isGood = ({ verdict }: VerifyReport): boolean => verdict === 'GOOD' || verdict === 'GOOD with notes';

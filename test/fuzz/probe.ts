@@ -12,7 +12,7 @@ import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
-import { isFull } from '../support/tier.ts';
+import { cpuMs, isFull } from '../support/tier.ts';
 import type { Watchdog } from './watchdog.ts';
 
 /** CPU time limit for one call on a small damaged file. Only `test:full` checks it. */
@@ -29,7 +29,7 @@ export async function endOf<T>(
   run: () => Promise<T>,
   limitMs = STEP_LIMIT_MS,
 ): Promise<End<T>> {
-  const before = process.cpuUsage();
+  const before = cpuMs();
   let end: End<T>;
   try {
     end = { value: await run() };
@@ -38,8 +38,7 @@ export async function endOf<T>(
     assertReadable(error.message);
     end = { error };
   }
-  const { user, system } = process.cpuUsage(before);
-  const tookMs = (user + system) / 1000;
+  const tookMs = cpuMs() - before;
   if (isFull) assert.ok(tookMs < limitMs, `${what} took ${tookMs.toFixed(0)} ms`);
   return end;
 }

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { editCommands, type SettingChanges } from '../../src/host/edit.ts';
 import { findHost } from '../../src/host/find.ts';
 import { hostTree, podManifest } from '../support/host-trees.ts';
+import { needsLinux } from '../support/needs.ts';
 
 const OLD = 'a=https://[::1]:2380';
 const NEW = `${OLD},b=https://10.0.0.2:2380`;
@@ -49,27 +50,23 @@ const TREES: Record<string, Record<string, string>> = {
 };
 
 for (const [title, files] of Object.entries(TREES))
-  test(
-    `changes, adds and removes settings in ${title}`,
-    { skip: process.platform !== 'linux' && 'needs Linux' },
-    (t) => {
-      const root = hostTree(t, files);
-      const host = findHost({ root });
-      const { stop, start } = host.service!;
-      execFileSync('bash', [
-        '-ec',
-        ['systemctl() { :; }', ...stop, ...editCommands(host, CHANGES)!, ...start].join('\n'),
-      ]);
-      const { values, errors } = findHost({ root }).settings;
-      assert.deepEqual(errors, []);
-      assert.deepEqual(Object.fromEntries([...values].map(([name, { text }]) => [name, text])), {
-        name: 'a',
-        'initial-cluster': NEW,
-        'initial-cluster-token': 't',
-        'initial-cluster-state': 'existing',
-      });
-    },
-  );
+  test(`changes, adds and removes settings in ${title}`, needsLinux('bash', 'sed'), (t) => {
+    const root = hostTree(t, files);
+    const host = findHost({ root });
+    const { stop, start } = host.service!;
+    execFileSync('bash', [
+      '-ec',
+      ['systemctl() { :; }', ...stop, ...editCommands(host, CHANGES)!, ...start].join('\n'),
+    ]);
+    const { values, errors } = findHost({ root }).settings;
+    assert.deepEqual(errors, []);
+    assert.deepEqual(Object.fromEntries([...values].map(([name, { text }]) => [name, text])), {
+      name: 'a',
+      'initial-cluster': NEW,
+      'initial-cluster-token': 't',
+      'initial-cluster-state': 'existing',
+    });
+  });
 
 test('has no commands for a value that the file does not hold literally', (t) => {
   const root = hostTree(

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { formatSegmentName } from '../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
-import { ProgramRuns } from '../support/program-runs.ts';
+import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { UNSYNCED_DISK } from '../support/simulated-member.ts';
 
@@ -20,10 +20,8 @@ test('wal ls lists 200,000 segments', async (t) => {
     writer.state({ term: 2, vote: 1n, commit: index }).close();
     crc = writer.crc;
   }
-  const runs = await ProgramRuns.start(join(scratch(t), 'runs'));
-  t.after(() => runs.stop());
-  const { exitCode, stdout, stderr } = await runs.run(['wal', 'ls', walDir]);
+  const { exitCode, stdout, stderr } = await runCommand(['wal', 'ls', walDir]);
   assert.deepEqual([exitCode, stderr], [0, '']);
-  assert.match(stdout.toString('utf8', 0, 300), /last raft snapshot at 199999/);
-  assert.equal(stdout.toString().split('.wal ').length - 1, SEGMENT_COUNT);
+  assert.match(stdout.slice(0, 300), /last raft snapshot at 199999/);
+  assert.equal(stdout.split('.wal ').length - 1, SEGMENT_COUNT);
 });

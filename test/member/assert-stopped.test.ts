@@ -4,9 +4,10 @@ import { test } from 'node:test';
 import { lockExclusive } from '../../src/bytes/disk/lock.ts';
 import { isInUse } from '../../src/member/assert-stopped.ts';
 import { writeFiles } from '../support/layouts.ts';
+import { needsLinux } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 
-test('takes a member for running if only its last WAL segment is locked', async (t) => {
+test('takes a member for running if only its last WAL segment is locked', needsLinux('flock'), async (t) => {
   const segment = 'wal/0000000000000000-0000000000000000.wal';
   const empty = Buffer.alloc(0);
   const member = writeFiles(scratch(t), { 'snap/db': empty, 'snap/copy': empty, [segment]: empty });

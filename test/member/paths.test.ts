@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { databaseOf } from '../../src/member/locate.ts';
 import { recognise, recogniseWal } from '../../src/member/paths.ts';
 import { asNobody } from '../support/as-nobody.ts';
+import { needs } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 
 type Tree = Record<string, number>;
@@ -88,7 +89,7 @@ test('rejects a directory that etcd did not create', (t) => {
   assert.throws(() => recognise(root), { code: 'kind.unknown', hint: /member\// });
 });
 
-test('rejects a pipe', (t) => {
+test('rejects a pipe', needs('mkfifo'), (t) => {
   const path = join(scratch(t), 'pipe');
   execFileSync('mkfifo', [path]);
   assert.throws(() => recognise(path), { code: 'io.not-a-file' });

@@ -1,4 +1,4 @@
-/** Diagnoses the disks of other machines, for which only the files count. `oracle/doctor` has the running clusters. */
+/** Diagnoses the disks of other machines, for which only the files count. `test/doctor` has the running clusters. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

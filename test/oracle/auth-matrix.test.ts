@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { scratch } from '../support/scratch.ts';
-import { fullOnly, isFull } from '../support/tier.ts';
 import { assertSameLines, authLines, CHEAP_LOGINS, firstDifference, isDenial } from './auth-lines.ts';
 import { AUTH_MUTANTS } from './auth-mutants.ts';
 import { runTool, startEtcd, succeeded } from './etcd.ts';
@@ -58,7 +57,7 @@ for (const [kind, flagsIn] of Object.entries(KINDS)) {
     const folder = scratch(t);
     const args = [CHEAP_LOGINS, ...flagsIn(folder)];
     const { real, subject } = await startBoth(t, folder, { args });
-    const rows = { args: kind === 'simple' || isFull ? [] : SOME };
+    const rows = { args: kind === 'simple' ? [] : SOME };
     const [theirs, ours] = await Promise.all([
       authLines('cells', real, rows),
       authLines('cells', subject, rows),
@@ -109,7 +108,7 @@ async function recordedLines(
   return lines;
 }
 
-test('detects each mutant of our access control', { skip: skip || fullOnly || ownServerSkip }, async (t) => {
+test('detects each mutant of our access control', { skip: skip || ownServerSkip }, async (t) => {
   const folder = scratch(t);
   const recorded = new Map<string, string[]>();
   const unnoticed: string[] = [];

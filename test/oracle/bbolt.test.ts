@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { BUCKETS } from '../../src/store/schema/buckets.ts';
+import { runCommand } from '../support/command.ts';
 import { corruptions, isFinding, withoutPanic } from '../support/corruptions.ts';
 import { fixture, memberDir, unpacked, VERSIONS } from '../support/fixtures.ts';
-import { ProgramRuns } from '../support/program-runs.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
 import { bbolt, runTool, skipReason } from './etcd.ts';
@@ -62,19 +62,12 @@ const wordsOf = (command: string, file: string): string[] =>
   command.split(' ').map((word) => (word === 'FILE' ? file : word));
 
 describe('bbolt', { skip }, () => {
-  const directory = scratch({ after });
-  let program: ProgramRuns;
-  before(async () => {
-    program = await ProgramRuns.start(join(directory, 'out'));
-  });
-  after(() => program?.stop());
-
   async function compare(commands: readonly string[][]): Promise<void> {
     for (const words of commands) {
       const theirs = await bbolt(words);
-      const ours = await program.run(['db', ...words, ...(words[0] === 'check' ? ['--compat=3.6'] : [])]);
+      const ours = await runCommand(['db', ...words, ...(words[0] === 'check' ? ['--compat=3.6'] : [])]);
       const what = words.join(' ');
-      assert.equal(ours.stdout.toString(), theirs.stdout, what);
+      assert.equal(ours.stdout, theirs.stdout, what);
       // bbolt uses one exit code for all errors.
       assert.equal(ours.exitCode === 0, theirs.code === 0, `${what}: ${ours.stderr}`);
     }
@@ -96,15 +89,15 @@ describe('bbolt', { skip }, () => {
       writeFileSync(path, bytes);
       const theirs = await bbolt(['check', path]);
       const expected = theirs.stdout.split('\n').filter(isFinding).map(withoutPanic);
-      const { stdout, exitCode } = await program.run(['db', 'check', path, '--compat=3.6']);
-      const found = stdout.toString().split('\n');
+      const { stdout, exitCode } = await runCommand(['db', 'check', path, '--compat=3.6']);
+      const found = stdout.split('\n');
       assert.deepEqual(
         found.filter((line) => expected.includes(line)),
         expected,
         name,
       );
       assert.notEqual(exitCode, 0, name);
-      assert.equal((await program.run(['db', 'check', path])).exitCode, 3, name);
+      assert.equal((await runCommand(['db', 'check', path])).exitCode, 3, name);
     }
   });
 
@@ -120,8 +113,8 @@ describe('bbolt', { skip }, () => {
           copyFileSync(file, copy);
           const theirs = await runTool('tools', 'etcd-dump-db', [command, copy, ...words]);
           copyFileSync(file, copy);
-          const ours = await program.run(['db', command, copy, ...words]);
-          assert.equal(ours.stdout.toString(), theirs.stdout, [command, ...words].join(' '));
+          const ours = await runCommand(['db', command, copy, ...words]);
+          assert.equal(ours.stdout, theirs.stdout, [command, ...words].join(' '));
         };
         await compareRows('hash');
         for (const bucket of BUCKETS) {

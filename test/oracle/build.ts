@@ -61,6 +61,7 @@ function buildFromModules(version: Build): void {
     '-trimpath',
     '-buildvcs=false',
     '-mod=readonly',
+    '-gcflags=all=-dwarf=false',
     '-ldflags=-s -w',
     '-o',
     target,

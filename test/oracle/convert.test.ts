@@ -5,17 +5,16 @@ import { test } from 'node:test';
 import { plainContext } from '../../src/input/context.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { scratch } from '../support/scratch.ts';
-import { fullOnly } from '../support/tier.ts';
 import { makeBenchDatabase } from './bench-database.ts';
 import { freeMemberPorts, hashKv, skipReason } from './etcd.ts';
 import { restoreSingle, serve } from './healthy.ts';
 
-const skip = skipReason('3.6') || fullOnly;
+const skip = skipReason('3.6');
 
-test('round-trips 900 MB of Kubernetes data', { skip }, async (t) => {
+test('round-trips 100 MB of Kubernetes data', { skip }, async (t) => {
   const folder = scratch(t);
   const [path, level, back] = ['backup.db', 'level', 'back.db'].map((name) => join(folder, name));
-  await makeBenchDatabase(path!);
+  await makeBenchDatabase(path!, { sizeBytes: 100e6 });
   const there = await convert({ path: path!, output: level!, to: 'level' }, plainContext());
   const here = await convert({ path: level!, output: back!, to: 'bolt' }, plainContext());
   assert.deepEqual([here.hash, here.hashKv, here.recordCount], [there.hash, there.hashKv, there.recordCount]);

@@ -52,7 +52,7 @@ const LEASES: (GridRow | string)[] = [
   ...['', ' x', ' 1 2', ' 9223372036854775808', ' 9000000001'].map((rest) => `lease grant${rest}`),
   ...['revoke', 'timetolive', 'keep-alive'].flatMap((verb) => [`lease ${verb}`, `lease ${verb} 0x1`]),
   'lease revoke 8000000000000000',
-  'lease list --endpoints 127.0.0.1:1 --user a:b --dial-timeout 50ms',
+  'lease list --endpoints 127.0.0.1:0 --user a:b --dial-timeout 50ms',
 ];
 
 const MEMBERS: (GridRow | string)[] = [
@@ -99,7 +99,7 @@ const MAINTENANCE: (GridRow | string)[] = [
     'move-leader 1',
     'snapshot save {folder}/none',
   ].map((args): GridRow => ({
-    args: `${args} --endpoints 127.0.0.1:1 --command-timeout 50ms`,
+    args: `${args} --endpoints 127.0.0.1:0 --command-timeout 50ms`,
     isCodeOnly: /^(move|snap)/.test(args),
   })),
   { args: 'defrag', mask: [TOOK] },

@@ -10,10 +10,9 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext, TestOptions } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { ProgramRuns } from '../support/program-runs.ts';
-import { projectRoot } from '../support/project.ts';
+import { BIN } from '../cli/program.ts';
+import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
-import { isFull } from '../support/tier.ts';
 import { program, skipReason } from './cache.ts';
 import { type EtcdServer, QUICK, startEtcd, type StartOptions } from './server.ts';
 import { endAfter, startSubject } from './subject.ts';
@@ -54,7 +53,7 @@ export interface Grid {
   serverArgs?: readonly string[];
   /** Writes files to `{folder}`, and returns further options of the server. */
   prepare?(folder: string): Promise<Pick<StartOptions, 'args' | 'secure'>>;
-  /** Whether the grid runs against every server even outside of `test:full`. The others then run against 3.6. */
+  /** Whether the grid runs against every server. The others run against etcd 3.6. */
   isSample?: boolean;
 }
 
@@ -71,11 +70,11 @@ type GridTest = [title: string, options: TestOptions, run: (t: TestContext) => P
 
 /** Yields one test for each server. The test file defines them, because the runner attributes a test to its caller. */
 export function* gridTests(name: string, grid: Grid): Generator<GridTest> {
-  for (const target of grid.isSample || isFull ? TARGETS : TARGETS.slice(0, 1)) {
+  for (const target of grid.isSample ? TARGETS : TARGETS.slice(0, 1)) {
     const skip = skipReason('3.6') || (target !== 'etcdkit serve' && skipReason(target));
     yield [
       `ctl matches etcdctl against ${target}: ${name}`,
-      { skip, timeout: 300_000 },
+      { skip },
       async (t) => {
         const rows = grid.rows
           .map((row): GridRow => (typeof row === 'string' ? { args: row } : row))
@@ -83,7 +82,7 @@ export function* gridTests(name: string, grid: Grid): Generator<GridTest> {
         const folder = scratch(t);
         const { file, args: leading } = program('3.6', 'etcdctl');
         const real: Run = (args, env, row) => runProcess(file, [...leading, ...args], env, row);
-        const sides = [real, await startOurs(t, folder)].map(async (run, side) => {
+        const sides = [real, runOurs].map(async (run, side) => {
           const own = join(folder, `side-${side}`);
           mkdirSync(own);
           const prepared = await grid.prepare?.(own);
@@ -127,20 +126,13 @@ async function untilVersioned(server: EtcdServer, target: Target): Promise<void>
   while (!(await succeeded(status())).stdout.includes(`"storageVersion":"${target}`)) await delay(100);
 }
 
-async function startOurs(t: TestContext, folder: string): Promise<Run> {
-  const runs = await ProgramRuns.start(join(folder, 'runs'));
-  t.after(() => runs.stop());
-  return async (args, env, row) => {
-    if (row.until)
-      return runProcess(process.execPath, [join(projectRoot(), 'bin/etcdkit.js'), 'ctl', ...args], env, row);
-    const variables = { PATH: process.env['PATH'] ?? '', ...env };
-    const { exitCode, stdout, stderr } = await runs.run(['ctl', ...args], {
-      variables,
-      input: row.input,
-    });
-    return { code: exitCode, stdout: stdout.toString('latin1'), stderr };
-  };
-}
+const runOurs: Run = async (args, environment, row) => {
+  // These rows end by a signal, or start a program that inherits the output.
+  if (row.until || args.includes('lock') || args.includes('watch'))
+    return runProcess(process.execPath, [BIN, 'ctl', ...args], environment, row);
+  const { exitCode, raw, stderr } = await runCommand(['ctl', ...args], { environment, input: row.input });
+  return { code: exitCode, stdout: raw.stdout.toString('latin1'), stderr };
+};
 
 async function runProcess(
   file: string,

@@ -202,11 +202,11 @@ testGrid('watch', {
 testGrid('global flags and variables', {
   rows: [
     'put a 1',
-    ...['--endpoints {endpoint} get a', 'get a --endpoints=127.0.0.1:1,{endpoint}', 'get a --endpoints='],
+    ...['--endpoints {endpoint} get a', 'get a --endpoints=127.0.0.1:0,{endpoint}', 'get a --endpoints='],
     ...['-wjson ge a', 'get a -w=fields --hex=false', 'get a --debug', 'get a --user root:secret'],
     'get a --dial-timeout 1s --command-timeout 1m --keepalive-time 0 --keepalive-timeout 1s',
-    'get a --endpoints 127.0.0.1:1 --command-timeout 100ms',
-    'get a --endpoints 127.0.0.1:1 --dial-timeout 100ms --user a:b',
+    'get a --endpoints 127.0.0.1:0 --command-timeout 100ms',
+    'get a --endpoints 127.0.0.1:0 --dial-timeout 100ms --user a:b',
     'get a --endpoints {endpoint} --insecure-transport=false --command-timeout 100ms',
     ...['get a --command-timeout 0', 'get a --cert=', 'get a --key=', 'get a --cacert='],
     ...['get a --cacert {folder}/missing', 'get a --max-recv-bytes 10'].map((args) => ({

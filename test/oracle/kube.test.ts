@@ -6,12 +6,10 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memory } from '../bench/server-process.ts';
 import { scratch } from '../support/scratch.ts';
-import { MINUTES } from '../support/tier.ts';
 import { endpointStatus, runTool, succeeded } from './etcd.ts';
 import { endAfter, isOurs, startSubject, subjectSkip as skip } from './subject.ts';
 
-/** Slow growth shows only in a long run, so the workload takes a sixth of `--minutes`, up to 500 s. */
-const COMPACT_SECONDS = Math.min(Math.max(5, Math.round(2 * MINUTES)), 100);
+const COMPACT_SECONDS = 5;
 const SECONDS = 5 * COMPACT_SECONDS;
 /** Fraction of the run after which the state has its full size and the first compactions are done. */
 const SETTLED_SHARE = 0.5;

@@ -162,7 +162,7 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
       // A kill can also come between a transaction and the end of its lines in the record.
       truncateSync(record, statSync(record).size - 200);
       const resumed = runProgram(manyArguments(record), {
-        ETCDCTL_ENDPOINTS: `127.0.0.1:1,${server.endpoint},127.0.0.1:2`,
+        ETCDCTL_ENDPOINTS: `127.0.0.1:0,${server.endpoint},localhost:0`,
       });
       assert.equal(resumed.exitCode, 0, resumed.stderr);
       assert.match(resumed.stdout, new RegExp(`equal in the cluster\nwrote ${200 - count} keys`));

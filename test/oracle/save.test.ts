@@ -131,7 +131,7 @@ const CHANGES: readonly (readonly string[])[] = [
   [AS_ROOT, 'user', 'grant-role', 'ann', 'writer'],
   [AS_ROOT, 'role', 'delete', 'late'],
   [AS_ROOT, 'user', 'delete', 'certificate-only'],
-  [AS_ROOT, 'member', 'add', 'learner', '--learner', '--peer-urls=http://127.0.0.1:1'],
+  [AS_ROOT, 'member', 'add', 'learner', '--learner', '--peer-urls=http://127.0.0.1:0'],
 ];
 
 /** Runs a mixed workload that stays mostly in the WAL. Returns the error of each rejected request. */

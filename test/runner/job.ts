@@ -2,6 +2,7 @@
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { FULL_ONLY_REASON } from '../support/tier.ts';
 import { runProcess } from './process.ts';
 import { EVENT_MARK, type RunnerEvent, type TestResult } from './reporter.ts';
 import { isSkipAllowed } from './skips.ts';
@@ -16,10 +17,12 @@ export interface Job {
   /** Absolute paths of the compiled test files that share the process. */
   files?: readonly string[];
   env?: Readonly<Record<string, string>>;
-  /** Names of the jobs that must pass first. They stand earlier in the queue. */
+  /** Names of the jobs that must pass first. */
   needs?: readonly string[];
   /** True for tests beside real etcd, whose elections and timeouts depend on the machine's load. */
   canRetry?: boolean;
+  /** True if the files with a skipped test run again after the queue, as the user and with the programs of this run. */
+  defersSkips?: boolean;
 }
 
 export interface JobSettings {
@@ -29,12 +32,16 @@ export interface JobSettings {
   silenceMsMax: number;
   signal: AbortSignal;
   print: (text: string) => void;
+  /** Receives the line with the result of each test. */
+  onEvent?: ((line: string) => void) | undefined;
 }
 
 export interface JobResult {
   passedCount: number;
   /** The reason of each allowed skip. */
   skips: string[];
+  /** The compiled file of each skip, if the job defers them. */
+  deferredFiles: string[];
   /** One line for each failure. The job passed if there is none. */
   failures: string[];
   cpuSeconds: number;
@@ -52,7 +59,7 @@ export async function runJob(job: Job, settings: JobSettings): Promise<JobResult
   chmodSync(folder, 0o755);
   chmodSync(env.TMPDIR, 0o1777);
 
-  const results = new Results(job, env, settings.print);
+  const results = new Results(job, env, settings);
   const command = [...job.command, ...testArguments(job, folder)];
   const onLine = (line: string): void => results.addLine(line);
   const { failure, cpuSeconds } = await runProcess(command, { ...settings, env, onLine });
@@ -63,7 +70,7 @@ export async function runJob(job: Job, settings: JobSettings): Promise<JobResult
 function testArguments({ files }: Job, folder: string): string[] {
   if (!files) return [];
   const entry = join(folder, 'entry.mjs');
-  writeFileSync(entry, files.map((file) => `import '${pathToFileURL(file).href}';\n`).join(''));
+  writeFileSync(entry, files.map((file) => `import "${pathToFileURL(file).href}";\n`).join(''));
   return [`--test-reporter=${REPORTER}`, entry];
 }
 
@@ -71,17 +78,22 @@ function testArguments({ files }: Job, folder: string): string[] {
 class Results {
   readonly #job: Job;
   readonly #env: NodeJS.ProcessEnv;
-  readonly #print: (text: string) => void;
-  readonly #result: Omit<JobResult, 'cpuSeconds'> = { passedCount: 0, skips: [], failures: [] };
+  readonly #settings: JobSettings;
+  readonly #result: Omit<JobResult, 'cpuSeconds'> = {
+    passedCount: 0,
+    skips: [],
+    deferredFiles: [],
+    failures: [],
+  };
   readonly #filesWithoutTest: Set<string | undefined>;
   readonly #output: string[] = [];
   #lastTest: string | undefined;
   #isFinished = false;
 
-  constructor(job: Job, env: NodeJS.ProcessEnv, print: (text: string) => void) {
+  constructor(job: Job, env: NodeJS.ProcessEnv, settings: JobSettings) {
     this.#job = job;
     this.#env = env;
-    this.#print = print;
+    this.#settings = settings;
     this.#filesWithoutTest = new Set(job.files);
   }
 
@@ -92,6 +104,7 @@ class Results {
     if (this.#output.length > OUTPUT_LINES_MAX) this.#output.shift();
     if (at < 0) return;
     const event = JSON.parse(line.slice(at + EVENT_MARK.length)) as RunnerEvent;
+    if ('file' in event) this.#settings.onEvent?.(line.slice(at));
     if (event.type === 'started') this.#lastTest = event.name;
     else if (event.type === 'finished') this.#isFinished = true;
     else this.#addTest(event);
@@ -102,6 +115,7 @@ class Results {
     const title = file ? `${name} (${sourceOf(file)})` : name;
     if (type === 'passed') this.#result.passedCount++;
     else if (type === 'failed') this.#fail(title, detail);
+    else if (this.#job.defersSkips && detail !== FULL_ONLY_REASON) this.#result.deferredFiles.push(file!);
     else if (isSkipAllowed(detail, this.#env)) this.#result.skips.push(detail);
     else this.#fail(title, `skipped for a reason that test/runner/skips.ts does not allow: ${detail}`);
   }
@@ -109,12 +123,14 @@ class Results {
   #fail(what: string, detail?: string): void {
     const line = `${this.#job.name}: ${what}`;
     this.#result.failures.push(line);
-    this.#print(detail ? `✖ ${line}\n${indent(detail)}` : `✖ ${line}`);
+    this.#settings.print(detail ? `✖ ${line}\n${indent(detail)}` : `✖ ${line}`);
   }
 
   /** Adds the failures of the process itself. `exitFailure` describes an exit with a code other than 0. */
   finish(exitFailure: string | undefined): Omit<JobResult, 'cpuSeconds'> {
     const { failures } = this.#result;
+    // The runner has killed the process, and reports that itself.
+    if (this.#settings.signal.aborted) return this.#result;
     if (this.#job.files && !this.#isFinished) {
       const when = this.#lastTest ? `; the last test that started is "${this.#lastTest}"` : '';
       this.#fail(`${exitFailure ?? 'exited before its last test'}${when}`);
@@ -122,7 +138,7 @@ class Results {
     else for (const file of this.#filesWithoutTest) this.#fail(`no test ran in ${sourceOf(file!)}`);
 
     if (failures.length > 0 && this.#output.length > 0)
-      this.#print(`  the output of ${this.#job.name} ends:\n${indent(this.#output.join('\n'))}`);
+      this.#settings.print(`  the output of ${this.#job.name} ends:\n${indent(this.#output.join('\n'))}`);
     return this.#result;
   }
 }

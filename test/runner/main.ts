@@ -1,12 +1,12 @@
 /** The command line of the test runner. Its last line of output is `N passed, N failed, N skipped`. */
 import { randomInt } from 'node:crypto';
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statfsSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { HANG_MS, SEED } from '../support/tier.ts';
 import type { Job } from './job.ts';
-import { areaNames, planJobs, type Runtime } from './plan.ts';
+import { areaNames, jobsOfFiles, planJobs, type Runtime, type Shard } from './plan.ts';
 import { parseCpuSeconds } from './process.ts';
 import { type QueueResult, type QueueSettings, runQueue } from './queue.ts';
 import { type Tier, TIERS } from './tiers.ts';
@@ -22,10 +22,16 @@ const HANG_MARGIN_MS = 30_000;
 const IGNORED_VARIABLE =
   /^(?:ETCD(?:CTL|UTL)?_|ETCDKIT_COMPAT$|(?:FORCE|NO)_COLOR$|COLUMNS$|BASH_ENV$|NODE_EXTRA_CA_CERTS$)/;
 
+const TIME_IS_OVER = Symbol('the search has reached its minutes');
+const SEARCH = { command: 'npm run test:search', cpuSecondsMax: Infinity };
+
 interface Request {
   tier: Tier;
   jobs: Job[];
+  /** Duration of a search with new seeds. Undefined for one pass with the fixed seed. */
   minutes: number | undefined;
+  /** Whether each result is also printed for the runner that has started this one. */
+  printsEvents: boolean;
 }
 
 /** One pass over the queue. */
@@ -53,8 +59,9 @@ export async function main(
   process.stdout.on('error', () => interruption.abort());
   const temporary = makeTemporary();
   try {
-    const passes = await runPasses(request, temporary, interruption.signal);
-    const isPassed = summarize(request, passes, parseCpuSeconds(buildTimes), interruption.signal.aborted);
+    const passes = await runPasses(request, temporary, interruption);
+    const isInterrupted = interruption.signal.aborted && interruption.signal.reason !== TIME_IS_OVER;
+    const isPassed = summarize(request, passes, parseCpuSeconds(buildTimes), isInterrupted);
     return isPassed ? 0 : 1;
   } finally {
     interruption.abort();
@@ -66,31 +73,46 @@ function usage(runtimes: readonly Runtime[]): string {
   return [
     'usage: npm test [-- AREA…]',
     '       .ci/run [AREA…]',
-    '       npm run test:full [-- AREA… --minutes N]',
+    '       npm run test:full [-- AREA… --shard K/N]',
+    '       npm run test:search -- --minutes N [AREA…]',
     "AREA is a part of a test file's path, or one of these:",
     `  ${areaNames(runtimes).join(' ')}\n`,
   ].join('\n');
 }
 
 function parseRequest(args: string[], runtimes: readonly Runtime[]): Request {
-  const options = { minutes: { type: 'string' } } as const;
+  const options = {
+    minutes: { type: 'string' },
+    shard: { type: 'string' },
+    events: { type: 'boolean' },
+  } as const;
   const { values, positionals } = parseArgs({ args, options, allowPositionals: true });
-  const [tierName = '', ...words] = positionals;
-  if (!Object.hasOwn(TIERS, tierName)) throw new Error(`"${tierName}" is not a tier`);
-  const tier = tierName as Tier;
-  // Without `--`, npm takes the flag for itself.
-  if (process.env['npm_config_minutes'] !== undefined) throw new Error('npm needs -- before --minutes');
-  const minutes = values.minutes === undefined ? undefined : Number(values.minutes);
-  if (minutes !== undefined && tier !== 'full') throw new Error('--minutes is a flag of test:full');
+  const [name = '', ...words] = positionals;
+  const isSearch = name === 'search';
+  if (!isSearch && !Object.hasOwn(TIERS, name)) throw new Error(`"${name}" is not a tier`);
+  const tier = isSearch ? 'full' : (name as Tier);
+  // Without `--`, npm takes a flag for itself.
+  const taken = Object.keys(options).find((flag) => `npm_config_${flag}` in process.env);
+  if (taken) throw new Error(`npm needs -- before --${taken}`);
+  const minutes = isSearch ? Number(values.minutes) : undefined;
+  if (!isSearch && values.minutes) throw new Error('--minutes is a flag of test:search');
   if (minutes !== undefined && !(minutes > 0)) throw new Error('--minutes needs a number above 0');
-  const jobs = planJobs(tier, words, runtimes);
+  if (isSearch && words.length === 0) words.push('fuzz');
+  const jobs = planJobs(tier, words, runtimes, parseShard(values.shard));
   // Every word must contribute, or a run would pass without the tests that it names.
   const areas = words.filter((word) => areaNames(runtimes).includes(word));
   const parts = words.filter((word) => !areas.includes(word));
   const selections = [...areas.map((area) => [area, ...parts]), ...parts.map((part) => [...areas, part])];
   const empty = selections.find((selection) => planJobs(tier, selection, runtimes).length === 0);
   if (empty) throw new Error(`no test of "${TIERS[tier].command}" matches ${empty.join(' and ')}`);
-  return { tier, jobs, minutes };
+  if (jobs.length === 0) throw new Error(`shard ${values.shard} has no test`);
+  return { tier, jobs, minutes, printsEvents: values.events === true };
+}
+
+function parseShard(text = '1/1'): Shard {
+  const [, number = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(text)?.map(Number) ?? [];
+  if (number < 1 || number > count) throw new Error('--shard needs K/N with K from 1 to N, such as 2/4');
+  return { index: number - 1, count };
 }
 
 /** Tests create, sync and delete millions of files, so they use memory unless TMPDIR is set. */
@@ -98,7 +120,7 @@ function makeTemporary(): string {
   const isInMemory = process.env['TMPDIR'] === undefined && hasMemoryDisk();
   const path = mkdtempSync(join(isInMemory ? MEMORY_DISK : tmpdir(), 'etcdkit-'));
   chmodSync(path, 0o755);
-  return path;
+  return realpathSync(path);
 }
 
 /** Returns whether a large memory file system is mounted and allows running the scripts that tests write. */
@@ -110,44 +132,48 @@ function hasMemoryDisk(): boolean {
   return mount?.includes('noexec') === false && bavail * bsize >= MEMORY_DISK_BYTES_MIN;
 }
 
-/** Runs the queue once, then repeats it with new seeds until the minutes are over. */
+/** Runs the queue once. A search repeats it with new seeds, and ends its jobs when the minutes are over. */
 async function runPasses(
-  { tier, jobs, minutes }: Request,
+  { tier, jobs, minutes, printsEvents }: Request,
   temporary: string,
-  signal: AbortSignal,
+  interruption: AbortController,
 ): Promise<Pass[]> {
-  const endMs = performance.now() + (minutes ?? Infinity) * 60_000;
-  const passes: Pass[] = [];
-  // The first pass always finishes, so that a run that passes has run every file.
-  const isOver = (): boolean => signal.aborted || (passes.length > 0 && performance.now() > endMs);
+  const { signal } = interruption;
   const inherited = Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLE.test(name));
   const env: NodeJS.ProcessEnv = {
     ...Object.fromEntries(inherited),
     ETCDKIT_FULL: tier === 'full' ? '1' : '',
-    ETCDKIT_MINUTES: String(minutes ?? 0),
     // No command may find the etcd of this machine, or that of another test.
     ETCDKIT_ROOT: mkdtempSync(join(temporary, 'root-')),
   };
-  // `support/fixtures.ts` shares unpacked archives between processes. It needs GNU cp.
-  if (process.platform === 'linux') env['ETCDKIT_TEST_CACHE'] = mkdtempSync(join(temporary, 'unpacked-'));
   // Many tests wait for a timer or a server, so it takes one more process to keep the cores busy.
   const concurrency = Math.min(availableParallelism() + 1, 8);
   const silenceMsMax = HANG_MS + HANG_MARGIN_MS;
-  const settings: QueueSettings = { temporary, env, concurrency, silenceMsMax, signal, isOver, print };
-
-  do {
-    const isSeedNew = tier === 'full' && (passes.length > 0 || !process.env['ETCDKIT_SEED']);
-    const seed = isSeedNew ? randomInt(2 ** 32) : SEED;
+  const onEvent = printsEvents ? print : undefined;
+  const settings: QueueSettings = { temporary, env, concurrency, silenceMsMax, signal, print, onEvent };
+  const runPass = async (seed: number, queue: readonly Job[]): Promise<Pass> => {
     env['ETCDKIT_SEED'] = String(seed);
     print(`${TIERS[tier].command}: ETCDKIT_SEED=${seed}`);
-    passes.push({ seed, results: await runQueue(jobs, settings) });
-  } while (minutes !== undefined && !isOver());
+    const results = await runQueue(queue, settings);
+    const deferred = jobsOfFiles(results.flatMap(({ deferredFiles }) => deferredFiles));
+    if (deferred.length > 0) print('the files with tests that the plain host has skipped:');
+    return { seed, results: [...results, ...(await runQueue(deferred, settings))] };
+  };
+  if (minutes === undefined) return [await runPass(SEED, jobs)];
+
+  setTimeout(() => interruption.abort(TIME_IS_OVER), minutes * 60_000).unref();
+  const passes: Pass[] = [];
+  while (!signal.aborted) {
+    // A short search reaches only some jobs, so each pass starts with another one.
+    const first = randomInt(jobs.length);
+    passes.push(await runPass(randomInt(2 ** 32), [...jobs.slice(first), ...jobs.slice(0, first)]));
+  }
   return passes;
 }
 
 /** Prints the skips, retries, failures and costs, and returns whether the run passed. */
 function summarize(
-  { tier, jobs }: Request,
+  { tier, jobs, minutes }: Request,
   passes: readonly Pass[],
   buildCpuSeconds: number,
   isInterrupted: boolean,
@@ -159,16 +185,16 @@ function summarize(
   for (const reason of new Set(skips))
     print(`skipped ${skips.filter((each) => each === reason).length}: ${reason}`);
   for (const { seed, results } of passes) {
-    const suffix = tier === 'full' ? `, ETCDKIT_SEED=${seed}` : '';
+    const suffix = minutes === undefined ? '' : `, ETCDKIT_SEED=${seed}`;
     for (const line of results.flatMap(({ retried }) => retried)) print(`retried ${line}${suffix}`);
     for (const line of results.flatMap(({ failures }) => failures)) print(`FAILED ${line}${suffix}`);
   }
 
-  const { command, cpuSecondsMax } = TIERS[tier];
+  const { command, cpuSecondsMax } = minutes === undefined ? TIERS[tier] : SEARCH;
   const { user, system } = process.cpuUsage();
   const cpuSeconds = Math.round(sum((result) => result.cpuSeconds) + buildCpuSeconds + (user + system) / 1e6);
   if (cpuSeconds > cpuSecondsMax)
-    print(`warning: the budget is ${cpuSecondsMax} CPU seconds; move a slow file in test/runner/tiers.ts`);
+    print(`warning: the budget is ${cpuSecondsMax} CPU seconds; move a slow file to the next tier`);
 
   const passedCount = sum((result) => result.passedCount);
   const failedCount = sum((result) => result.failures.length);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planJobs, testNames } from './plan.ts';
-import { GATE, isNamedBy, LONGEST_FIRST, type Tier } from './tiers.ts';
+import { jobsOfFiles, planJobs, testNames } from './plan.ts';
+import { type Tier, tierOf } from './tiers.ts';
 
 const RUNTIMES = [{ major: '24', folder: () => 'node-24' }];
 
@@ -10,25 +10,24 @@ const namesOf = (tier: Tier, ...words: string[]): string[] =>
 const filesOf = (tier: Tier): Set<string> =>
   new Set(planJobs(tier, [], RUNTIMES).flatMap(({ files }) => files ?? []));
 
-test('each tier includes the one before it, and test:full has every file', () => {
-  const [fast, gate, full] = [filesOf('fast'), filesOf('gate'), filesOf('full')];
-  assert.ok([...fast].every((file) => gate.has(file)));
-  assert.equal(full.size, testNames().length);
+test('takes the tier of a file from its folder and its suffix', () => {
+  const names = ['store/a', 'store/a.gate', 'fuzz/a.gate', 'fuzz/a', 'host/doctor/a', 'store/a.full'];
+  assert.deepEqual(names.map(tierOf), ['fast', 'gate', 'gate', 'full', 'fast', 'full']);
+  assert.equal(filesOf('full').size, testNames().length);
 });
 
-test('the lists of the tiers name only files and jobs that exist', () => {
-  const names = testNames();
-  assert.deepEqual(
-    GATE.filter((entry) => !names.some((name) => isNamedBy(name, entry))),
-    [],
-  );
-  for (const [tier, longest] of Object.entries(LONGEST_FIRST)) {
-    const jobs = namesOf(tier as Tier);
-    assert.deepEqual(
-      longest.filter((name) => !jobs.includes(name)),
-      [],
-    );
-  }
+test('the gate runs the files of npm test on the plain host, unless they are selected', () => {
+  assert.equal(planJobs('gate', [], RUNTIMES).filter(({ defersSkips }) => defersSkips).length, 1);
+  assert.ok(!namesOf('gate').includes('tidy'));
+  assert.ok(namesOf('gate', 'unit').includes('tidy'));
+  assert.deepEqual(jobsOfFiles(['/a copy/dist/test/tidy.test.js']), planJobs('gate', ['tidy'], RUNTIMES));
+});
+
+test('puts each job into one shard, with the builds that it needs', () => {
+  const shards = [0, 1, 2].map((index) => planJobs('full', ['oracle'], RUNTIMES, { index, count: 3 }));
+  assert.ok(shards.every(([first]) => first!.name === 'build etcd'));
+  const names = shards.flatMap((jobs) => jobs.slice(1).map(({ name }) => name));
+  assert.deepEqual(names.sort(), namesOf('full', 'oracle').slice(1).sort());
 });
 
 test('npm test runs only test files, and builds nothing for them', () => {
@@ -36,8 +35,12 @@ test('npm test runs only test files, and builds nothing for them', () => {
 });
 
 test('selects by area and by a part of the path, with the builds that the selection needs', () => {
-  assert.deepEqual(namesOf('gate', 'oracle', 'defrag'), ['build etcd', 'oracle/defrag']);
-  assert.deepEqual(namesOf('full', 'level', 'oracle/api.'), ['build etcd', 'oracle/api on level']);
+  assert.deepEqual(namesOf('gate', 'oracle', 'defrag'), ['build etcd', 'oracle/defrag.gate']);
+  assert.deepEqual(namesOf('full', 'oracle/api.'), [
+    'build etcd',
+    'oracle/api.gate',
+    'oracle/api.gate on level',
+  ]);
   assert.deepEqual(namesOf('gate', 'hostile'), []);
 });
 

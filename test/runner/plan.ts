@@ -1,10 +1,10 @@
-/** Turns a tier and a selection of areas into the queue of jobs, longest first. */
-import { readdirSync, readFileSync } from 'node:fs';
-import { delimiter, dirname, join, resolve } from 'node:path';
+/** Turns a tier and a selection of areas into the queue of jobs. */
+import { readdirSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
 import { BUILT_VERSIONS } from '../oracle/cache.ts';
 import { projectRoot } from '../support/project.ts';
 import type { Job } from './job.ts';
-import { FOLDER_AREAS, isInTier, LONGEST_FIRST, type Tier } from './tiers.ts';
+import { areaOf, FOLDER_AREAS, isInTier, type Tier, tierOf } from './tiers.ts';
 
 /** A pinned release of Node. */
 export interface Runtime {
@@ -13,11 +13,23 @@ export interface Runtime {
   folder: () => string;
 }
 
+/** One of `count` parts of the jobs. */
+export interface Shard {
+  index: number;
+  count: number;
+}
+
 const ROOT = projectRoot();
 const STATIC_CHECKS = ['lint', 'format:check', 'knip', 'package'];
-const DEFAULT_AREAS = ['unit', 'static', ...FOLDER_AREAS, 'level'];
-/** Unit files that need a process of their own, because they change its environment or measure it. */
-const ALONE = /^(?:cli\/golden$|input\/input$|contract\/)/;
+const DEFAULT_AREAS = ['unit', 'static', 'plain-host', ...FOLDER_AREAS];
+/** The test of the whole API beside real etcd. `test:full` repeats it on the LevelDB engine. */
+const API_TEST = 'oracle/api.gate';
+
+const PLAIN_HOST: Job = {
+  name: 'npm start, npm test on a plain host',
+  command: [process.execPath, 'dist/test/runner/plain-host.js'],
+  defersSkips: true,
+};
 
 /** Returns the names of all test files: their paths below `test`, without `.test.ts`. */
 export function testNames(): string[] {
@@ -32,38 +44,50 @@ export function areaNames(runtimes: readonly Runtime[]): string[] {
   return [...DEFAULT_AREAS, 'runtimes', ...runtimes.map(({ major }) => `node-${major}`)];
 }
 
-const areaOf = (name: string): string => FOLDER_AREAS.find((area) => name.startsWith(`${area}/`)) ?? 'unit';
 const compiled = (name: string): string => join(ROOT, 'dist', 'test', `${name}.test.js`);
 
 /**
  * Returns the jobs of a tier, after the builds that they need. Each word is an area or a part of a file's path. A file
  * is selected if it is in one of the areas and its path has one of the parts.
  */
-export function planJobs(tier: Tier, words: readonly string[], runtimes: readonly Runtime[]): Job[] {
+export function planJobs(
+  tier: Tier,
+  words: readonly string[],
+  runtimes: readonly Runtime[],
+  shard: Shard = { index: 0, count: 1 },
+): Job[] {
   const areas = words.filter((word) => areaNames(runtimes).includes(word));
   const parts = words.filter((word) => !areas.includes(word));
   const hasArea = (area: string): boolean => (areas.length > 0 ? areas : DEFAULT_AREAS).includes(area);
   const hasPart = (path: string): boolean => parts.length === 0 || parts.some((part) => path.includes(part));
   const names = testNames().filter((name) => isInTier(name, tier) && hasPart(`test/${name}.test.ts`));
   const unitNames = names.filter((name) => areaOf(name) === 'unit');
+  const hasPlainHost = tier === 'gate' && hasArea('plain-host') && parts.length === 0;
 
-  const jobs = names
-    .filter((name) => areaOf(name) !== 'unit' && hasArea(areaOf(name)))
-    .map((name) => fileJob(name, tier));
-  if (hasArea('unit')) jobs.push(...unitJobs(unitNames));
+  const jobs = hasPlainHost ? [PLAIN_HOST] : [];
+  for (const area of FOLDER_AREAS.filter(hasArea))
+    jobs.push(...names.filter((name) => areaOf(name) === area).map((name) => fileJob(name, tier)));
+  if (hasArea('unit'))
+    jobs.push(...unitJobs(unitNames.filter((name) => !hasPlainHost || tierOf(name) !== 'fast')));
   if (hasArea('static') && tier !== 'fast' && parts.length === 0)
     jobs.push(...STATIC_CHECKS.map((script) => ({ name: script, command: ['npm', 'run', '-s', script] })));
   if (tier === 'full') {
-    if (hasArea('level')) jobs.push(...names.filter(usesSubject).map(levelJob));
+    if (hasArea('oracle') && names.includes(API_TEST)) jobs.push(levelJob(API_TEST));
     for (const runtime of runtimes)
       if (hasArea('runtimes') || hasArea(`node-${runtime.major}`))
         jobs.push(...runtimeJobs(unitNames, runtime));
   }
 
-  const builds = buildJobs(tier).filter(({ name }) => jobs.some(({ needs }) => needs?.includes(name)));
-  const order = LONGEST_FIRST[tier];
-  const rank = ({ name }: Job): number => (order.includes(name) ? order.indexOf(name) : order.length);
-  return [...builds, ...jobs.toSorted((a, b) => rank(a) - rank(b))];
+  const own = jobs.filter((_, index) => index % shard.count === shard.index);
+  const builds = buildJobs(tier).filter(({ name }) => own.some(({ needs }) => needs?.includes(name)));
+  return [...builds, ...own];
+}
+
+/** Returns the jobs that run these unit files, which were compiled in another checkout. */
+export function jobsOfFiles(files: readonly string[]): Job[] {
+  return unitJobs(
+    testNames().filter((name) => files.some((file) => file.endsWith(`/dist/test/${name}.test.js`))),
+  );
 }
 
 function buildJobs(tier: Tier): Job[] {
@@ -79,29 +103,23 @@ function buildJobs(tier: Tier): Job[] {
 function fileJob(name: string, tier: Tier): Job {
   const job = { name, command: [process.execPath], files: [compiled(name)] };
   const area = areaOf(name);
-  if (area === 'oracle') return { ...job, needs: ['build etcd'], canRetry: true };
+  if (area === 'oracle' || area === 'doctor') return { ...job, needs: ['build etcd'], canRetry: true };
   if (area !== 'release') return job;
   const browser = tier === 'full' ? ['install chromium'] : [];
   return { ...job, needs: ['build etcd', 'build release', ...browser], canRetry: true };
 }
 
-/** Returns one job for each folder, because loading the modules takes longer than most unit tests. */
+/** Returns one job for each top folder, because loading the modules takes longer than most unit tests. */
 function unitJobs(names: readonly string[]): Job[] {
   const groups = new Map<string, string[]>();
   for (const name of names) {
-    const group = ALONE.test(name) || !name.includes('/') ? name : `${dirname(name)}/*`;
+    const group = name.replace(/\/.*/, '/*');
     groups.set(group, [...(groups.get(group) ?? []), compiled(name)]);
   }
   return Array.from(groups, ([name, files]) => ({ name, command: [process.execPath], files }));
 }
 
-/** Reports whether a file tests our server beside real etcd. */
-function usesSubject(name: string): boolean {
-  const source = join(ROOT, 'test', `${name}.test.ts`);
-  return areaOf(name) === 'oracle' && readFileSync(source, 'utf8').includes("from './subject.ts'");
-}
-
-/** The engine makes no difference between the versions of etcd's clients, so the short form of each test suffices. */
+/** The engine makes no difference between the versions of etcd's clients, so the short form of the test suffices. */
 function levelJob(name: string): Job {
   const env = { ETCDKIT_BACKEND: 'level', ETCDKIT_FULL: '' };
   return { ...fileJob(name, 'full'), name: `${name} on level`, env };

@@ -3,8 +3,6 @@ import { type Job, type JobResult, type JobSettings, runJob } from './job.ts';
 
 export interface QueueSettings extends JobSettings {
   concurrency: number;
-  /** Returns true if no further job may start. */
-  isOver: () => boolean;
 }
 
 export interface QueueResult extends JobResult {
@@ -21,7 +19,7 @@ export async function runQueue(jobs: readonly Job[], settings: QueueSettings): P
   const isReady = ({ needs = [] }: Job): boolean => needs.every((name) => results.has(name));
 
   for (;;) {
-    const canStart = running.size < settings.concurrency && !settings.isOver();
+    const canStart = running.size < settings.concurrency && !settings.signal.aborted;
     const next = canStart ? waiting.findIndex(isReady) : -1;
     if (next >= 0) {
       const job = waiting.splice(next, 1)[0]!;
@@ -44,7 +42,7 @@ async function runWithRetry(
   const { name } = job;
   if (brokenNeed !== undefined) {
     const failures = [`${name}: did not run, because "${brokenNeed}" failed`];
-    return { name, passedCount: 0, skips: [], failures, retried: [], cpuSeconds: 0 };
+    return { name, passedCount: 0, skips: [], deferredFiles: [], failures, retried: [], cpuSeconds: 0 };
   }
   const began = performance.now();
   let result: QueueResult = { ...(await runJob(job, settings)), name, retried: [] };
@@ -54,8 +52,9 @@ async function runWithRetry(
     const cpuSeconds = result.cpuSeconds + second.cpuSeconds;
     result = { ...second, name, cpuSeconds, retried: result.failures };
   }
-  const verdict = result.failures.length === 0 ? 'ok' : 'FAIL';
-  const tests = job.files ? `${result.passedCount} passed, ` : '';
+  let verdict = settings.signal.aborted ? 'ended' : 'ok';
+  if (result.failures.length > 0) verdict = 'FAIL';
+  const tests = result.passedCount > 0 ? `${result.passedCount} passed, ` : '';
   const seconds = (performance.now() - began) / 1000;
   const cost = `${seconds.toFixed(1)} s, ${result.cpuSeconds.toFixed(1)} CPU s`;
   settings.print(`${verdict.padEnd(5)} ${name.padEnd(36)} ${tests}${cost}`);

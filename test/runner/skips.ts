@@ -26,12 +26,10 @@ const ALLOWED: Readonly<Record<string, Condition>> = {
   'needs two cores': always,
   'needs x64': always,
   'needs classic-level': always,
-  'needs flock': always,
+  'needs zlib-sync': always,
+  'needs the program': always,
   'needs micromamba': always,
   'needs strace': always,
-  'needs fish': always,
-  'needs zsh': always,
-  'needs systemd-notify and python3': always,
 };
 
 /** Reports whether a test that runs with this environment may be skipped for this reason. */

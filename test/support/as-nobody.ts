@@ -1,5 +1,7 @@
 /** Runs test code as an unprivileged user. */
-const NOBODY = 65534;
+
+/** Id of the unprivileged user, and of its group. */
+export const NOBODY = 65534;
 
 /** Runs `act` as an unprivileged user if the tests run as root, since root can read every file. */
 export function asNobody<T>(act: () => T): T {

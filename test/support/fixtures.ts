@@ -1,12 +1,31 @@
 /** Files written by real etcd. fixtures/README.md describes them. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { deserialize } from 'node:v8';
 import { gunzipSync } from 'node:zlib';
+import type { ArchiveEntry } from './unpack.ts';
 
 const ROOT = fileURLToPath(new URL('../../../fixtures/', import.meta.url));
+const CACHE = fileURLToPath(new URL('../../fixtures/', import.meta.url));
+const UNPACK = fileURLToPath(new URL('unpack.js', import.meta.url));
+
+// A file that runs without the runner must not find the etcd of this machine either.
+process.env['ETCDKIT_ROOT'] ||= ROOT;
 
 export const VERSIONS = ['3.4', '3.5', '3.6', '3.7'] as const;
 
@@ -28,36 +47,40 @@ export function unpacked(archive: string, inner = ''): string {
     process.on('exit', () => rmSync(root, { recursive: true, force: true }));
   }
   const target = join(unpackedRoot, basename(archive));
-  if (!existsSync(target)) {
-    const cache = process.env['ETCDKIT_TEST_CACHE'];
-    if (cache === undefined) unpack(archive, target);
-    else execFileSync('cp', ['-a', cached(archive, cache), target]);
-  }
+  if (!existsSync(target)) unpackInto(archive, target);
   return join(target, inner);
 }
 
-function unpack(archive: string, target: string): void {
-  mkdirSync(target);
-  if (archive.endsWith('.tar.gz')) execFileSync('tar', ['-xzf', fixture(archive), '-C', target]);
-  else writeFileSync(join(target, basename(archive, '.gz')), gunzipSync(readFixture(archive)));
+/** Unpacks a `.gz` or a `.tar.gz` into a directory. Preallocated zeros become holes. */
+export function unpackInto(archive: string, target: string): void {
+  mkdirSync(target, { recursive: true });
+  if (!archive.endsWith('.tar.gz'))
+    return writeFileSync(join(target, basename(archive, '.gz')), gunzipSync(readFixture(archive)));
+  for (const { header, content } of entriesOf(archive)) {
+    const path = join(target, header.name);
+    mkdirSync(header.type === 'directory' ? path : dirname(path), { recursive: true });
+    if (header.type === 'file') {
+      writeFileSync(path, content);
+      truncateSync(path, header.size);
+      utimesSync(path, header.mtime, header.mtime);
+    }
+    chmodSync(path, header.mode);
+  }
 }
 
-/** Unpacks an archive once for all processes of a suite. Preallocated zeros become holes, which are quick to copy. */
-function cached(archive: string, cache: string): string {
-  const target = join(cache, basename(archive));
-  if (existsSync(target)) return target;
-  const staging = mkdtempSync(`${target}-`);
-  try {
-    unpack(archive, join(staging, 'full'));
-    execFileSync('cp', ['-a', '--sparse=always', 'full', 'sparse'], { cwd: staging });
-    renameSync(join(staging, 'sparse'), target);
-  } catch (error) {
-    // Another process may have finished first.
-    if (!existsSync(target)) throw error;
-  } finally {
-    rmSync(staging, { recursive: true });
+/** Returns the entries of a `.tar.gz`. They are cached in `dist` by its hash, because inflating the zeros is slow. */
+function entriesOf(archive: string): ArchiveEntry[] {
+  const cached = join(CACHE, hash('sha256', readFixture(archive)));
+  if (!existsSync(cached)) {
+    const staged = `${cached}.${process.pid}`;
+    mkdirSync(CACHE, { recursive: true });
+    writeFileSync(
+      staged,
+      execFileSync(process.execPath, [UNPACK, fixture(archive)], { maxBuffer: Infinity }),
+    );
+    renameSync(staged, cached);
   }
-  return target;
+  return deserialize(readFileSync(cached)) as ArchiveEntry[];
 }
 
 /** Returns the member directory written by the given etcd version. */

@@ -2,7 +2,7 @@
  * Golden tests: text files with command lines and their expected output. A case consists of lines that start with `$ `,
  * a `----` line, stdout, `[stderr]` followed by stderr (if not empty), and `[exit N]`. Lines between cases are
  * comments. The lines of a case run as one shell script in a separate directory with a copy of the fixtures, and with
- * `etcdkit` and `etcdutl` on the path. The soak suite runs the scripts without the shortcuts below.
+ * `etcdkit` and `etcdutl` on the path. In `test:full`, each command is a process.
  */
 import { spawn } from 'node:child_process';
 import {
@@ -19,8 +19,8 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, relative } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath } from 'node:url';
-import { unpacked } from './fixtures.ts';
-import { ProgramRuns } from './program-runs.ts';
+import { runCommand } from './command.ts';
+import { fixture, unpacked } from './fixtures.ts';
 import { isFull } from './tier.ts';
 
 /** Repository root, relative to `dist/test/support`. */
@@ -83,7 +83,7 @@ export function formatGolden(cases: readonly GoldenCase[]): string {
 }
 
 /**
- * Stands in for the program, and passes the call to a shared process, which avoids the startup cost. A command that has
+ * Stands in for the program, and passes the call to the test's process, which avoids the startup cost. A command that has
  * input, or that mixes stderr into stdout, gets a process of its own. Descriptor 9 leads to {@link answerCall}.
  */
 const RELAY = `#!/bin/sh
@@ -98,8 +98,8 @@ cat "$at/stderr" >&2
 exit "$code"
 `;
 
-/** Matches a script with a background job. The shared process runs one command at a time. */
-const BACKGROUND = /(?<![&>])&(?![&\d-])/;
+/** Matches a script with a background job, or in which etcdkit passes its own descriptors to another program. */
+const NEEDS_PROCESSES = /(?<![&>])&(?![&\d-])|-command\b|--stream-decoder/;
 /** Matches a command that unpacks a fixture. Copying the result is much faster. */
 const UNPACKING = /\btar -?xzf ((?:datadir|kubernetes|tail|wal)\/\S+\.tar\.gz)(?= *(?:&&|;|$))/gm;
 
@@ -108,13 +108,13 @@ export async function runGolden(script: string): Promise<string> {
   const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-golden-'));
   try {
     const work = join(scratch, 'work');
-    cpSync(join(ROOT, 'fixtures'), work, { recursive: true, dereference: true });
+    copyFixtures(work, script);
     for (const folder of ['bin', 'real']) mkdirSync(join(scratch, folder));
     for (const name of ['etcdkit', 'etcdutl']) {
       symlinkSync(join(ROOT, 'bin', 'etcdkit.js'), join(scratch, 'real', name));
       writeFileSync(join(scratch, 'bin', name), RELAY, { mode: 0o755 });
     }
-    const isLiteral = isFull || BACKGROUND.test(script);
+    const isLiteral = isFull || NEEDS_PROCESSES.test(script);
     const quick = (): string =>
       script.replace(UNPACKING, (_, path: string) => `cp -a '${unpacked(path)}/.' .`);
     const result = await (isLiteral
@@ -126,12 +126,14 @@ export async function runGolden(script: string): Promise<string> {
   }
 }
 
-let programRuns: Promise<ProgramRuns> | undefined;
-
-function startPrograms(): Promise<ProgramRuns> {
-  const folder = mkdtempSync(join(tmpdir(), 'etcdkit-golden-'));
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  return ProgramRuns.start(join(folder, 'runs'));
+/** Copies the folders of the fixtures that the script names. The others stay empty. */
+function copyFixtures(work: string, script: string): void {
+  for (const entry of readdirSync(fixture(''), { withFileTypes: true })) {
+    const target = join(work, entry.name);
+    if (entry.isFile() || new RegExp(`\\b${entry.name}\\b`).test(script))
+      cpSync(fixture(entry.name), target, { recursive: true });
+    else mkdirSync(target, { recursive: true });
+  }
 }
 
 /** Runs the command that {@link RELAY} described in `scratch`, stores its output there, and returns its exit code. */
@@ -141,17 +143,10 @@ async function answerCall(scratch: string): Promise<number> {
   const environment = Object.fromEntries(
     read('environment').map((pair) => pair.split(/=(.*)/s, 2) as [string, string]),
   );
-  const runs = await (programRuns ??= startPrograms());
-  const ran = await runs.run(argv, { directory, programPath, environment });
-  writeFileSync(join(scratch, 'stdout'), ran.stdout);
-  writeFileSync(join(scratch, 'stderr'), ran.wrappedStderr);
+  const ran = await runCommand(argv, { directory, programPath, environment });
+  writeFileSync(join(scratch, 'stdout'), ran.raw.stdout);
+  writeFileSync(join(scratch, 'stderr'), ran.raw.stderr);
   return ran.exitCode;
-}
-
-/** Stops the processes that {@link runGolden} started. */
-export async function endGolden(): Promise<void> {
-  (await programRuns)?.stop();
-  programRuns = undefined;
 }
 
 interface Result {
@@ -180,8 +175,6 @@ async function runScript(script: string, scratch: string, programs: 'bin' | 'rea
   return await new Promise((resolve, reject) => {
     const calls = child.stdio.at(-1) as Duplex;
     const fail = (error: Error): void => {
-      // The shared process has ended, so the next case needs a new one.
-      programRuns = undefined;
       calls.destroy();
       reject(error);
     };

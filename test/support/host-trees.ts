@@ -1,11 +1,31 @@
 /** The files of installations of etcd, for a directory that stands for a host. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import fs, { mkdirSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { scratch } from './scratch.ts';
 
-/** Returns a new root with these files. */
+/** Paths at which etcdkit compares a root with the machine that it runs on: the data of an etcd, and the sockets. */
+const MACHINE_PATH = /^\/(?:var\/lib\/(?:etcd|rancher)|srv\/etcd|proc\/net\/tcp)/;
+
+let isMachineHidden = false;
+
+/** Makes those paths absent for the rest of this process, so that no test depends on the etcd of the machine. */
+function hideMachine(): void {
+  if (isMachineHidden) return;
+  isMachineHidden = true;
+  for (const name of ['statSync', 'readFileSync'] as const) {
+    const read = fs[name] as (path: string, options: unknown) => unknown;
+    const hiding: typeof read = (path, options) =>
+      read(MACHINE_PATH.test(path) ? `/absent${path}` : path, options);
+    Object.assign(fs, { [name]: hiding });
+  }
+  syncBuiltinESMExports();
+}
+
+/** Returns a new root with these files. `doctor` connects to the URLs in them, unless it has an `etc/machine-id`. */
 export function hostTree(t: TestContext, files: Readonly<Record<string, string | Uint8Array>>): string {
+  hideMachine();
   const root = scratch(t);
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });

@@ -45,6 +45,7 @@ export function memberOptions(
     advertiseClientUrls: [CLIENT_URL],
     firstMember: async () => ({ clusterId: clusterId([id]), member }),
     disk: realDisk(),
+    noLock: true,
     pacer: new Pacer(),
     log: rememberingLog().log,
     ...over,

@@ -33,6 +33,7 @@ export function configAt(dataDir: string, over: Partial<ServerConfig> = {}): Ser
     ...defaultConfig(),
     target: { kind: 'member', dataDir, walDir: undefined, isForcedNew: false },
     listenClientUrls: [URL],
+    noLock: true,
     clients: { ...defaultConfig().clients, handshakeTimeoutMs: NEVER_MS, requestTimeoutMs: NEVER_MS },
     ...over,
   };

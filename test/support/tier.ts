@@ -11,9 +11,6 @@ export const HANG_MS = 10 * 60_000;
 /** True in `npm run test:full`. */
 export const isFull = process.env['ETCDKIT_FULL'] === '1';
 
-/** Value of `--minutes`, or 0. */
-export const MINUTES = Number(process.env['ETCDKIT_MINUTES'] ?? 0);
-
 export const FULL_ONLY_REASON = 'only in test:full';
 
 /** The `skip` option of a test that is too slow for the gate, or whose result depends on the machine's load. */
@@ -22,6 +19,12 @@ export const fullOnly: string | false = !isFull && FULL_ONLY_REASON;
 /** Returns the number of rounds of a fuzzer: `count` in `test:full`, and a tenth of it in the gate. */
 export function rounds(count: number): number {
   return isFull ? count : Math.ceil(count / 10);
+}
+
+/** Returns the CPU time of this process in milliseconds. Unlike the clock, it does not count the load of others. */
+export function cpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
 }
 
 function parseSeed(text: string): number {

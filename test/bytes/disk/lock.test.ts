@@ -7,9 +7,10 @@ import { test, type TestContext } from 'node:test';
 import { isLockedByOther, lockExclusive, lockHolderIn } from '../../../src/bytes/disk/lock.ts';
 import { RefusedError } from '../../../src/errors.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
+import { needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
-const skip = spawnSync('flock', ['--version']).status === 0 ? false : 'needs flock';
+const { skip } = needsLinux('flock');
 
 function newFile(t: Parameters<typeof scratch>[0]): string {
   const path = join(scratch(t), 'db');

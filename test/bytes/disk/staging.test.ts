@@ -239,7 +239,7 @@ describe('a staged directory', () => {
 test('makes the link to the old database durable before the new one replaces it', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const { disk, calls } = recordingDisk(hastyDisk());
-  await defragment({ dataDir }, { timeoutMs: 1000 }, plainContext({ disk }));
+  await defragment({ dataDir }, { timeoutMs: 1000, noLock: true }, plainContext({ disk }));
   const steps = calls
     .filter(({ operation }) => ['link', 'rename', 'syncDirectory'].includes(operation))
     .map(({ operation, path, to }) => `${operation} ${basename(to ?? path)}`);
@@ -260,7 +260,13 @@ test('rolls a migration back in the reverse order of its commit', async (t) => {
       if (operation === 'syncDirectory' && changed.length === 3) throw new ToolError('io.no-space', 'full');
     },
   });
-  const options = { dataDir, target: { major: 3, minor: 6 }, fixClusterVersion: true, timeoutMs: 1000 };
+  const options = {
+    dataDir,
+    target: { major: 3, minor: 6 },
+    fixClusterVersion: true,
+    timeoutMs: 1000,
+    noLock: true,
+  };
   await assert.rejects(migrate(options, plainContext({ disk })), { code: 'io.no-space' });
   assert.deepEqual(changed, ['.snap', '.wal', 'db', 'db', '.wal', '.snap']);
 });

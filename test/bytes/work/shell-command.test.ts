@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { CommandInput, commandOutput } from '../../../src/bytes/work/shell-command.ts';
+import { needs, needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { until } from '../../support/wait.ts';
 
@@ -15,7 +16,7 @@ async function read(command: string): Promise<string> {
   return Buffer.concat(pieces).toString();
 }
 
-test('writes every byte to a command and waits for it', async (t) => {
+test('writes every byte to a command and waits for it', needs('cat', 'sleep', 'mv'), async (t) => {
   const path = join(scratch(t), 'out');
   const input = new CommandInput(`cat > '${path}.part'; sleep 0.05; mv '${path}.part' '${path}'`);
   for (let i = 0; i < 8; i++) await input.write(CHUNK);
@@ -24,7 +25,7 @@ test('writes every byte to a command and waits for it', async (t) => {
   await input.discard();
 });
 
-test('throws if a command fails, exits early or does not exist', async () => {
+test('throws if a command fails, exits early or does not exist', needs('cat', 'head'), async () => {
   const cases: [command: string, problem: RegExp][] = [
     ['cat > /dev/null; exit 3', /"cat .*" failed: it ended with exit status 3/],
     ['head -c 10 > /dev/null', /failed: it ended before it had read everything/],
@@ -40,32 +41,36 @@ test('throws if a command fails, exits early or does not exist', async () => {
   }
 });
 
-test('throws if a command leaves any input unread', async () => {
+test('throws if a command leaves any input unread', needs('sleep'), async () => {
   const input = new CommandInput('sleep 0.05');
   // The command may exit before or after the write.
   const sending = input.write(CHUNK.subarray(0, 1000)).then(() => input.finish());
   await assert.rejects(sending, { message: /ended before it had read everything/ });
 });
 
-test('terminates all descendants of a discarded command before its input ends', async (t) => {
-  const folder = scratch(t);
-  const commands = [
-    (path: string) => `cat > '${path}.part' && mv '${path}.part' '${path}'`,
-    (path: string) => `cat | (cat > '${path}.part'; mv '${path}.part' '${path}')`,
-  ];
-  for (const [i, commandFor] of commands.entries()) {
-    const path = join(folder, `out-${i}`);
-    const command = commandFor(path);
-    const controller = new AbortController();
-    const input = new CommandInput(command, { signal: controller.signal });
-    await input.write(CHUNK);
-    await until(() => existsSync(`${path}.part`));
-    controller.abort();
-    await assert.rejects(input.finish(), { code: 'interrupted' });
-    await input.discard();
-    assert.ok(!existsSync(path), command);
-  }
-});
+test(
+  'terminates all descendants of a discarded command before its input ends',
+  needsLinux('cat', 'mv'),
+  async (t) => {
+    const folder = scratch(t);
+    const commands = [
+      (path: string) => `cat > '${path}.part' && mv '${path}.part' '${path}'`,
+      (path: string) => `cat | (cat > '${path}.part'; mv '${path}.part' '${path}')`,
+    ];
+    for (const [i, commandFor] of commands.entries()) {
+      const path = join(folder, `out-${i}`);
+      const command = commandFor(path);
+      const controller = new AbortController();
+      const input = new CommandInput(command, { signal: controller.signal });
+      await input.write(CHUNK);
+      await until(() => existsSync(`${path}.part`));
+      controller.abort();
+      await assert.rejects(input.finish(), { code: 'interrupted' });
+      await input.discard();
+      assert.ok(!existsSync(path), command);
+    }
+  },
+);
 
 test('reads the output of a command and throws its failure after the last byte', async () => {
   assert.equal(await read('printf abc'), 'abc');
@@ -77,7 +82,7 @@ test('reads the output of a command and throws its failure after the last byte',
   assert.deepEqual(seen, ['abc']);
 });
 
-test('throws if a stopped command exits with 0', async () => {
+test('throws if a stopped command exits with 0', needs('sleep'), async () => {
   const controller = new AbortController();
   const command = "trap 'exit 0' TERM; echo begun; sleep 9 & wait";
   const reading = async (): Promise<void> => {
@@ -86,7 +91,7 @@ test('throws if a stopped command exits with 0', async () => {
   await assert.rejects(reading(), { code: 'interrupted' });
 });
 
-test('stops a command when the reader returns early', async () => {
+test('stops a command when the reader returns early', needs('yes'), async () => {
   for await (const piece of commandOutput('yes')) {
     assert.equal(piece[0], 'y'.charCodeAt(0));
     break;

@@ -1,10 +1,11 @@
 /** Python opens a socket like that of systemd, and the real `systemd-notify` sends to it. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { notifySupervisor } from '../../../src/cli/serve/notify.ts';
+import { needs } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 /** Script that prints the received message after it has released the waiting sender. */
@@ -24,8 +25,7 @@ except TimeoutError:
 print(told, flush=True)
 `;
 
-const runs = (program: string): boolean => spawnSync(program, ['--version']).status === 0;
-const skip = !['systemd-notify', 'python3'].every(runs) && 'needs systemd-notify and python3';
+const { skip } = needs('systemd-notify', 'python3');
 
 test('sends readiness and the process id to the supervisor', { skip }, async (t) => {
   const socket = join(scratch(t), 'notify');

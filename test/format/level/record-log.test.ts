@@ -4,7 +4,7 @@ import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { LOG_BLOCK_SIZE } from '../../../src/format/level/layout.ts';
 import { type RecordLogEnd, RecordReader } from '../../../src/format/level/record-log.ts';
 import { logOf } from '../../support/level-spec.ts';
-import { isFull } from '../../support/tier.ts';
+import { cpuMs, isFull } from '../../support/tier.ts';
 
 interface Outcome {
   records: Buffer[];
@@ -122,9 +122,9 @@ test('reads a hostile log in linear time', () => {
     Buffer.concat([small, broken, broken]),
   ];
   for (const pattern of patterns) {
-    const began = performance.now();
+    const began = cpuMs();
     const { codes } = read(Buffer.alloc(1 << 18, pattern));
     assert.ok(codes.length > 0 && codes.length <= (1 << 18) / 7);
-    if (isFull) assert.ok(performance.now() - began < 10_000, pattern.toString('hex'));
+    if (isFull) assert.ok(cpuMs() - began < 10_000, pattern.toString('hex'));
   }
 });

@@ -33,7 +33,7 @@ import * as walpb from '../../../src/format/proto/walpb.ts';
 import { WIRE_TYPE, writeTag } from '../../../src/format/proto/wire.ts';
 import { arbitraryMessage } from '../../support/arbitrary-message.ts';
 import * as fc from '../../support/fast-check.ts';
-import { isFull } from '../../support/tier.ts';
+import { cpuMs, isFull } from '../../support/tier.ts';
 
 const TABLES: Record<string, object> = {
   raftpb,
@@ -259,9 +259,9 @@ test('decodes a message in very many pieces in linear time', () => {
   const pieces = 200_000;
   const bytes = Buffer.alloc(pieces * 4);
   for (let at = 0; at < bytes.length; at += 4) bytes.set([0x0a, 0x02, 0x78, 0x01], at);
-  const began = performance.now();
+  const began = cpuMs();
   const { leader } = proclaimRequest.decode(bytes);
-  if (isFull) assert.ok(performance.now() - began < 4000);
+  if (isFull) assert.ok(cpuMs() - began < 4000);
   assert.equal(proclaimRequest.encode({ leader }).length, pieces * 2 + 4);
 });
 

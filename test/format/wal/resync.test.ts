@@ -5,7 +5,7 @@ import { Writer } from '../../../src/bytes/memory/writer.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { findFrame } from '../../../src/format/wal/resync.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
-import { isFull } from '../../support/tier.ts';
+import { cpuMs, isFull } from '../../support/tier.ts';
 
 /** Builds `count` records after `lead` bytes of noise, and returns the offsets of their frames. */
 function build(lead: number, count: number): { bytes: Uint8Array; offsets: number[] } {
@@ -46,7 +46,7 @@ test('gives up after many false frames', () => {
   const frame = bytes.slice();
   frame[frame.length - 1] = 1;
   const many = Buffer.concat(Array.from({ length: 3000 }, () => frame));
-  const started = performance.now();
+  const started = cpuMs();
   assert.equal(findFrame(new MemorySource(Buffer.concat([many, build(0, 3).bytes])), 0), undefined);
-  if (isFull) assert.ok(performance.now() - started < 5000);
+  if (isFull) assert.ok(cpuMs() - started < 5000);
 });

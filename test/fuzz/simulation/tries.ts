@@ -1,4 +1,5 @@
 /** Runs numbered tries. A try depends only on the seed and its number. */
+import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { SEED } from '../../support/tier.ts';
 import { hasSilentDamage } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { drawInputs, drawOptions, withDamage, withHiddenDamage } from './draw.ts';
+import { damagedBytes } from './files.ts';
 import { drawHistory } from './history.ts';
 import { type Fault, judge } from './judge.ts';
 import { PROPERTIES, resultAsInput, type Try } from './properties.ts';
@@ -18,12 +20,15 @@ export interface TryReport {
   /** The verdict or error code of the drawn inputs. */
   outcome: string;
   recoveryCount: number;
+  /** Hash of the drawn history, files, damage and options. It changes if the number comes to mean another case. */
+  digest: string;
   faults: Fault[];
   /** Returns all that is needed to understand and repeat the try. */
   describe(): string;
 }
 
 const TRIES_PER_HISTORY = 25;
+const DIGEST_LENGTH = 8;
 
 /** The kinds of try. Each has the numbers from its `start`, so a new one does not change the tries of the others. */
 export const SCENARIOS = [
@@ -67,7 +72,12 @@ async function runTry(
   const moment = random.pick(moments);
   const recoveries: Recovery[] = [];
   const faults: Fault[] = [];
+  const drawn = createHash('sha256').update(moment.steps.join('\n'));
   const run: Try['run'] = async (inputs, options) => {
+    drawn.update(JSON.stringify(options));
+    // An earlier result is written by the code under test, not by the generator.
+    for (const { files } of inputs.filter(({ kind }) => kind !== 'result'))
+      for (const file of files) drawn.update(file.path).update(damagedBytes(file) ?? '');
     const name = `run-${recoveries.length}`;
     const recovery = await runRecovery(join(folder, name), inputs, options);
     recoveries.push(recovery);
@@ -89,16 +99,18 @@ async function runTry(
   const recovery = await run(inputs, options);
   const broken = await property(recovery, { random, moment, run });
   if (broken) faults.push(broken);
+  const digest = drawn.digest('hex').slice(0, DIGEST_LENGTH);
   const describe = (): string =>
     [
-      `seed ${seed}, try ${number}; to repeat it and keep its files: ETCDKIT_SEED=${seed} ETCDKIT_TRY=${number}`,
+      `seed ${seed}, try ${number}, digest ${digest}; to repeat it and keep its files:`,
+      `ETCDKIT_SEED=${seed} ETCDKIT_TRY=${number} node dist/test/fuzz/simulation/count.js`,
       ...faults.map(
         ({ kind, detail, excuse }) => `${kind}${excuse ? ` (exempt: ${excuse})` : ''}: ${detail}`,
       ),
       `steps (term/index revision):\n  ${moment.steps.join('\n  ')}`,
       ...recoveries.map(describeRecovery),
     ].join('\n');
-  return { number, outcome: outcomeOf(recovery), recoveryCount: recoveries.length, faults, describe };
+  return { number, digest, outcome: outcomeOf(recovery), recoveryCount: recoveries.length, faults, describe };
 }
 
 /** The numbers of the tries, by outcome and by class of fault. */

@@ -25,6 +25,7 @@ import {
   unit,
 } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
+import { NEEDS_ROOT } from '../../support/needs.ts';
 
 const DOWN = { machine: { ...MACHINE, pid: undefined }, isRunning: false, own: {} };
 const DENIAL = {
@@ -226,19 +227,15 @@ test('counts the runs whose logs the kubelet has removed', async (t) => {
   assert.deepEqual([await causesAt(0), await causesAt(7)], [[], ['killed']]);
 });
 
-test(
-  'finds the manifest in a renamed directory',
-  { skip: process.getuid?.() !== 0 && 'needs root' },
-  async (t) => {
-    for (const folder of ['etc/kubernetes/manifests.bak', 'root/m']) {
-      const { causes } = await examine(t, {
-        'etc/kubernetes/admin.conf': '',
-        [`${folder}/etcd.yaml`]: pod()[MANIFEST]!,
-      });
-      assert.deepEqual(idsOf(causes), ['manifest-moved']);
-    }
-  },
-);
+test('finds the manifest in a renamed directory', NEEDS_ROOT, async (t) => {
+  for (const folder of ['etc/kubernetes/manifests.bak', 'root/m']) {
+    const { causes } = await examine(t, {
+      'etc/kubernetes/admin.conf': '',
+      [`${folder}/etcd.yaml`]: pod()[MANIFEST]!,
+    });
+    assert.deepEqual(idsOf(causes), ['manifest-moved']);
+  }
+});
 
 test('removes no member whose user could not create a new WAL', async (t) => {
   const host = findHost({ root: hostTree(t, pod('--wal-dir=/var/lib/etcd/wal')) });

@@ -6,10 +6,11 @@ import { test } from 'node:test';
 import { askOwn } from '../../../src/host/doctor/own-member.ts';
 import { accessOf } from '../../../src/host/doctor/peers.ts';
 import { findHost } from '../../../src/host/find.ts';
+import { freePorts } from '../../oracle/server.ts';
 import { diagnoseCluster, pod } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
-const CLOSED = 'http://127.0.0.1:1';
+const CLOSED = 'http://127.0.0.1:2381';
 const METRICS = 'etcd_server_has_leader 1\netcd_server_version{server_version="3.6.0"} 1\n';
 
 test('asks the client port if the metrics port does not answer', async (t) => {
@@ -19,15 +20,16 @@ test('asks the client port if the metrics port does not answer', async (t) => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const closed = `http://127.0.0.1:${(await freePorts(1))[0]}`;
   const host = findHost({
     root: hostTree(
       t,
-      pod(`--listen-metrics-urls=${CLOSED}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`),
+      pod(`--listen-metrics-urls=${closed}`, `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`),
     ),
   });
   const { client } = accessOf([], { timeoutMs: 60_000, signal: undefined });
   const own = await askOwn(host, { data: { wal: 'used' }, pairs: [], loaded: undefined }, client);
-  assert.deepEqual([own.health?.isHealthy, own.silentMetricsPort?.url], [true, CLOSED]);
+  assert.deepEqual([own.health?.isHealthy, own.silentMetricsPort?.url], [true, closed]);
 });
 
 test('warns of a silent metrics port only if the kubelet probes it', async (t) => {

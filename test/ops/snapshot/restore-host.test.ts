@@ -5,6 +5,7 @@ import { existsSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { argument } from '../../../src/bytes/text/shell.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { plainContext } from '../../../src/input/context.ts';
@@ -14,6 +15,7 @@ import { buildDatabase, metaRows, put, sealed, text } from '../../store/database
 import { zipOf } from '../../support/archives.ts';
 import { pod } from '../../support/doctor-facts.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
+import { needsLinux } from '../../support/needs.ts';
 import { until } from '../../support/wait.ts';
 
 const PASSWORD = 'hunter2';
@@ -62,7 +64,7 @@ for (const kind of ['k3s', 'rke2']) {
         assert.ok(error instanceof ToolError);
         assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
         const parts = {
-          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${name === 'b.db' ? join(root, name) : resolve(`unpacked-${name}.db`)} `,
+          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${name === 'b.db' ? join(root, name) : argument(resolve(`unpacked-${name}.db`))} `,
           ', unpacking': `etcdkit recover ${root}/b.db.gz -o `,
           ', unzipping': `etcdkit recover ${root}/b.db.zip -o `,
           ', converting': 'etcdkit restore for-3.5.db',
@@ -169,23 +171,27 @@ test('keeps the wanted state in the command that precedes a hand-over', async (t
   });
 });
 
-test('stops the pod of any host, although that of this host is stopped', async (t) => {
-  const manifest = podManifest({
-    args: ['--data-dir=/var/lib/etcd', '--listen-peer-urls=http://127.0.0.1:0'],
-  });
-  const root = hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest });
-  const service = await prepareHost(
-    'b.db',
-    { root, target: { allMembers: 'out' }, environment: {} },
-    plainContext(),
-  );
-  const { stop, start } = service!;
-  const runsAfter = (commands: readonly string[]): boolean => {
-    execFileSync('sh', ['-ec', commands.join('\n')]);
-    return existsSync(join(root, 'etc/kubernetes/manifests/etcd.yaml'));
-  };
-  assert.deepEqual([stop, start, stop, start].map(runsAfter), [false, true, false, true]);
-});
+test(
+  'stops the pod of any host, although that of this host is stopped',
+  needsLinux('mv', 'mkdir', 'grep'),
+  async (t) => {
+    const manifest = podManifest({
+      args: ['--data-dir=/var/lib/etcd', '--listen-peer-urls=http://127.0.0.1:0'],
+    });
+    const root = hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest });
+    const service = await prepareHost(
+      'b.db',
+      { root, target: { allMembers: 'out' }, environment: {} },
+      plainContext(),
+    );
+    const { stop, start } = service!;
+    const runsAfter = (commands: readonly string[]): boolean => {
+      execFileSync('sh', ['-ec', commands.join('\n')]);
+      return existsSync(join(root, 'etc/kubernetes/manifests/etcd.yaml'));
+    };
+    assert.deepEqual([stop, start, stop, start].map(runsAfter), [false, true, false, true]);
+  },
+);
 
 test('names the faults with which a pod would not use the restored data', async (t) => {
   const faultIn = async (dataDir: string, names: string[]): Promise<string> => {
@@ -237,7 +243,7 @@ test('does not take a later copy for the stopped manifest', async (t) => {
 });
 
 for (const [title, path, text] of [
-  ['manifest', 'root/etcd.yaml', podManifest({ args: ['--data-dir=/var/lib/etcd'], dataPath: '/srv/etcd' })],
+  ['manifest', 'tmp/etcd.yaml', podManifest({ args: ['--data-dir=/var/lib/etcd'], dataPath: '/srv/etcd' })],
   ['unit', 'lib/systemd/system/etcd.service', '[Service]\nExecStart=/usr/bin/etcd --data-dir /srv/etcd\n'],
 ] as const)
   test(`does not pass over a stopped ${title} with later data`, (t) => {

@@ -11,9 +11,9 @@ import { SegmentWriter } from '../../../src/format/wal/writer.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import type { RecoverOptions } from '../../../src/ops/recover.ts';
 import { recover } from '../../../src/ops/recover.ts';
-import { runProgram } from '../../cli/program.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
+import { runCommand } from '../../support/command.ts';
 import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, UNSYNCED_DISK } from '../../support/simulated-member.ts';
@@ -108,15 +108,15 @@ function recoverFrom(t: TestContext, cluster: Cluster, memberIds: number[]): Pro
   );
 }
 
-test('applies an uncommitted entry only with --keep-tail', (t) => {
+test('applies an uncommitted entry only with --keep-tail', async (t) => {
   const walDir = writeWal(t, { voterCount: 3 }, 1);
   const folder = scratch(t);
 
-  const plain = runProgram(['recover', walDir, '-o', join(folder, 'plain.db')]);
+  const plain = await runCommand(['recover', walDir, '-o', join(folder, 'plain.db')]);
   assert.deepEqual([plain.exitCode, keysIn(join(folder, 'plain.db'))], [3, SKIPPED.keys]);
   assert.match(plain.stdout, /--keep-tail/);
 
-  const kept = runProgram(['recover', walDir, '-o', join(folder, 'kept.db'), '--keep-tail']);
+  const kept = await runCommand(['recover', walDir, '-o', join(folder, 'kept.db'), '--keep-tail']);
   assert.deepEqual([kept.exitCode, keysIn(join(folder, 'kept.db'))], [0, APPLIED.keys]);
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeBase64Field, integerOf } from '../../../src/server/gateway/json-scalars.ts';
-import { isFull } from '../../support/tier.ts';
+import { cpuMs, isFull } from '../../support/tier.ts';
 
 const numbers: Array<[text: string, value: bigint | undefined]> = [
   ['0', 0n],
@@ -22,11 +22,11 @@ for (const [text, value] of numbers) {
 
 test('parses a number with a million digits quickly', () => {
   const zeros = '0'.repeat(1_000_000);
-  const began = performance.now();
+  const began = cpuMs();
   assert.equal(integerOf(`0.${zeros}1`), undefined);
   assert.equal(integerOf(`1.${zeros}`), 1n);
   assert.equal(integerOf(`1${zeros}`), undefined);
-  if (isFull) assert.ok(performance.now() - began < 1000);
+  if (isFull) assert.ok(cpuMs() - began < 1000);
 });
 
 test('decodes both base64 alphabets, padded or not', () => {

@@ -8,7 +8,7 @@ import { Revocations } from '../../../src/server/tls/revocation.ts';
 import { Authority } from '../../support/authority.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
-import { isFull } from '../../support/tier.ts';
+import { cpuMs, isFull } from '../../support/tier.ts';
 
 /** Encodes a DER element with a long-form length. */
 function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
@@ -52,10 +52,10 @@ test('reads a large list quickly', () => {
     serial.writeBigUInt64BE(BigInt(i) + 1n);
     return der(0x30, der(0x02, serial), TIME);
   });
-  const began = performance.now();
+  const began = cpuMs();
   const serials = readRevokedSerials(listOf(entries));
   assert.equal(serials.size, 200_000);
-  if (isFull) assert.ok(performance.now() - began < 5000);
+  if (isFull) assert.ok(cpuMs() - began < 5000);
 });
 
 test('returns a set or throws CorruptError for any bytes', async () => {

@@ -9,6 +9,7 @@ import {
   nextStepsOf,
 } from '../../../../src/ops/snapshot/restore/next-steps.ts';
 import { MEMBERS } from '../../../support/doctor-facts.ts';
+import { needsLinux } from '../../../support/needs.ts';
 import { scratch } from '../../../support/scratch.ts';
 
 const SERVICE: HostService = {
@@ -76,18 +77,23 @@ test('moves the old data aside only where this run replaces it', () => {
   assert.equal(stepsOfOne({})[1]!.text, 'move the old data aside only on the host of this member');
 });
 
-test('starts no host without data, and keeps the restored WAL if the start is repeated', (t) => {
-  const dataDir = scratch(t);
-  const walDir = join(dataDir, 'wal');
-  const script = stepsOfOne({ dataDir, walDir, start: ['echo started'] })
-    .at(-1)!
-    .commands.join('\n');
-  assert.equal(String(spawnSync('sh', ['-ec', script]).stdout), '');
-  for (const name of ['member/snap', 'member/wal', 'wal'])
-    mkdirSync(join(dataDir, name), { recursive: true });
-  for (const name of ['member/snap/db', 'member/wal/new', 'wal/old']) writeFileSync(join(dataDir, name), '');
-  for (let count = 0; count < 2; count++) {
-    assert.match(String(execFileSync('sh', ['-ec', script])), /started/);
-    assert.deepEqual(readdirSync(walDir), ['new']);
-  }
-});
+test(
+  'starts no host without data, and keeps the restored WAL if the start is repeated',
+  needsLinux('ls', 'mv'),
+  (t) => {
+    const dataDir = scratch(t);
+    const walDir = join(dataDir, 'wal');
+    const script = stepsOfOne({ dataDir, walDir, start: ['echo started'] })
+      .at(-1)!
+      .commands.join('\n');
+    assert.equal(String(spawnSync('sh', ['-ec', script]).stdout), '');
+    for (const name of ['member/snap', 'member/wal', 'wal'])
+      mkdirSync(join(dataDir, name), { recursive: true });
+    for (const name of ['member/snap/db', 'member/wal/new', 'wal/old'])
+      writeFileSync(join(dataDir, name), '');
+    for (let count = 0; count < 2; count++) {
+      assert.match(String(execFileSync('sh', ['-ec', script])), /started/);
+      assert.deepEqual(readdirSync(walDir), ['new']);
+    }
+  },
+);

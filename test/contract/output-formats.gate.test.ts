@@ -1,0 +1,104 @@
+/** Rules for the output of every command in every format. */
+import assert from 'node:assert/strict';
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { COMMAND_NAMES } from '../../src/cli/commands.ts';
+import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
+import { listSegments } from '../../src/format/wal/reader.ts';
+import { runCommand } from '../support/command.ts';
+import { fixture } from '../support/fixtures.ts';
+import { INSPECT_CASES, type InspectCase } from '../support/inspect-commands.ts';
+import { kubernetesDatabase } from '../support/kubernetes.ts';
+import { copyFixture } from '../support/member-copy.ts';
+import { scratch } from '../support/scratch.ts';
+
+/** This name contains the escape sequence that clears a terminal. */
+const folder = join(scratch({ after }), 'a\u001b[2Jb');
+mkdirSync(folder);
+const dataDir = copyFixture(folder, '3.6');
+writeFileSync(join(dataDir, 'member', 'wal', 'stray\u001b[2J\nGOOD'), '');
+const INPUTS = {
+  state: join(folder, 'backup.db'),
+  database: join(folder, 'backup.db'),
+  log: dataDir,
+  segment: listSegments(join(dataDir, 'member', 'wal')).segments[0]!.path,
+  snap: fixture('datadir/snap-3.6-0000000000000002-0000000000000015.snap'),
+};
+copyFileSync(kubernetesDatabase('k8s-small-after'), INPUTS.state);
+
+const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
+  ['state', 'snapshot status PATH'],
+  ['state', 'snapshot verify PATH'],
+  ['log', 'snapshot verify PATH'],
+  ['log', 'snapshot save --data-dir PATH -o OUT'],
+  ['state', 'snapshot restore PATH --data-dir OUT --dry-run'],
+  ['state', 'bundle create PATH -o OUT'],
+  ['state', 'bundle verify PATH'],
+  ['state', 'defrag PATH -o OUT'],
+  ['log', 'migrate --data-dir PATH --target-version 3.7 --dry-run'],
+  ['state', 'convert PATH --to level -o OUT'],
+  ['log', 'check v2store --data-dir PATH'],
+  ['state', 'hashkv PATH'],
+  ['state', 'report PATH -o OUT'],
+  ['log', 'recover PATH -o OUT'],
+  ['state', 'edit PATH --compact -o OUT'],
+  ['state', 'drill PATH OUT'],
+];
+const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args: line.split(' ') }))];
+/** Commands that need a host or a server, or print no report. */
+const EXEMPT = ['doctor', 'backup', 'kv restore', 'serve', 'version', 'completion'];
+
+async function run(args: readonly string[], path: string): Promise<{ stdout: string; exitCode: number }> {
+  const output = join(folder, 'out.tar');
+  const argv = args.map((word) => (word === 'PATH' ? path : word === 'OUT' ? output : word));
+  const { exitCode, raw, stderr } = await runCommand(argv);
+  rmSync(output, { recursive: true, force: true });
+  const text = raw.stdout.toString() + stderr;
+  assert.ok(
+    !text.includes('a\u001b[2Jb') && !text.includes('stray\u001b'),
+    `${args.join(' ')} prints a control character`,
+  );
+  assert.doesNotMatch(text, /\nGOOD(?!:| with)|etcdkit-\d+-[0-9a-f]{8}|etcdkit-unpacked/);
+  return { stdout: raw.stdout.toString(), exitCode };
+}
+
+/** Each case once, without its format flag. */
+const PLAIN_CASES = new Map(
+  CASES.map(({ on, args }) => {
+    const plain = args.filter((word, i) => word !== '-w' && args[i - 1] !== '-w');
+    return [`${plain.join(' ')} (${on})`, { on, args: plain }];
+  }),
+);
+
+for (const [name, { on, args }] of PLAIN_CASES) {
+  test(`${name} prints content in every format, and escapes file names`, async () => {
+    const { exitCode: expected } = await run(args, INPUTS[on]);
+    for (const format of GLOBAL_FLAGS['write-out'].words.filter((word) => word !== 'simple')) {
+      const { exitCode, stdout } = await run([...args, '-w', format], INPUTS[on]);
+      // A command may refuse a format, but it must not print an empty report.
+      assert.ok([expected, 2].includes(exitCode), `${format}: exit ${exitCode}`);
+      assert.doesNotMatch(stdout, /^\[?\{\}[,\]]?$/m, format);
+    }
+    assert.notEqual((await run(args, join(folder, 'missing'))).exitCode, 0);
+  });
+}
+
+test('every command has a case', () => {
+  const isCovered = (name: string): boolean =>
+    CASES.some(({ args }) => args.join(' ').startsWith(`${name} `));
+  assert.deepEqual(
+    COMMAND_NAMES.filter((name) => !isCovered(name)),
+    EXEMPT,
+  );
+});
+
+test('jsonl has the same report as json for verify', async () => {
+  for (const noun of ['snapshot', 'wal']) {
+    const { stdout } = await run([noun, 'verify', 'PATH', '-w', 'json'], dataDir);
+    assert.equal(
+      (await run([noun, 'verify', 'PATH', 'PATH', '-w', 'jsonl'], dataDir)).stdout,
+      stdout.repeat(2),
+    );
+  }
+});

@@ -1,0 +1,57 @@
+/**
+ * Checks that every command that writes has a crash case. A command writes if its imports reach
+ * `bytes/disk/staging.ts`.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { COMMAND_NAMES } from '../../src/cli/commands.ts';
+import { CASES_BY_COMMAND } from './cases.ts';
+
+/** The compiled sources, which have no imports of types. */
+const SOURCE_DIR = fileURLToPath(new URL('../../src', import.meta.url));
+const STAGING = join(SOURCE_DIR, 'bytes/disk/staging.js');
+/** The table of commands. Help and completion import it, but run none of the commands. */
+const COMMAND_TABLE = join(SOURCE_DIR, 'cli/commands.js');
+const RELATIVE_IMPORT = /\b(?:from |import ?\(?)['"](\.[^'"]+)['"]/g;
+
+const ONLY_PLANS = 'imports recover only to plan a recovery, without an output';
+
+/** Commands that import the staging code but have no case, each with the reason. */
+const EXEMPT: Readonly<Record<string, string>> = {
+  backup: 'is covered by backup-kills.test.ts and ops/backup.gate.test.ts; its names differ between worlds',
+  'bundle verify': ONLY_PLANS,
+  compare: ONLY_PLANS,
+  'wal verify': ONLY_PLANS,
+  ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
+  drill: 'writes a disposable directory with restore, which has cases',
+  report: 'writes one file with `OutputFile`, as `db map` does; its content differs between worlds',
+  serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',
+};
+
+function reachesStaging(entry: string): boolean {
+  const reached = new Set([join(SOURCE_DIR, entry)]);
+  for (const path of reached) {
+    if (path === COMMAND_TABLE) continue;
+    for (const [, specifier] of readFileSync(path, 'utf8').matchAll(RELATIVE_IMPORT))
+      reached.add(resolve(dirname(path), specifier!));
+  }
+  return reached.has(STAGING);
+}
+
+test('every command that writes has a case or an exemption', () => {
+  const commands = [
+    ...COMMAND_NAMES.map((name) => ({ name, entry: `cli/commands/${name.replaceAll(' ', '/')}.js` })),
+    { name: 'ctl', entry: 'cli/ctl/table.js' },
+  ];
+  const writing = commands.filter(({ entry }) => reachesStaging(entry)).map(({ name }) => name);
+  const listed = [...Object.keys(CASES_BY_COMMAND), ...Object.keys(EXEMPT)];
+  assert.deepEqual(listed.toSorted(), writing.toSorted());
+});
+
+test('the gate runs one case for each command', () => {
+  for (const [command, cases] of Object.entries(CASES_BY_COMMAND))
+    assert.equal(cases.filter(({ isInGate }) => isInGate).length, 1, command);
+});

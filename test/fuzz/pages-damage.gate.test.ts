@@ -1,0 +1,108 @@
+/**
+ * Runs every page-level command on damaged databases. Each must finish in time with findings or a clear error, and
+ * leave the file unchanged. `ETCDKIT_SEED` repeats a run.
+ */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { pageEntry, pageText } from '../../src/cli/print/page-text.ts';
+import { type FindingSink, ToolError } from '../../src/errors.ts';
+import { type Context, plainContext } from '../../src/input/context.ts';
+import { listBuckets } from '../../src/ops/inspect/db/buckets.ts';
+import { checkPages } from '../../src/ops/inspect/db/check.ts';
+import { dumpPages } from '../../src/ops/inspect/db/dump.ts';
+import { explainPages } from '../../src/ops/inspect/db/explain.ts';
+import { getValue } from '../../src/ops/inspect/db/get.ts';
+import { databaseHash } from '../../src/ops/inspect/db/hash.ts';
+import { databaseInfo } from '../../src/ops/inspect/db/info.ts';
+import { inspectBuckets } from '../../src/ops/inspect/db/inspect.ts';
+import { iterateBucket } from '../../src/ops/inspect/db/iterate-bucket.ts';
+import { listKeys } from '../../src/ops/inspect/db/keys.ts';
+import { drawMap } from '../../src/ops/inspect/db/map-drawing.ts';
+import { mapPages } from '../../src/ops/inspect/db/map.ts';
+import { pageItem } from '../../src/ops/inspect/db/page-item.ts';
+import { showPages } from '../../src/ops/inspect/db/page.ts';
+import { listPages } from '../../src/ops/inspect/db/pages.ts';
+import { bucketStats } from '../../src/ops/inspect/db/stats.ts';
+import { damage, describeEdit, randomFor } from '../support/mutate.ts';
+import { scratch } from '../support/scratch.ts';
+import { cpuMs, isFull, rounds, SEED } from '../support/tier.ts';
+import { databaseBases } from './bases.ts';
+import { editOf } from './edits.ts';
+
+const ROUNDS = rounds(600);
+/** A run takes tens of milliseconds, but the machine may be busy. Only `test:full` checks it. */
+const LIMIT_MS = 5000;
+
+type Run = (path: string, report: FindingSink, context: Context) => Promise<unknown>;
+
+const yes = (): boolean => true;
+const everyPage = Array.from({ length: 10 }, (_, id) => id);
+
+const RUNS: Readonly<Record<string, Run>> = {
+  info: (path, report, context) => databaseInfo(path, { report }, context),
+  buckets: (path, report, context) => listBuckets(path, { report, onBucket: yes }, context),
+  keys: (path, report, context) => listKeys(path, { report, bucketPath: ['key'], onKey: yes }, context),
+  get: (path, report, context) =>
+    getValue(path, { report, bucketPath: ['meta'], key: Buffer.from('consistent_index') }, context),
+  pages: (path, report, context) => listPages(path, { report, onPage: yes }, context),
+  page: (path, report, context) =>
+    showPages(
+      path,
+      {
+        report,
+        onPage(page) {
+          for (const part of pageText(page, 'auto')) assert.ok(part.length >= 0);
+          return pageEntry(page, 'hex').length > 0;
+        },
+      },
+      context,
+    ),
+  explain: (path, report, context) =>
+    explainPages(path, { report, pageIds: everyPage.slice(0, 5), onPage: () => {}, onNote: yes }, context),
+  item: (path, report, context) => pageItem(path, { report, pageId: 4, index: 1 }, context),
+  dump: (path, report, context) => dumpPages(path, { report, pageIds: everyPage, onBlock: yes }, context),
+  inspect: (path, report, context) => inspectBuckets(path, { report, onBucket: yes }, context),
+  stats: (path, report, context) => bucketStats(path, { report, prefix: '' }, context),
+  check: (path, report, context) => checkPages(path, { report, fromPage: 0 }, context),
+  'check from a page': (path, report, context) => checkPages(path, { report, fromPage: 4 }, context),
+  map: async (path, report, context) => drawMap(await mapPages(path, { report }, context)),
+  rows: (path, report, context) =>
+    iterateBucket(path, { report, bucketPath: ['key'], limit: 0, isDecoded: true, onRow: yes }, context),
+  hash: (path, _report, context) => databaseHash(path, context),
+};
+
+test(`${ROUNDS} damaged databases`, async (t) => {
+  const path = join(scratch(t), 'damaged.db');
+  const bases = databaseBases(SEED);
+  const names = Object.keys(RUNS);
+  const failures: string[] = [];
+  let damagedCount = 0;
+  for (let round = 0; round < ROUNDS; round++) {
+    const random = randomFor(SEED, 3000, round);
+    const base = random.pick(bases);
+    const edit = editOf(random, base);
+    const bytes = damage(base.bytes, edit);
+    writeFileSync(path, bytes);
+    // Runs `check` in every round, and the other commands in rotation.
+    for (const name of new Set(['check', names[round % names.length]!])) {
+      const began = cpuMs();
+      let problem = '';
+      let findingCount = 0;
+      try {
+        await RUNS[name]!(path, () => void findingCount++, plainContext());
+      } catch (error) {
+        if (!(error instanceof ToolError)) problem = String((error as Error).stack);
+        findingCount++;
+      }
+      if (findingCount > 0) damagedCount++;
+      if (isFull && cpuMs() - began > LIMIT_MS) problem += ' too slow';
+      if (!readFileSync(path).equals(bytes)) problem += ' the input was changed';
+      if (problem)
+        failures.push(`ETCDKIT_SEED=${SEED} ${name} of ${base.name}, ${describeEdit(edit)}: ${problem}`);
+    }
+  }
+  assert.deepEqual(failures, []);
+  assert.ok(damagedCount > ROUNDS / 2, `only ${damagedCount} runs found anything`);
+});
