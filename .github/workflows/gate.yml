@@ -27,5 +27,16 @@ jobs:
         with:
           go-version: '1.26'
           cache-dependency-path: test/oracle/*/go.sum
-      - run: .ci/install fish strace zsh
+      - run: .ci/install fish lsof strace zsh
       - run: .ci/run
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm start
+      - run: npm test

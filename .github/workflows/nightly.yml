@@ -10,8 +10,19 @@ permissions:
 
 jobs:
   full:
+    strategy:
+      fail-fast: false
+      matrix:
+        script:
+          - test:full -- unit static release
+          - test:full -- fuzz
+          - test:full -- crash hostile
+          - test:full -- oracle --shard 1/2
+          - test:full -- oracle --shard 2/2
+          - test:full -- doctor
+          - test:search -- --minutes 30
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: 120
     # The image is built from the packages of Debian 12, and some tests mount file systems.
     container:
       image: node:20-bookworm
@@ -22,5 +33,5 @@ jobs:
         with:
           go-version: '1.26'
           cache-dependency-path: test/oracle/*/go.sum
-      - run: .ci/install fish strace zsh
-      - run: npm run test:full
+      - run: .ci/install fish lsof strace zsh
+      - run: npm run ${{ matrix.script }}
