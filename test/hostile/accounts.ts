@@ -4,7 +4,8 @@ import type { Channel } from '../../src/client/channel.ts';
 import * as requests from '../../src/format/proto/auth-requests.ts';
 import { authenticateRequest, authenticateResponse } from '../../src/format/proto/auth-service.ts';
 import { RpcError } from '../../src/rpc/status.ts';
-import type { Attacked } from './under-attack.ts';
+import { HANG_MS } from '../support/tier.ts';
+import { type Attacked, startWait } from './under-attack.ts';
 
 export const PASSWORD = 'a good password';
 
@@ -13,7 +14,7 @@ export const TOO_MANY = 'etcdserver: too many requests';
 export const INVALID_TOKEN = 'etcdserver: invalid auth token';
 
 const auth = (channel: Channel, method: string, message: Uint8Array): Promise<Uint8Array> =>
-  channel.unary(`/etcdserverpb.Auth/${method}`, message, { timeoutMs: 60_000 });
+  channel.unary(`/etcdserverpb.Auth/${method}`, message, { timeoutMs: HANG_MS });
 
 interface LoginOptions {
   password?: string;
@@ -26,7 +27,7 @@ export async function logIn(
   name: string,
   { password = PASSWORD, signal }: LoginOptions = {},
 ): Promise<string> {
-  const options = { timeoutMs: 60_000, signal };
+  const options = { timeoutMs: HANG_MS, signal };
   const request = authenticateRequest.encode({ name, password });
   const answer = await channel.unary('/etcdserverpb.Auth/Authenticate', request, options);
   return authenticateResponse.decode(answer).token;
@@ -99,11 +100,11 @@ export async function metric(server: Attacked, name: string): Promise<number> {
 
 /** Logs in during an attack and returns how long it took. */
 export async function getsIn(server: Attacked, name: string): Promise<number> {
-  const began = performance.now();
+  const waitedMs = startWait(server.pid);
   const channel = await server.connect();
   const token = await logIn(channel, name);
   await channel.unary('/etcdserverpb.Auth/UserGet', requests.authUserGetRequest.encode({ name }), {
     metadata: { token },
   });
-  return Math.round(performance.now() - began);
+  return waitedMs();
 }

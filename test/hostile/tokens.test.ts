@@ -12,6 +12,7 @@ import type { Channel } from '../../src/client/channel.ts';
 import { rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { base64url, pairOf, pemOf, signedByNode } from '../server/auth/keys.ts';
 import { scratch } from '../support/scratch.ts';
+import { HANG_MS } from '../support/tier.ts';
 import { connections, getsIn, INVALID_TOKEN, metric, storm, TOO_MANY, withUsers } from './accounts.ts';
 import { type Attacked, MB, underAttack, until } from './under-attack.ts';
 
@@ -21,7 +22,7 @@ const LOGIN_MS_MAX = 15_000;
 const RANGE = rangeRequest.encode({ key: Buffer.from('other') });
 
 const read = (channel: Channel, token: string): Promise<Uint8Array> =>
-  channel.unary('/etcdserverpb.KV/Range', RANGE, { timeoutMs: 60_000, metadata: { token } });
+  channel.unary('/etcdserverpb.KV/Range', RANGE, { timeoutMs: HANG_MS, metadata: { token } });
 
 const refusals = (server: Attacked, reason: string): Promise<number> =>
   metric(server, `etcdkit_tokens_refused_total{reason="${reason}"}`);

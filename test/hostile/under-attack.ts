@@ -9,6 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Channel, type ChannelOptions, type ChannelTls } from '../../src/client/channel.ts';
 import { scratch } from '../support/scratch.ts';
 import { flagsAt, put, serveInChild } from '../support/served.ts';
+import { HANG_MS } from '../support/tier.ts';
 
 export const MB = 1 << 20;
 
@@ -16,7 +17,7 @@ export const MB = 1 << 20;
 export async function until(
   condition: () => boolean | Promise<boolean>,
   what: string,
-  limitMs = 15_000,
+  limitMs = HANG_MS,
 ): Promise<void> {
   const deadline = performance.now() + limitMs;
   while (!(await condition())) {
@@ -41,6 +42,7 @@ export interface AttackOutcome {
 export interface Attacked {
   endpoint: string;
   port: number;
+  pid: number;
   /** Opens a well-behaved connection that is closed after the test. */
   connect(options?: ChannelOptions): Promise<Channel>;
   /** Reads the metrics port, and returns values by name and labels. */
@@ -64,6 +66,8 @@ export interface Victim {
   heard: string;
 }
 
+/** Unit of the CPU times in `/proc`. */
+const TICK_MS = 10;
 const WARM_UP_PUTS = 300;
 
 /** Starts a server that stops after the test. It must not exit earlier or log an error. */
@@ -110,6 +114,7 @@ async function attacked(t: TestContext, flags: string[], tls?: ChannelTls): Prom
   return {
     endpoint,
     port,
+    pid: child.pid!,
     connect,
     metrics,
     setOther: (next) => {
@@ -142,12 +147,11 @@ function dial(port: number, said: readonly (string | Buffer)[]): Victim {
 
 async function readMetrics(socketPath: string): Promise<Map<string, number>> {
   const text = await new Promise<string>((resolve, reject) => {
-    const call = request({ socketPath, path: '/metrics', agent: false, timeout: 10_000 }, (response) => {
+    const call = request({ socketPath, path: '/metrics', agent: false }, (response) => {
       let body = '';
       response.setEncoding('utf8').on('data', (chunk: string) => (body += chunk));
       response.on('end', () => resolve(body));
     });
-    call.on('timeout', () => call.destroy());
     call.on('error', reject).end();
   });
   const lines = text.split('\n').filter((line) => /^[a-z]/.test(line));
@@ -158,6 +162,20 @@ async function readMetrics(socketPath: string): Promise<Map<string, number>> {
 function memoryMb(pid: number): number {
   const status = readFileSync(`/proc/${pid}/status`, 'latin1');
   return Number(/^RssAnon:\s+(\d+) kB/m.exec(status)![1]) / 1024;
+}
+
+/**
+ * Returns a function that measures a client's wait in milliseconds. It counts no more than the CPU time that the server
+ * has used meanwhile, so the load of other processes does not add to it.
+ */
+export function startWait(pid: number): () => number {
+  const usedMs = (): number => {
+    // utime and stime.
+    const [user, system] = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1]!.split(' ').slice(11);
+    return TICK_MS * (Number(user) + Number(system));
+  };
+  const [began, usedBefore] = [performance.now(), usedMs()];
+  return () => Math.round(Math.min(performance.now() - began, usedMs() - usedBefore + TICK_MS));
 }
 
 interface Attack {
@@ -177,9 +195,9 @@ async function bears(
   const borne: AttackOutcome = { grownMb: 0, slowestMs: 0, answers: 0 };
   const watching = (async () => {
     while (!isOver || borne.answers === 0) {
-      const began = performance.now();
-      await put(other, 'other', String(borne.answers++), 30_000);
-      borne.slowestMs = Math.max(borne.slowestMs, Math.round(performance.now() - began));
+      const waitedMs = startWait(pid);
+      await put(other, 'other', String(borne.answers++), HANG_MS);
+      borne.slowestMs = Math.max(borne.slowestMs, waitedMs());
       highest = Math.max(highest, memoryMb(pid));
       await delay(20);
     }

@@ -9,14 +9,13 @@ import { mkdirSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext, TestOptions } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
 import { BIN } from '../cli/program.ts';
 import { runCommand } from '../support/command.ts';
 import { scratch } from '../support/scratch.ts';
 import { program, skipReason } from './cache.ts';
 import { type EtcdServer, QUICK, startEtcd, type StartOptions } from './server.ts';
-import { endAfter, startSubject } from './subject.ts';
-import { etcdctl, succeeded, toolEnvironment } from './tools.ts';
+import { endAfter, startSubject, untilVersioned } from './subject.ts';
+import { toolEnvironment } from './tools.ts';
 
 const TARGETS = ['3.6', '3.5', '3.7', 'etcdkit serve'] as const;
 type Target = (typeof TARGETS)[number];
@@ -116,14 +115,6 @@ export function* gridTests(name: string, grid: Grid): Generator<GridTest> {
       },
     ];
   }
-}
-
-/** Waits until the storage version is set. etcd 3.6 and later may set it seconds after they are ready. */
-async function untilVersioned(server: EtcdServer, target: Target): Promise<void> {
-  if (target !== '3.6' && target !== '3.7') return;
-  const status = (): Promise<Result> =>
-    etcdctl('3.6', ['endpoint', 'status', '-w', 'json'], { endpoint: server.endpoint });
-  while (!(await succeeded(status())).stdout.includes(`"storageVersion":"${target}`)) await delay(100);
 }
 
 const runOurs: Run = async (args, environment, row) => {

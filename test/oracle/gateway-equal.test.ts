@@ -14,7 +14,7 @@ import { withMoreTime } from './gateway-clients.ts';
 import { json, values } from './gateway-json.ts';
 import * as requests from './gateway-requests.ts';
 import { base64, type Step } from './gateway-requests.ts';
-import { endAfter, isOurs, startBoth, startSubject, subjectSkip as skip } from './subject.ts';
+import { endAfter, isOurs, startBoth, startSubject, subjectSkip as skip, untilVersioned } from './subject.ts';
 
 /** Fields that differ between servers with the same history. */
 const OWN = ['cluster_id', 'member_id', 'raft_term', 'peerURLs', 'clientURLs', 'TTL', 'hash', 'token'];
@@ -38,6 +38,7 @@ type Servers = Both & { ids: Map<EtcdServer, string> };
 
 async function start(t: TestContext, version: Version = '3.6'): Promise<Servers> {
   const both = version === '3.6' ? await startBoth(t, scratch(t)) : await startOther(t, version);
+  await untilVersioned(both.real, version);
   const ids = new Map<EtcdServer, string>();
   for (const server of [both.real, both.subject]) {
     const { body } = await ask(server, { path: '/v3/maintenance/status', body: '{}' });

@@ -3,12 +3,14 @@
  * tests themselves. `ETCDKIT_BACKEND` selects our engine.
  */
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { projectRoot } from '../support/project.ts';
 import { isFull } from '../support/tier.ts';
 import { BUILT_VERSIONS, OracleError, skipReason } from './cache.ts';
 import type { Version } from './cache.ts';
 import { etcdProgram, startEtcd, startServer } from './server.ts';
 import type { EtcdServer, ServerProgram, StartOptions } from './server.ts';
+import { etcdctl, succeeded, type ToolResult } from './tools.ts';
 
 const LOG_SHOWN = 3000;
 const chosen = process.env['ETCDKIT_SUBJECT'];
@@ -98,4 +100,12 @@ export async function startBoth(
   }
   const [real, subject] = await Promise.all(starting);
   return { real: real!, subject: subject! };
+}
+
+/** Waits until the storage version is set. etcd 3.6 and later may set it seconds after they are ready. */
+export async function untilVersioned({ endpoint }: EtcdServer, version: string): Promise<void> {
+  if (version !== '3.6' && version !== '3.7') return;
+  const status = (): Promise<ToolResult> =>
+    succeeded(etcdctl('3.6', ['endpoint', 'status', '-w', 'json'], { endpoint }));
+  while (!(await status()).stdout.includes(`"storageVersion":"${version}`)) await delay(100);
 }
