@@ -9,6 +9,7 @@ import { diagnoseHost } from '../../src/ops/doctor.ts';
 import { prepareHost } from '../../src/ops/snapshot/restore-host.ts';
 import { idsOf } from '../support/doctor-facts.ts';
 import { hostTree } from '../support/host-trees.ts';
+import { needsLinux } from '../support/needs.ts';
 
 const UNIT = String.raw`srv-etcd\x2ddata.mount`;
 
@@ -18,12 +19,12 @@ function missingPoint(t: TestContext, files: Record<string, string>): string | u
   return missing && relative(root, missing.point);
 }
 
-test('finds a mount unit, whether or not it is enabled', (t) => {
+test('finds a mount unit, whether or not it is enabled', needsLinux(), (t) => {
   for (const folder of ['local-fs.target.wants/', ''])
     assert.equal(missingPoint(t, { [`etc/systemd/system/${folder}${UNIT}`]: '' }), 'srv/etcd-data');
 });
 
-test('names the disk of a bind mount before that mount', (t) => {
+test('names the disk of a bind mount before that mount', needsLinux(), (t) => {
   const disk = '/dev/a /my\\040disk ext4 nofail\n';
   const line = '/my\\040disk/etcd /srv/etcd-data none nofail,bind\n';
   const unit = { [`etc/systemd/system/${UNIT}`]: '[Mount]\nWhat=/my disk/etcd\nOptions=bind\n' };
@@ -32,11 +33,11 @@ test('names the disk of a bind mount before that mount', (t) => {
   assert.equal(missingPoint(t, { 'etc/fstab': disk, ...unit }), 'my disk');
 });
 
-test('names the outer mount first, also if it is bound to itself', (t) => {
+test('names the outer mount first, also if it is bound to itself', needsLinux(), (t) => {
   assert.equal(missingPoint(t, { 'etc/fstab': '/dev/a /srv/etcd-data ext4\n/srv /srv none bind\n' }), 'srv');
 });
 
-test('finds a bind mount that shows another directory than its source', (t) => {
+test('finds a bind mount that shows another directory than its source', needsLinux(), (t) => {
   const describeWith = (source: string): string | undefined => {
     const tree = new Root(hostTree(t, { 'etc/fstab': `${source} /proc none bind\n` }));
     const root = new Root();
@@ -47,7 +48,7 @@ test('finds a bind mount that shows another directory than its source', (t) => {
   assert.deepEqual(['/proc', '/dev'].map(describeWith), [undefined, '/proc is not mounted from /dev']);
 });
 
-test('names the missing disk of k3s, and hands over no restore', async (t) => {
+test('names the missing disk of k3s, and hands over no restore', needsLinux(), async (t) => {
   // The default ports may be those of a real etcd.
   t.mock.method(Socket.prototype, 'connect', function (this: Socket) {
     process.nextTick(() => this.destroy(Object.assign(new Error('refused'), { code: 'ECONNREFUSED' })));

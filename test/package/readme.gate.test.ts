@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { argument } from '../../src/bytes/text/shell.ts';
@@ -88,7 +88,9 @@ test('npm start shows the main commands on two screens, and can be repeated', ()
     assert.equal(commands, 'verify restore defrag migrate verify recover serve ctl');
     assert.match(output, /^\/registry\/namespaces\/default$/m);
     assert.ok(output.split('\n').length <= 80);
+    appendFileSync(join(home, 'demo/notes'), 'kept ');
   }
+  assert.equal(readFileSync(join(home, 'demo/notes'), 'utf8'), 'kept kept ');
 });
 
 test('npm start fails if a step does', (t) => {

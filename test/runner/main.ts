@@ -118,7 +118,9 @@ function parseShard(text = '1/1'): Shard {
 /** Tests create, sync and delete millions of files, so they use memory unless TMPDIR is set. */
 function makeTemporary(): string {
   const isInMemory = process.env['TMPDIR'] === undefined && hasMemoryDisk();
-  const path = mkdtempSync(join(isInMemory ? MEMORY_DISK : tmpdir(), 'etcdkit-'));
+  // The TMPDIR of macOS leaves no room for the name of a Unix socket.
+  const onDisk = process.platform === 'darwin' ? '/tmp' : tmpdir();
+  const path = mkdtempSync(join(isInMemory ? MEMORY_DISK : onDisk, 'etcdkit-'));
   chmodSync(path, 0o755);
   return realpathSync(path);
 }
@@ -153,7 +155,7 @@ async function runPasses(
   const settings: QueueSettings = { temporary, env, concurrency, silenceMsMax, signal, print, onEvent };
   const runPass = async (seed: number, queue: readonly Job[]): Promise<Pass> => {
     env['ETCDKIT_SEED'] = String(seed);
-    print(`${TIERS[tier].command}: ETCDKIT_SEED=${seed}`);
+    print(`ETCDKIT_SEED=${seed}`);
     const results = await runQueue(queue, settings);
     const deferred = jobsOfFiles(results.flatMap(({ deferredFiles }) => deferredFiles));
     if (deferred.length > 0) print('the files with tests that the plain host has skipped:');

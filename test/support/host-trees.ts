@@ -3,14 +3,18 @@ import fs, { mkdirSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { readProcessFile } from '../../src/host/processes.ts';
 import { scratch } from './scratch.ts';
 
 /** Paths at which etcdkit compares a root with the machine that it runs on: the data of an etcd, and the sockets. */
-const MACHINE_PATH = /^\/(?:var\/lib\/(?:etcd|rancher)|srv\/etcd|proc\/net\/tcp)/;
+const MACHINE_PATH = /^\/(?:var\/lib\/(?:etcd|rancher|db)|srv\/etcd|proc\/net\/tcp)/;
+
+const groupOf = (pid: string): string | undefined =>
+  readProcessFile(`/proc/${pid}/stat`)?.split(') ').at(-1)!.split(' ')[2];
 
 let isMachineHidden = false;
 
-/** Makes those paths absent for the rest of this process, so that no test depends on the etcd of the machine. */
+/** Hides those paths and other process groups from now on, so that no test depends on the etcd of the machine. */
 function hideMachine(): void {
   if (isMachineHidden) return;
   isMachineHidden = true;
@@ -20,6 +24,13 @@ function hideMachine(): void {
       read(MACHINE_PATH.test(path) ? `/absent${path}` : path, options);
     Object.assign(fs, { [name]: hiding });
   }
+  const { readdirSync } = fs;
+  const group = groupOf('self');
+  const list = (path: string, options: never): unknown =>
+    path === '/proc'
+      ? readdirSync(path).filter((name) => /^\d/.test(name) && groupOf(name) === group)
+      : readdirSync(path, options);
+  Object.assign(fs, { readdirSync: list });
   syncBuiltinESMExports();
 }
 

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { ioError } from '../../../src/bytes/disk/io-error.ts';
 import { ToolError } from '../../../src/errors.ts';
+import { needsLinux } from '../../support/needs.ts';
 
 const at = { operation: 'open', path: '/a/b' };
 
@@ -25,7 +26,7 @@ test("uses the messages of Go's os package", () => {
   }
 });
 
-test('passes a ToolError through and keeps other errors as the cause', () => {
+test('passes a ToolError through and keeps other errors as the cause', needsLinux(), () => {
   const ours = new ToolError('io.short-read', 'x');
   assert.equal(ioError(ours, at), ours);
   const other = ioError('odd', at);

@@ -118,7 +118,7 @@ test('interrupts a wait that has no timeout', { skip }, async (t) => {
   await assert.rejects(waiting, { code: 'interrupted' });
 });
 
-test('fails without flock(1) unless noLock is set', async (t) => {
+test('fails without flock(1) unless noLock is set', needsLinux(), async (t) => {
   const path = newFile(t);
   const { PATH } = process.env;
   process.env['PATH'] = scratch(t);

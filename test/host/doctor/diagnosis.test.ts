@@ -25,7 +25,7 @@ import {
   unit,
 } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
-import { NEEDS_ROOT } from '../../support/needs.ts';
+import { NEEDS_ROOT, needsLinux } from '../../support/needs.ts';
 
 const DOWN = { machine: { ...MACHINE, pid: undefined }, isRunning: false, own: {} };
 const DENIAL = {
@@ -150,7 +150,7 @@ test('finds a link that leaves the volumes of a pod', (t) => {
   assert.deepEqual(['/srv/member', '../member', 'current'].map(countFor), [1, 1, 0]);
 });
 
-test('names a disk that is not mounted, and replaces no member', async (t) => {
+test('names a disk that is not mounted, and replaces no member', needsLinux(), async (t) => {
   const fstab = '# /dev/a /var ext4\n/dev/b / ext4\n/dev/c /var/lib/etcd ext4 nofail\n';
   const root = hostTree(t, { ...pod(), 'etc/fstab': fstab, 'var/lib/etcd/.keep': '' });
   const unmounted = findUnmounted(findHost({ root }));

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { askOwn } from '../../../src/host/doctor/own-member.ts';
 import { accessOf } from '../../../src/host/doctor/peers.ts';
 import { findHost } from '../../../src/host/find.ts';
-import { freePorts } from '../../oracle/server.ts';
 import { diagnoseCluster, pod } from '../../support/doctor-facts.ts';
 import { hostTree } from '../../support/host-trees.ts';
 
@@ -20,7 +19,7 @@ test('asks the client port if the metrics port does not answer', async (t) => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const closed = `http://127.0.0.1:${(await freePorts(1))[0]}`;
+  const closed = 'unix:///absent.sock';
   const host = findHost({
     root: hostTree(
       t,

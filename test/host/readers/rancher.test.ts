@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { openFile } from '../../../src/bytes/disk/source.ts';
 import { usesServerData } from '../../../src/host/readers/rancher.ts';
 import { hostTree } from '../../support/host-trees.ts';
+import { needsLinux } from '../../support/needs.ts';
 
-test('recognizes the process of a server whose data was renamed', (t) => {
+test('recognizes the process of a server whose data was renamed', needsLinux(), (t) => {
   const isRecognized = (memberDir: string): boolean => {
     const root = hostTree(t, { [`${memberDir}/snap/db`]: 'data' });
     using _ = openFile(join(root, memberDir, 'snap/db'));

@@ -9,6 +9,7 @@ import { verifySeries } from '../../../src/ops/snapshot/verify-series.ts';
 import { verifySnapshot } from '../../../src/ops/snapshot/verify.ts';
 import { formatBackupName } from '../../../src/input/backup-name.ts';
 import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.ts';
+import { needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 type Row = readonly [name: string, revision: number, ageHours: number, damage?: typeof changeValue];
@@ -77,16 +78,20 @@ test('a directory without a backup fails, even beside a good one', async (t) => 
   );
 });
 
-test('skips a file that is deleted during the check, but not a dangling link or an undecodable name', async (t) => {
-  const folder = folderOf(t, ['a', 2, 25], ['b', 3, 1]);
-  symlinkSync('nowhere', join(folder, 'c'));
-  writeFileSync(Buffer.concat([Buffer.from(`${folder}/`), Buffer.of(0xff)]), '');
-  const inputs = await listInputs([folder], {}, context);
-  rmSync(join(folder, 'a'));
-  const summary = await verifySeries(inputs, { verify }, context);
-  assert.deepEqual(summary.skipped, [{ path: join(folder, 'a'), reason: 'removed during the check' }]);
-  assert.deepEqual(statesOf(summary), ['\ufffd missing', 'c missing', 'b good']);
-});
+test(
+  'skips a file that is deleted during the check, but not a dangling link or an undecodable name',
+  needsLinux(),
+  async (t) => {
+    const folder = folderOf(t, ['a', 2, 25], ['b', 3, 1]);
+    symlinkSync('nowhere', join(folder, 'c'));
+    writeFileSync(Buffer.concat([Buffer.from(`${folder}/`), Buffer.of(0xff)]), '');
+    const inputs = await listInputs([folder], {}, context);
+    rmSync(join(folder, 'a'));
+    const summary = await verifySeries(inputs, { verify }, context);
+    assert.deepEqual(summary.skipped, [{ path: join(folder, 'a'), reason: 'removed during the check' }]);
+    assert.deepEqual(statesOf(summary), ['\ufffd missing', 'c missing', 'b good']);
+  },
+);
 
 test('a backup of another cluster is not good', async (t) => {
   const cluster = { endpoint: 'there', isSame: false, reason: 'differs', revision: 9, revisionsBehind: 7 };

@@ -6,6 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Disk, realDisk } from '../../../src/bytes/disk/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { ZeroFill } from '../../../src/server/raft-log/zero-fill.ts';
+import { needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { until } from '../../support/wait.ts';
 
@@ -36,7 +37,7 @@ test('fills and syncs a whole preallocated file', async (t) => {
   assert.equal(statSync(path).size, 20 * MIB);
 });
 
-test('fills ahead of the records and never overwrites them', async (t) => {
+test('fills ahead of the records and never overwrites them', needsLinux(), async (t) => {
   const { disk, fd, path } = emptyFile(t, 16 * MIB);
   const fill = new ZeroFill(disk, fd, { from: 0, to: 16 * MIB, isSynced: false });
   let end = 0;
@@ -57,7 +58,7 @@ test('fills ahead of the records and never overwrites them', async (t) => {
   assert.ok(bytes.subarray(end).every((byte) => byte === 0));
 });
 
-test('stops silently on a full disk', async (t) => {
+test('stops silently on a full disk', needsLinux(), async (t) => {
   const { disk, fd, path } = emptyFile(t, 4 * MIB);
   const full = new ToolError('io.no-space', 'write: no space left on device');
   let writes = 0;

@@ -16,7 +16,7 @@ test('replaces the metrics of a success if the identity is missing', async (t) =
     const { exitCode } = await runCommand(['verify', BACKUP, '-w', 'prometheus', '-o', metrics, ...flags]);
     return [
       exitCode,
-      Number(/^etcdkit_backup_check_success\S* (\d)$/m.exec(readFileSync(metrics, 'utf8'))?.[1]),
+      Number(/^etcdkit_backup_check_success\{.*\} (\d)$/m.exec(readFileSync(metrics, 'utf8'))?.[1]),
     ];
   };
   assert.deepEqual(await check(), [0, 1]);
