@@ -11,6 +11,8 @@ import { readFixture, unpackInto } from './dist/test/support/fixtures.js';
 const PROGRAM = fileURLToPath(new URL('bin/etcdkit.js', import.meta.url));
 const PAGE_SIZE = 4096;
 const EXIT_DAMAGE = 3;
+const OWN_MEMBERS = ['member.etcd', 'damaged.etcd', 'a.etcd', 'b.etcd', 'c.etcd'];
+const OWN_NAMES = [...OWN_MEMBERS, 'bin/etcdkit', 'restored', 'rescued.db'];
 
 // The commands must not find the etcd of this machine, or take its settings. A busy machine must not fail them.
 const env = {
@@ -55,12 +57,13 @@ async function serve(line) {
   return fail(`the server did not start${log}`);
 }
 
-/** Makes a new ./demo the working directory. Its files are also the inputs of the README's examples. */
+/** Enters ./demo, and replaces only the files of an earlier run. They are also the inputs of the README's examples. */
 function prepare() {
-  if (fs.lstatSync('demo/bin/etcdkit', { throwIfNoEntry: false })) fs.rmSync('demo', { recursive: true });
-  if (fs.existsSync('demo')) fail('the folder demo is not from an earlier run; move it away');
+  if (fs.existsSync('demo') && !fs.lstatSync('demo/bin/etcdkit', { throwIfNoEntry: false }))
+    fail('the folder demo is not from an earlier run; move it away');
   fs.mkdirSync('demo/bin', { recursive: true });
   process.chdir('demo');
+  for (const name of OWN_NAMES) fs.rmSync(name, { recursive: true, force: true });
   fs.symlinkSync(PROGRAM, 'bin/etcdkit');
   fs.writeFileSync('earlier.db', gunzipSync(readFixture('kubernetes/k8s-small-3.6.db.gz')));
   fs.writeFileSync('backup.db', gunzipSync(readFixture('kubernetes/k8s-small-after-3.6.db.gz')));
@@ -89,17 +92,17 @@ explain('Defragment a stopped member. Migrate the restored one to the next versi
 run(`defrag --data-dir member.etcd${lockFlag}`);
 run(`migrate --data-dir restored/default.etcd --target-version 3.7${lockFlag}`);
 
-explain('In a copy of that member, a page of the database is zeroed. Find the damage, and recover.');
+explain('damaged.etcd is a member with a zeroed page. Find the damage, and recover the data.');
 zeroPage('damaged.etcd/member/snap/db', 40);
 run('verify damaged.etcd', { exitCode: EXIT_DAMAGE });
-run('recover damaged.etcd -o recovered.db');
+run('recover damaged.etcd -o rescued.db');
 
 explain("Serve the result with etcd's API, and read from it.");
-const { server, address } = await serve('serve recovered.db --listen-client-urls http://127.0.0.1:0');
+const { server, address } = await serve('serve rescued.db --listen-client-urls http://127.0.0.1:0');
 run(`ctl --endpoints ${address} get /registry/namespaces --prefix --keys-only`);
 server.kill();
 const [exitCode, signal] = await once(server, 'exit');
 if (exitCode !== 0 && signal !== 'SIGTERM') fail(`the server ended with ${exitCode ?? signal}`);
 
-print('The files are in demo/. To try the examples of the README on them:');
+print('The files are in demo/, until the next run replaces them. To try the README on them:');
 print('  cd demo && export PATH="$PWD/bin:$PATH"');
