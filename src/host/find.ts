@@ -10,7 +10,7 @@ import { readMemberProcess, readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
 import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
 import { isUnitMasked, launcherOfUnit, readUnits } from './readers/unit.ts';
-import { Root } from './root.ts';
+import { defaultRootPath, Root } from './root.ts';
 import { settingText } from './settings/launch.ts';
 
 export interface HostOptions {
@@ -72,7 +72,7 @@ export function listServices(root: Root): Host[] {
 }
 
 /** Returns the root. It is foreign if it is a copy of this machine, whose etcd runs. Throws `io.not-a-directory`. */
-export function openRoot(path = process.env['ETCDKIT_ROOT'] || undefined): Root {
+export function openRoot(path = defaultRootPath()): Root {
   const root = new Root(path);
   try {
     const isCopy = root.path !== '/' && !root.isForeign && listServices(root).some(runsOutsideRoot);

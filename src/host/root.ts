@@ -18,6 +18,9 @@ export interface Account {
   gids: number[];
 }
 
+/** Returns the root of a caller that names none. */
+export const defaultRootPath = (): string => process.env['ETCDKIT_ROOT'] || '/';
+
 export class Root {
   /** Absolute path of the directory on this machine. */
   readonly path: string;

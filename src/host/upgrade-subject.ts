@@ -6,7 +6,7 @@ import { settingsPlace } from './doctor/remedies.ts';
 import { assertDataReachable, findHost, type HostOptions, hostUsing } from './find.ts';
 import { dataDirOf, type Host, isRancher, localPathIn, settingPath } from './host.ts';
 import { readPodProgram } from './readers/static-pod.ts';
-import { Root } from './root.ts';
+import { defaultRootPath, Root } from './root.ts';
 import { readLaunch } from './settings/launch.ts';
 import { type ConfigVerdict, judgeConfigFile, judgeSettings } from './settings/version-check.ts';
 
@@ -32,7 +32,7 @@ export interface UpgradeSubject {
 /** Throws `usage` for an unusable file of settings. Without a path, it also throws like `findHost`. */
 export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
   const { configFile, to } = question;
-  const root = new Root(question.root);
+  const root = new Root(question.root ?? defaultRootPath());
   const host =
     question.path === undefined
       ? findHost(question)
