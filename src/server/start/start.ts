@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { entryAt, listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
-import { isLockedByOther, type Lock, lockExclusive } from '../../bytes/disk/lock.ts';
+import { isSegmentLocked, type Lock, lockExclusive } from '../../bytes/disk/lock.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
 import { isTemporaryName } from '../../bytes/disk/temporary-name.ts';
 import { pathArgument } from '../../bytes/text/shell.ts';
@@ -137,7 +137,7 @@ function makeDirectories(path: string, disk: Disk): void {
 /** Throws `lock.held` if a segment is locked. A running etcd locks the segments that it may still need. */
 function assertLogUnlocked(walDir: string): void {
   for (const name of listNames(walDir)) {
-    if (!parseSegmentName(name) || !isLockedByOther(join(walDir, name))) continue;
+    if (!parseSegmentName(name) || !isSegmentLocked(join(walDir, name))) continue;
     throw new RefusedError('lock.held', `${join(walDir, name)} is locked: an etcd is running on it`, {
       where: { file: walDir },
       hint: 'stop that etcd first',
