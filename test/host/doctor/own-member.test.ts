@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { test } from 'node:test';
 import { askOwn } from '../../../src/host/doctor/own-member.ts';
 import { accessOf } from '../../../src/host/doctor/peers.ts';
@@ -19,7 +19,11 @@ test('asks the client port if the metrics port does not answer', async (t) => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const closed = 'unix:///absent.sock';
+  // The local port of a connection is taken, and refuses others.
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  await once(socket, 'connect');
+  t.after(() => socket.destroy());
+  const closed = `http://127.0.0.1:${socket.localPort}`;
   const host = findHost({
     root: hostTree(
       t,
