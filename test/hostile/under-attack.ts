@@ -93,7 +93,7 @@ async function attacked(t: TestContext, flags: string[], tls?: ChannelTls): Prom
   const endpoint = tls ? served.endpoint.replace(/^http:/, 'https:') : served.endpoint;
   const channels = new Set<Channel>();
   const connect = async (options: ChannelOptions = {}): Promise<Channel> => {
-    const channel = await Channel.connect(endpoint, { tls, ...options });
+    const channel = await Channel.connect(endpoint, { tls, timeoutMs: HANG_MS, ...options });
     channels.add(channel);
     return channel;
   };
