@@ -3,7 +3,7 @@
 /** The command of each tier, and its budget on a fresh clone. Exceeding the budget is a warning. */
 export const TIERS = {
   fast: { command: 'npm test', cpuSecondsMax: 150 },
-  gate: { command: '.ci/run', cpuSecondsMax: 1500 },
+  gate: { command: '.ci/run', cpuSecondsMax: 1200 },
   full: { command: 'npm run test:full', cpuSecondsMax: 7200 },
 } as const;
 

@@ -15,7 +15,7 @@ import { recover } from '../../src/ops/recover.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { UNSYNCED_DISK } from '../support/simulated-member.ts';
-import { isFull, SEED } from '../support/tier.ts';
+import { SEED } from '../support/tier.ts';
 import { hasSilentDamage, seemsToEndAt } from './simulation/assumptions.ts';
 import type { Moment } from './simulation/cluster.ts';
 import { withDamage } from './simulation/draw.ts';
@@ -23,7 +23,7 @@ import { drawHistory } from './simulation/history.ts';
 import { describeRecovery, type Recovery, runRecovery } from './simulation/recovery.ts';
 import { ancestorsOf, stateOf, viewOf } from './simulation/state.ts';
 
-const HISTORY_COUNT = isFull ? 20 : 2;
+const HISTORY_COUNT = 20;
 const TRIES_PER_HISTORY = 25;
 const context = plainContext({ disk: UNSYNCED_DISK });
 
