@@ -3,6 +3,7 @@
  * signal. The first Ctrl-C aborts the signal; the second exits immediately.
  */
 import { pino } from 'pino';
+import { removeAbandonedDirectories } from '../bytes/disk/temporary-directory.ts';
 import { escapeControls } from '../bytes/text/go-text.ts';
 import { type Context, type Log, plainContext } from '../input/context.ts';
 import type { CommandCall } from './command.ts';
@@ -30,6 +31,7 @@ export interface ContextOptions {
 }
 
 export function makeContext(options: ContextOptions): Context {
+  removeAbandonedDirectories();
   const level = options.flags['log-level'] ?? (options.style.compat ? 'info' : 'warn');
   const logOptions = { level, caller: options.caller };
   const log = options.flags['log-format'] === 'json' ? jsonLog(logOptions) : consoleLog(logOptions);

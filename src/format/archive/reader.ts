@@ -146,9 +146,9 @@ async function* wrappedParts(
   else yield* onlyPart(input, { archive, name, sizeBytes: undefined });
 }
 
-/** Returns the name that gunzip would use: the name without `.gz`, or else the name in the header. */
+/** Returns the name that gunzip would use: the name without `.gz` and `.age`, or else the name in the header. */
 function nameOfContent(name: string, start: Uint8Array): string {
-  const stem = nameWithin(name);
+  const stem = nameWithin(name.replace(/(?<=[^.])\.age(?=\.|$)/gi, ''));
   if (stem !== name) return stem;
   const header = decodeGzipHeader(start);
   const stored = typeof header === 'object' ? header.name : undefined;
