@@ -45,6 +45,7 @@ export const CODES = {
   'io.not-found': ['access', 'no such file or directory'],
   'io.exists': ['access', 'the file already exists'],
   'io.permission': ['access', 'the operating system denied access'],
+  'io.link': ['access', 'root does not use a path that another user has redirected'],
   'io.not-a-file': ['access', 'a regular file was expected'],
   'io.not-a-directory': ['access', 'a directory was expected'],
   'io.no-space': ['access', 'the disk is full'],

@@ -1,5 +1,6 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { existsSync } from 'node:fs';
+import { trustForReading } from '../bytes/disk/resolution.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
@@ -96,7 +97,9 @@ async function runCommand(
     return command.run(call);
   };
   const outputs = outputsOf(command, flags);
-  checkUtf8([...line.operands, ...Object.values(flags).flat()]);
+  const words = [...line.operands, ...Object.values(flags).flat()].filter((word) => typeof word === 'string');
+  checkUtf8(words);
+  using _ = trustForReading(words);
   const ending = await (outputs.length === 0
     ? start()
     : (await import('./output-names.ts')).withOutputs(outputs, line.operands, start));
@@ -164,8 +167,8 @@ function checkKeys(keys: readonly string[]): void {
 }
 
 /** Rejects any other value with that character, unless it is the path of a file. */
-function checkUtf8(values: readonly unknown[]): void {
-  if (values.some((value) => typeof value === 'string' && value.includes('\ufffd') && !existsSync(value)))
+function checkUtf8(values: readonly string[]): void {
+  if (values.some((value) => value.includes('\ufffd') && !existsSync(value)))
     throw new UsageError('usage', 'an argument must be UTF-8, without U+FFFD');
 }
 

@@ -1,7 +1,8 @@
 /** Recognizes a LevelDB by its CURRENT file, without loading the code that reads one. */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { ioError } from '../bytes/disk/io-error.ts';
+import { readResolved } from '../bytes/disk/resolution.ts';
 
 const CURRENT = /^(MANIFEST-\d+)\n$/;
 /** Maximum size of a CURRENT file in bytes. A longer file cannot be just the name of a manifest. */
@@ -12,7 +13,7 @@ export function readCurrent(directory: string): string | undefined {
   const path = join(directory, 'CURRENT');
   try {
     if (statSync(path).size > CURRENT_SIZE_MAX) return '';
-    return readFileSync(path, 'latin1');
+    return readResolved(path).toString('latin1');
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw ioError(error, { operation: 'open', path });

@@ -73,6 +73,7 @@ export function watchedDisk(around: Around, options: WatchOptions = {}): Disk {
     return fd;
   };
   const pathOf = (fd: number): string => paths.get(fd) ?? `descriptor ${fd}`;
+  const nameOf = (target: number | string): string => (typeof target === 'number' ? pathOf(target) : target);
   return {
     create: (path, mode) => open('create', path, () => disk.create(path, mode), { mode }),
     openForUpdate: (path) => open('openForUpdate', path, () => disk.openForUpdate(path)),
@@ -93,8 +94,9 @@ export function watchedDisk(around: Around, options: WatchOptions = {}): Disk {
     link: (existing, path) => call('link', existing, () => disk.link(existing, path), { to: path }),
     remove: (path) => call('remove', path, () => disk.remove(path)),
     removeDirectory: (path) => call('removeDirectory', path, () => disk.removeDirectory(path)),
-    setOwner: (path, owner) => call('setOwner', path, () => disk.setOwner(path, owner), { owner }),
-    setMode: (path, mode) => call('setMode', path, () => disk.setMode(path, mode), { mode }),
+    setOwner: (target, owner) =>
+      call('setOwner', nameOf(target), () => disk.setOwner(target, owner), { owner }),
+    setMode: (target, mode) => call('setMode', nameOf(target), () => disk.setMode(target, mode), { mode }),
     syncDirectory: (path) => call('syncDirectory', path, () => disk.syncDirectory(path)),
   };
 }

@@ -1,10 +1,14 @@
 /**
  * The interface for all operations that modify a disk. Tests replace it to make each operation fail in turn, or to kill
- * the process at that operation. Reads go through `source.ts`.
+ * the process at that operation. Reads go through `source.ts`. Both resolve their paths with `resolution.ts`.
  */
 import * as fs from 'node:fs';
 import { promisify } from 'node:util';
+import { RefusedError } from '../../errors.ts';
+import { onDispose } from '../closing.ts';
 import { ioError } from './io-error.ts';
+import { withResolved, withResolvedParent } from './resolution.ts';
+import { isTemporaryName } from './temporary-name.ts';
 
 export interface Disk {
   /** Creates a file for reading and writing and returns its descriptor. Fails if the path exists. */
@@ -30,8 +34,10 @@ export interface Disk {
   remove(path: string): void;
   /** Removes an empty directory. */
   removeDirectory(path: string): void;
-  setOwner(path: string, owner: Owner): void;
-  setMode(path: string, mode: number): void;
+  /** Sets the owner of an open file, or of the empty directory at a path. */
+  setOwner(target: number | string, owner: Owner): void;
+  /** Sets the mode of an open file, or of the empty directory at a path. */
+  setMode(target: number | string, mode: number): void;
   /** Syncs a directory, so that the creation, renaming and removal of its entries are durable. */
   syncDirectory(path: string): void;
 }
@@ -58,14 +64,38 @@ function attempt<T>(operation: string, path: string, run: () => T): T {
   }
 }
 
+function changeName(operation: string, path: string, run: (address: string) => void): void {
+  attempt(operation, path, () => withResolvedParent(path, run));
+}
+
+function withDirectory(address: string, use: (fd: number) => void): void {
+  const fd = fs.openSync(address, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY);
+  using _ = onDispose(() => fs.closeSync(fd));
+  use(fd);
+}
+
+/** `mkdir` returns no descriptor, so another directory can have taken the name. An empty one gives nothing away. */
+function withEmptyDirectory(path: string, use: (fd: number) => void): void {
+  withResolved(path, 'write', (address) => {
+    if (fs.readdirSync(address).some((name) => name !== 'lost+found' && !isTemporaryName(name)))
+      throw new RefusedError('io.link', `another process has replaced or filled the directory ${path}`);
+    withDirectory(address, use);
+  });
+}
+
 /** Returns a `Disk` backed by the file system. It tracks the paths of open descriptors for error messages. */
 export function realDisk(): Disk {
   const paths = new Map<number, string>();
   const nameOf = (fd: number): string => paths.get(fd) ?? `descriptor ${fd}`;
-  const open = (path: string, flags: string, mode?: number): number => {
-    const fd = attempt('open', path, () => fs.openSync(path, flags, mode));
+  const open = (path: string, run: () => number): number => {
+    const fd = attempt('open', path, run);
     paths.set(fd, path);
     return fd;
+  };
+
+  const change = (operation: string, target: number | string, run: (fd: number) => void): void => {
+    if (typeof target === 'number') attempt(operation, nameOf(target), () => run(target));
+    else attempt(operation, target, () => withEmptyDirectory(target, run));
   };
 
   const later = async (operation: string, fd: number, run: (fd: number) => Promise<void>): Promise<void> => {
@@ -77,8 +107,8 @@ export function realDisk(): Disk {
   };
 
   return {
-    create: (path, mode) => open(path, 'wx+', mode),
-    openForUpdate: (path) => open(path, 'r+'),
+    create: (path, mode) => open(path, () => withResolvedParent(path, (at) => fs.openSync(at, 'wx+', mode))),
+    openForUpdate: (path) => open(path, () => withResolved(path, 'write', (at) => fs.openSync(at, 'r+'))),
     write(fd, bytes, position) {
       attempt('write', nameOf(fd), () => {
         let done = 0;
@@ -97,22 +127,17 @@ export function realDisk(): Disk {
       attempt('close', nameOf(fd), () => fs.closeSync(fd));
       paths.delete(fd);
     },
-    makeDirectory: (path, mode) => attempt('mkdir', path, () => fs.mkdirSync(path, { mode })),
-    rename: (from, to) => attempt('rename', from, () => fs.renameSync(from, to)),
-    link: (existing, path) => attempt('link', path, () => fs.linkSync(existing, path)),
-    remove: (path) => attempt('remove', path, () => fs.unlinkSync(path)),
-    removeDirectory: (path) => attempt('remove', path, () => fs.rmdirSync(path)),
-    setOwner: (path, { uid, gid }) => attempt('chown', path, () => fs.chownSync(path, uid, gid)),
-    setMode: (path, mode) => attempt('chmod', path, () => fs.chmodSync(path, mode)),
+    makeDirectory: (path, mode) => changeName('mkdir', path, (at) => fs.mkdirSync(at, { mode })),
+    rename: (from, to) =>
+      changeName('rename', from, (old) => withResolvedParent(to, (at) => fs.renameSync(old, at))),
+    link: (existing, path) =>
+      changeName('link', path, (at) => withResolvedParent(existing, (old) => fs.linkSync(old, at))),
+    remove: (path) => changeName('remove', path, (at) => fs.unlinkSync(at)),
+    removeDirectory: (path) => changeName('remove', path, (at) => fs.rmdirSync(at)),
+    setOwner: (target, { uid, gid }) => change('chown', target, (fd) => fs.fchownSync(fd, uid, gid)),
+    setMode: (target, mode) => change('chmod', target, (fd) => fs.fchmodSync(fd, mode)),
     syncDirectory: (path) =>
-      attempt('fsync', path, () => {
-        const fd = fs.openSync(path, 'r');
-        try {
-          fs.fsyncSync(fd);
-        } finally {
-          fs.closeSync(fd);
-        }
-      }),
+      attempt('fsync', path, () => withResolved(path, 'write', (at) => withDirectory(at, fs.fsyncSync))),
   };
 }
 

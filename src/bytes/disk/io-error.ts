@@ -15,6 +15,7 @@ const KNOWN: Record<string, { code: ErrorCode; text: string; hint?: string }> = 
   EEXIST: { code: 'io.exists', text: 'file exists', hint: 'give a path that does not exist yet' },
   EISDIR: { code: 'io.not-a-file', text: 'is a directory' },
   ENOTDIR: { code: 'io.not-a-directory', text: 'not a directory' },
+  ELOOP: { code: 'io.failed', text: 'too many levels of symbolic links' },
   ENOSPC: {
     code: 'io.no-space',
     text: 'no space left on device',

@@ -2,6 +2,7 @@
 import { statSync } from 'node:fs';
 import { entryAt, nearestExisting } from './directory.ts';
 import type { Disk, Owner } from './disk.ts';
+import { withResolved } from './resolution.ts';
 
 export interface FileAttributes {
   mode: number;
@@ -9,7 +10,7 @@ export interface FileAttributes {
 }
 
 export function fileAttributesOf(path: string): FileAttributes {
-  const { mode, uid, gid } = statSync(path);
+  const { mode, uid, gid } = withResolved(path, 'read', (at) => statSync(at));
   return { mode: mode & 0o777, owner: { uid, gid } };
 }
 
@@ -41,16 +42,16 @@ export function ownedDisk(
   owner: Owner | undefined,
   modes?: { file: number; directory: number },
 ): Disk {
-  const settle = (path: string, mode: number | undefined): void => {
-    if (owner) disk.setOwner(path, owner);
-    if (mode !== undefined) disk.setMode(path, mode);
+  const settle = (target: number | string, mode: number | undefined): void => {
+    if (owner) disk.setOwner(target, owner);
+    if (mode !== undefined) disk.setMode(target, mode);
   };
   return {
     ...disk,
     create(path, mode) {
       const fd = disk.create(path, mode);
       try {
-        settle(path, modes?.file);
+        settle(fd, modes?.file);
       } catch (error) {
         disk.close(fd);
         throw error;

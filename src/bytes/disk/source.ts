@@ -6,6 +6,7 @@ import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { ioError } from './io-error.ts';
 import { ReadAhead } from './read-ahead.ts';
+import { withResolved } from './resolution.ts';
 
 /** Blocks of 512 bytes between two hints that show a cold file. Program code and metadata cause fewer. */
 const COLD_BLOCKS_MIN = 2048;
@@ -73,7 +74,7 @@ export class FileSource implements Source {
     this.name = name;
     try {
       // Without O_NONBLOCK, opening a pipe blocks until it has a writer.
-      this.fd = openSync(this.#path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
+      this.fd = withResolved(path, 'read', (at) => openSync(at, constants.O_RDONLY | constants.O_NONBLOCK));
     } catch (error) {
       throw ioError(error, { operation: 'open', path: name });
     }

@@ -5,7 +5,7 @@
  * `stageFile` and `stageDirectory` begin one target, which has its own `commit` and `discard` methods. The functions
  * `commit` and `discard` handle several targets, with rollback.
  */
-import { existsSync, lstatSync, readdirSync, statfsSync, statSync } from 'node:fs';
+import { existsSync, fstatSync, lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { ToolError } from '../../errors.ts';
 import { entryAt } from './directory.ts';
@@ -169,10 +169,10 @@ class StagedFile implements Staged {
     this.temporary = options.temporary ?? temporaryPath(path);
     this.fd = disk.create(this.temporary, options.mode ?? FILE_MODE);
     try {
-      if (options.owner) disk.setOwner(this.temporary, options.owner);
+      if (options.owner) disk.setOwner(this.fd, options.owner);
       // Some network file systems refuse chmod, so it is called only if the umask has removed a permission.
       const { mode = 0 } = options;
-      if ((mode & ~statSync(this.temporary).mode) !== 0) disk.setMode(this.temporary, mode);
+      if ((mode & ~fstatSync(this.fd).mode) !== 0) disk.setMode(this.fd, mode);
     } catch (error) {
       this.discard();
       throw error;

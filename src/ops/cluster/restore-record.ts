@@ -3,11 +3,11 @@
  * that writes appends a header. The record never decides whether a key is written. A run takes only the leases from
  * it, so that keys which shared a lease still do after an interruption.
  */
-import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isThere } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { ioError } from '../../bytes/disk/io-error.ts';
+import { readResolved } from '../../bytes/disk/resolution.ts';
 import { RefusedError } from '../../errors.ts';
 
 /** The first line of a run. */
@@ -96,7 +96,7 @@ export class RestoreRecord {
     if (!isThere(this.#path)) return [];
     let bytes: Buffer;
     try {
-      bytes = readFileSync(this.#path);
+      bytes = readResolved(this.#path);
     } catch (error) {
       throw ioError(error, { operation: 'open', path: this.#path });
     }

@@ -24,9 +24,9 @@ test('creates, writes, truncates and renames files', async (t) => {
 
   const again = disk.openForUpdate(path);
   disk.write(again, Buffer.from('X'), 1);
+  disk.setMode(again, 0o640);
+  disk.setOwner(again, { uid: process.getuid!(), gid: process.getgid!() });
   disk.close(again);
-  disk.setMode(path, 0o640);
-  disk.setOwner(path, { uid: process.getuid!(), gid: process.getgid!() });
   disk.link(path, join(folder, 'b'));
   disk.makeDirectory(join(folder, 'dir'), 0o700);
   disk.rename(path, join(folder, 'dir', 'c'));

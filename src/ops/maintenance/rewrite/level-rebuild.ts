@@ -2,10 +2,10 @@
  * Rewrites a LevelDB inside its own directory. The new tables are unused until `CURRENT` names their manifest.
  * `CURRENT` is staged like any other file, so one rename commits the new state and one rename rolls it back.
  */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, Owner } from '../../../bytes/disk/disk.ts';
 import { fileAttributesOf, ownedDisk } from '../../../bytes/disk/ownership.ts';
+import { readResolved } from '../../../bytes/disk/resolution.ts';
 import { type StagedFile, stageFile } from '../../../bytes/disk/staging.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { RefusedError } from '../../../errors.ts';
@@ -69,7 +69,7 @@ export async function rebuildLevel(
  */
 function currentOf(path: string): string | undefined {
   try {
-    return readFileSync(join(path, 'CURRENT'), 'latin1');
+    return readResolved(join(path, 'CURRENT')).toString('latin1');
   } catch {
     return undefined;
   }
