@@ -1,12 +1,21 @@
-/** Finds the program of a unit, and tells whether it is etcd itself. */
+/** Finds the program of a unit, and reads its version. */
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { isFile } from '../bytes/disk/directory.ts';
+import { isControlledByRoot } from '../bytes/disk/resolution.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError } from '../errors.ts';
+import { type MinorVersion, parseVersion } from '../store/versions.ts';
 import type { Root } from './root.ts';
 
 const ELF_MAGIC = '\x7fELF';
 const HEAD_BYTES = 4096;
+const SEARCH_BYTES = 1 << 20;
+const BINARY_BYTES_MAX = 256 << 20;
+/** A line of the build information that Go puts into a binary. */
+const API_MODULE = /\ndep\tgo\.etcd\.io\/etcd\/api\/v3\tv(3\.\d+\.\d+)/;
+/** etcd 3.4 has no such module. It is the only version with this import path. */
+const MAIN_OF_3_4 = 'go.etcd.io/etcd/etcdmain.Main';
 const PROGRAM_DIRECTORIES = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin'];
 
 /** Returns the path on this machine of a program of the host, or undefined if it is missing. */
@@ -15,17 +24,49 @@ export function findProgram(root: Root, program: string): string | undefined {
   return paths.flatMap((path) => [root.resolve(path), join(root.path, path)]).find(isFile);
 }
 
-/** Returns whether a file is a binary, or a script that only runs one. Any other script may add settings, or start a member. */
-export function passesArguments(path: string): boolean {
+/** Returns the file if it is a binary, or the binary of a script that only runs one. Any other script may add settings. */
+function binaryOf(path: string): string | undefined {
   const head = headOf(path);
-  if (head.startsWith(ELF_MAGIC)) return true;
+  if (head.startsWith(ELF_MAGIC)) return path;
   const [, target] = /^#!.*\nexec '?(\/[^\s']+)'?(?: etcd)? "\$@"\s*$/.exec(head) ?? [];
-  return target !== undefined && isFile(target) && headOf(target).startsWith(ELF_MAGIC);
+  return target !== undefined && headOf(target).startsWith(ELF_MAGIC) ? target : undefined;
+}
+
+/**
+ * Returns the version of etcd's program, or undefined if it is unknown. Runs the program only if it is a binary of this
+ * machine that only root can change. Any other one is searched for the names of etcd's Go modules.
+ */
+export async function readProgramVersion(
+  root: Root,
+  program: string,
+  timeoutMs: number,
+): Promise<MinorVersion | undefined> {
+  const path = findProgram(root, program);
+  const binary = path && binaryOf(path);
+  if (!binary || root.isForeign) return undefined;
+  if (root.path !== '/' || binary !== path || !isControlledByRoot(path)) return searchVersion(binary);
+  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', env: {} } as const;
+  const text = await new Promise<string>((resolve) =>
+    execFile(path, ['--version'], limits, (_, stdout) => resolve(stdout)),
+  );
+  return parseVersion(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
+}
+
+function searchVersion(binary: string): MinorVersion | undefined {
+  using source = openFile(binary);
+  for (let at = 0; at < Math.min(source.size, BINARY_BYTES_MAX); at += SEARCH_BYTES) {
+    const bytes = Buffer.from(
+      readAt(source, at, Math.min(SEARCH_BYTES + HEAD_BYTES, source.size - at)).buffer,
+    );
+    if (bytes.includes(MAIN_OF_3_4)) return parseVersion('3.4.0');
+    const [, version] = API_MODULE.exec(bytes.toString('latin1')) ?? [];
+    if (version) return parseVersion(version);
+  }
+  return undefined;
 }
 
 /** Returns whether a file is a script that does more than run one binary. */
-export const isWrapperScript = (path: string): boolean =>
-  headOf(path).startsWith('#!') && !passesArguments(path);
+export const isWrapperScript = (path: string): boolean => headOf(path).startsWith('#!') && !binaryOf(path);
 
 /** Returns an empty text for a file that may only be executed. */
 function headOf(path: string): string {

@@ -46,7 +46,7 @@ function hostLines({ host, memberCount, isRunning, clusterId, causes }: DoctorRe
   const state = isRunning === undefined ? [] : [isRunning ? 'running' : 'not running'];
   const member = [
     `${host.name}${isCounted ? ` of ${memberCount}` : ''}`,
-    ...(host.version ? [`etcd ${host.version}`] : []),
+    host.version ? `etcd ${host.version}` : 'version unknown',
     ...(clusterId ? [`cluster ${clusterId}`] : []),
     ...state,
   ];

@@ -1,5 +1,4 @@
 /** Facts about this machine: the process of etcd, the holders of its ports, the addresses, and the version of the program. */
-import { execFile } from 'node:child_process';
 import { createServer, isIP, isIPv6 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
@@ -8,7 +7,7 @@ import { identityIfVisible, isSameFile, lockersOf, writersOf } from '../../bytes
 import { ToolError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
-import { type MinorVersion, parseVersion } from '../../store/versions.ts';
+import { type MinorVersion } from '../../store/versions.ts';
 import { withListenHost } from '../certificates.ts';
 import {
   dataDirOf,
@@ -33,7 +32,7 @@ import {
   type SocketEnd,
   type TcpSocket,
 } from '../processes.ts';
-import { findProgram, passesArguments } from '../program.ts';
+import { readProgramVersion } from '../program.ts';
 import { readMemberProcess } from '../readers/process.ts';
 import { usesServerData } from '../readers/rancher.ts';
 import { apiServerOf } from '../readers/static-pod.ts';
@@ -408,17 +407,11 @@ function callersOf(host: Host, sockets: readonly TcpSocket[]): string[] {
   return [...new Set(urls)];
 }
 
-/** Returns the version of the image, or runs `etcd --version`. The program of another machine is not run. */
+/** Returns the version of the image or of the program, or undefined if it is unknown. */
 export async function readHostVersion(
   { version, root }: Host,
   timeoutMs: number,
 ): Promise<MinorVersion | undefined> {
   if (!version || !('program' in version)) return version;
-  const program = findProgram(root, version.program);
-  if (program === undefined || root.isForeign || !passesArguments(program)) return undefined;
-  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', env: { PATH: process.env['PATH'] } } as const;
-  const text = await new Promise<string>((resolve) =>
-    execFile(program, ['--version'], limits, (_, stdout) => resolve(stdout)),
-  );
-  return parseVersion(/^etcd Version: (\S+)/m.exec(text)?.[1] ?? '');
+  return await readProgramVersion(root, version.program, timeoutMs);
 }

@@ -234,8 +234,8 @@ function isGranted({ uid, gid, mode }: Stats, account: Account, permission: Perm
 function isGrantedByAcl(path: string, { uid, gids: [gid] }: Account, permission: Permission): boolean {
   if (process.getuid?.() !== 0) return false;
   return (
-    spawnSync('test', [`-${permission}`, `./${basename(path)}`], { cwd: dirname(path), uid, gid }).status ===
-    0
+    spawnSync('/usr/bin/test', [`-${permission}`, `./${basename(path)}`], { cwd: dirname(path), uid, gid })
+      .status === 0
   );
 }
 
