@@ -44,8 +44,7 @@ export function configOf(
     clientTls: tlsOf(settings),
     emulate: emulatedVersion(settings),
     name: settings.text('name')!,
-    hostWhitelist: settings.list('host-whitelist'),
-    corsOrigins: settings.list('cors'),
+    ...browserAccessOf(settings, target, urls),
     isGatewayEnabled: settings.boolean('enable-grpc-gateway'),
     warningApplyMs: settings.duration('warning-apply-duration')!,
     warningUnaryMs: settings.duration('warning-unary-request-duration')!,
@@ -62,6 +61,7 @@ export function configOf(
     for (const output of config.log.outputs.filter((name) => name !== 'stderr' && name !== 'stdout'))
       assertOutside(output, target.path, target.walDir ?? target.path);
   notes.push(...tlsNotes(config));
+  if (target.kind === 'mount') notes.push(readersNote(config, target));
   if (config.name === DEFAULT_NAME && target.kind === 'member') {
     notes.push({
       level: 'warn',
@@ -71,6 +71,49 @@ export function configOf(
     });
   }
   return config;
+}
+
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
+
+const tcpHostsOf = (urls: readonly string[]): string[] =>
+  urls.map(addressOf).flatMap((address) => (address.kind === 'tcp' ? address.host : []));
+
+/** A member has the defaults of etcd, which admit every web page. A backup admits only its own addresses. */
+function browserAccessOf(
+  settings: Settings,
+  { kind }: Target,
+  urls: Urls,
+): Pick<ServerConfig, 'hostWhitelist' | 'corsOrigins'> {
+  const listOr = (name: 'cors' | 'host-whitelist', own: readonly string[]): readonly string[] =>
+    kind === 'member' || settings.isGiven(name) ? settings.list(name) : own;
+  const ownUrls = [...urls.listenClientUrls, ...urls.listenClientHttpUrls, ...urls.advertiseClientUrls];
+  return {
+    hostWhitelist: listOr('host-whitelist', [...LOOPBACK_HOSTS, ...tcpHostsOf(ownUrls)]),
+    corsOrigins: listOr('cors', urls.listenClientUrls),
+  };
+}
+
+/** Returns the warning that the mode of the file no longer protects a backup that is served. */
+function readersNote(config: ServerConfig, { isAuthSkipped }: { isAuthSkipped: boolean }): SettingNote {
+  const hosts = tcpHostsOf([...config.listenClientUrls, ...config.listenClientHttpUrls]);
+  const condition = isAuthSkipped
+    ? 'unless a certificate is required'
+    : 'unless a login or a certificate is required';
+  if (hosts.length === 0)
+    return {
+      level: 'info',
+      fields: {},
+      message: `every user with access to the socket can read all keys, ${condition}`,
+    };
+  const isLocal = hosts.every((host) => LOOPBACK_HOSTS.includes(host));
+  const readers = isLocal ? 'every user of this host' : 'every host that reaches this one';
+  return {
+    level: 'warn',
+    fields: {
+      hint: `for a private socket, pass ${flagText('listen-client-urls')} unix://$(mktemp -d)/etcd.sock`,
+    },
+    message: `${readers} can read all keys, ${condition}`,
+  };
 }
 
 function wrong(settings: Settings, name: ServeFlag, why: string): UsageError {

@@ -30,6 +30,8 @@ export interface HttpOptions {
   hostWhitelist: readonly string[];
   /** Allowed CORS origins; `*` allows all. */
   corsOrigins: readonly string[];
+  /** Whether a request from any other origin is refused. etcd answers it, and leaves the rest to the browser. */
+  refusesOtherOrigins?: boolean;
   /** Handler for paths under `/v3/`. */
   gateway?: HttpGateway | undefined;
 }
@@ -54,12 +56,20 @@ export function startingHttp1Handler(options: ClientOptions): EndpointHandler {
   return clientHandler(options, startingHandler);
 }
 
-type ClientOptions = Pick<HttpOptions, 'log' | 'hostWhitelist' | 'corsOrigins' | 'gateway'>;
+type ClientOptions = Pick<
+  HttpOptions,
+  'log' | 'hostWhitelist' | 'corsOrigins' | 'refusesOtherOrigins' | 'gateway'
+>;
 
 function clientHandler(options: ClientOptions, others: EndpointHandler): EndpointHandler {
   return (request, response) => {
     if (!isAllowedHost(request, options)) {
       rejectHost(request, response, options.log);
+      return;
+    }
+    if (!isAllowedOrigin(request, options)) {
+      takeBody(request, response);
+      fail(response, 403, 'the origin of the request is not in --cors');
       return;
     }
     if (options.gateway?.refuse(request, response)) return;
@@ -217,6 +227,11 @@ function hostOf({ headers }: HttpRequest): string {
 function isAllowedHost(request: HttpRequest, { hostWhitelist }: ClientOptions): boolean {
   if ('encrypted' in request.socket) return true;
   return hostWhitelist.length === 0 || hostWhitelist.includes('*') || hostWhitelist.includes(hostOf(request));
+}
+
+function isAllowedOrigin({ headers: { origin } }: HttpRequest, options: ClientOptions): boolean {
+  if (origin === undefined || !options.refusesOtherOrigins) return true;
+  return options.corsOrigins.includes('*') || options.corsOrigins.includes(origin);
 }
 
 function rejectHost(request: HttpRequest, response: HttpResponse, log: ServerLog): void {
