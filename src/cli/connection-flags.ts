@@ -1,5 +1,5 @@
 /** Reads connection options from flags and from etcdctl's environment variables. */
-import { assertExactLogin, userOf } from '../client/user.ts';
+import { assertExactLogin, assertNoLogin, userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
 import { flagText, type FlagValues } from './flags.ts';
@@ -33,11 +33,7 @@ export function askedCluster(
   const endpoints = listed.filter((one) => one !== '');
   const [endpoint, ...fallbacks] = endpoints;
   if (endpoint === undefined) return undefined;
-  // The message does not repeat the endpoint, because it holds a password.
-  if (endpoints.some((one) => /^(?:https?:\/\/)?[^/]*:[^/]*@/.test(one) && !/^unixs?:/.test(one)))
-    throw new UsageError('usage.arguments', 'an endpoint cannot hold a user', {
-      hint: 'set ETCDCTL_USER and ETCDCTL_PASSWORD',
-    });
+  endpoints.forEach(assertNoLogin);
   const user = userOf(flags.user ?? variable('USER'), flags.password ?? variable('PASSWORD'));
   if (user) assertExactLogin(user.name + user.password);
   return {

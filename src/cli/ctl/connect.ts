@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { ioError } from '../../bytes/disk/io-error.ts';
 import type { Client, ClientOptions } from '../../client/client.ts';
+import { assertNoLogin } from '../../client/user.ts';
 import { isInaccessible, ToolError } from '../../errors.ts';
 import { withoutBrokenBlocks } from '../../format/tls/pem.ts';
 import { type FlagValues, flagText } from '../flags.ts';
@@ -42,6 +43,7 @@ export async function clientOptions(flags: Settings, stdin: CtlInput): Promise<C
   await checkKeyPair(flags);
   const discovered = flags['discovery-srv'] ? await discoverEndpoints(flags) : [];
   const given = flags.endpoints.map((endpoint) => endpoint.trim()).filter((endpoint) => endpoint !== '');
+  given.forEach(assertNoLogin);
   const endpoints = discovered.length > 0 ? discovered : given;
   if (endpoints.length === 0) throw new CtlError('badConnection', 'etcdclient: no available endpoints');
   const pingMs = flags['keepalive-time'];
