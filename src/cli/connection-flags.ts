@@ -1,6 +1,7 @@
 /** Reads connection options from flags and from etcdctl's environment variables. */
-import { assertExactLogin, assertNoLogin, userOf } from '../client/user.ts';
+import { assertExactLogin, userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
+import { assertNoLogin } from '../format/urls.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
 import { flagText, type FlagValues } from './flags.ts';
 import { environmentForHost, type HostCall, readHostConnection } from './host-flags.ts';

@@ -20,11 +20,3 @@ export function assertExactLogin(text: string): void {
       hint: 'only etcdkit ctl takes other bytes, from an argument, a variable or a pipe',
     });
 }
-
-/** Throws `UsageError` for `user:password@host`. Messages and reports name the endpoint, and would show the password. */
-export function assertNoLogin(endpoint: string): void {
-  if (!endpoint.includes('@') || /^unixs?:/.test(endpoint)) return;
-  throw new UsageError('usage.arguments', 'an endpoint cannot hold a user', {
-    hint: 'set ETCDCTL_USER and ETCDCTL_PASSWORD',
-  });
-}

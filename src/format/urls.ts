@@ -2,7 +2,7 @@
  * Parses URL lists like etcd's flags: sorted, and normalized like Go's net/url. Errors use etcd's messages. Source:
  * etcd v3.6 client/pkg/types/urls.go.
  */
-import { CorruptError, type ToolError } from '../errors.ts';
+import { CorruptError, type ToolError, UsageError } from '../errors.ts';
 import { formatId } from './ids.ts';
 
 /** Creates the error for an invalid URL. */
@@ -80,3 +80,11 @@ export function findPeerUrlProblem({
 /** Returns whether the host of a URL is `localhost` or a loopback address. */
 export const isLoopbackUrl = (url: string): boolean =>
   /^(?:localhost|127\.[\d.]+|\[::1\])$/.test(URL.parse(url)?.hostname ?? '');
+
+/** Throws `UsageError` for `user:password@host`. Messages and reports name the endpoint, and would show the password. */
+export function assertNoLogin(endpoint: string): void {
+  if (!endpoint.includes('@') || /^unixs?:/.test(endpoint)) return;
+  throw new UsageError('usage.arguments', 'an endpoint cannot hold a user', {
+    hint: 'set ETCDCTL_USER and ETCDCTL_PASSWORD',
+  });
+}

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { ioError } from '../../bytes/disk/io-error.ts';
 import type { Client, ClientOptions } from '../../client/client.ts';
-import { assertNoLogin } from '../../client/user.ts';
 import { isInaccessible, ToolError } from '../../errors.ts';
 import { withoutBrokenBlocks } from '../../format/tls/pem.ts';
+import { assertNoLogin } from '../../format/urls.ts';
 import { type FlagValues, flagText } from '../flags.ts';
 import { writeError } from '../output.ts';
 import { CtlError, ctlErrorText } from './exit.ts';
