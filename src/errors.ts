@@ -4,6 +4,7 @@
  * A check reports damage as a {@link Finding}. An operation that cannot do its work throws a {@link ToolError}. Callers
  * branch on the five classes, or on the stable `code` for finer distinctions.
  */
+import { type ShellText } from './bytes/text/shell.ts';
 
 /** The part that an error or a finding affects. Code that handles a group of codes decides on this. */
 export type Affected =
@@ -330,7 +331,7 @@ export interface Where {
 
 export interface HintStep {
   text: string;
-  command: string;
+  command: ShellText;
 }
 
 interface ToolErrorOptions {

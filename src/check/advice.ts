@@ -1,6 +1,6 @@
 /** The next step after a check, as data and in words, and the commands that hints suggest. */
 import { plural } from '../bytes/text/humanize.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import { CorruptError } from '../errors.ts';
 
 /** The next step that needs no recovery. */
@@ -31,7 +31,7 @@ export interface Advice {
   step?: AdvisedStep;
   recover?: RecoverAdvice;
   /** Flags that each command needs to read the input, with a leading space. */
-  inputFlags?: string;
+  inputFlags?: ShellText;
 }
 
 const PLAIN_STEPS = {
@@ -69,13 +69,13 @@ const ALTERNATIVES = {
 };
 
 /** Words, or a command to copy. */
-export type AdvicePart = string | { command: string };
+export type AdvicePart = string | { command: ShellText };
 
 /** Returns the advice in words. With `hidesLosses`, the result names no key. */
 export function adviceParts(advice: Advice, { hidesLosses = false } = {}): AdvicePart[] {
-  const { inputFlags = '' } = advice;
+  const { inputFlags = sh`` } = advice;
   return partsOf(advice, hidesLosses).map((part) =>
-    typeof part === 'string' ? part : { command: part.command + inputFlags },
+    typeof part === 'string' ? part : { command: sh`${part.command}${inputFlags}` },
   );
 }
 
@@ -83,11 +83,11 @@ function partsOf({ step, recover }: Advice, hidesLosses: boolean): AdvicePart[] 
   const parts = step ? stepParts(step) : [];
   if (!recover) return parts;
   const { reason, path, walDir, output, plan } = recover;
-  const backup = reason === 'needs-backup' ? ' BACKUP' : '';
-  const command = `${recoverCommand(path, walDir)}${backup} -o ${pathArgument(output)}`;
+  const backup = reason === 'needs-backup' ? sh` BACKUP` : '';
+  const command = sh`${recoverCommand(path, walDir)}${backup} -o ${argument(output)}`;
   const replace = [
     'if the other members have a quorum, replace this one; for the steps, run on its host: ',
-    { command: 'etcdkit doctor' },
+    { command: sh`etcdkit doctor` },
   ];
   return [
     ...parts,
@@ -107,17 +107,17 @@ export function adviceText(advice: Advice): string {
 function stepParts(step: AdvisedStep): AdvicePart[] {
   if (step.kind === 'hint') return [step.hint];
   if (!('path' in step)) return [PLAIN_STEPS[step.kind]];
-  const file = pathArgument(step.path);
+  const file = argument(step.path);
   const restore = restoreCommand(step.path);
-  const unsealed = `${restore} --skip-hash-check`;
-  const steps: Record<typeof step.kind, [words: string, command: string]> = {
+  const unsealed = sh`${restore} --skip-hash-check`;
+  const steps: Record<typeof step.kind, [words: string, command: ShellText]> = {
     restore:
       step.kind === 'restore' && step.hasDigest
         ? ['to restore it', restore]
         : ['it has no SHA-256; to restore it', unsealed],
     defrag: [
       'only the freelist is damaged and no key is affected; repair it',
-      `etcdkit defrag ${file} -o NEW`,
+      sh`etcdkit defrag ${file} -o NEW`,
     ],
     'fetch-again': [
       'every key is present, but no SHA-256 confirms the values; fetch the file again, or run',
@@ -125,14 +125,14 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
     ],
     convert: [
       'all of it can be read; etcd starts from it once it is converted',
-      `etcdkit convert ${file} --to bolt -o NEW`,
+      sh`etcdkit convert ${file} --to bolt -o NEW`,
     ],
     'free-space': [
       'to drop the history and the alarm (if live keys fill the quota, add --delete-prefix)',
-      `etcdkit edit ${file} --compact --disarm -o edited.db`,
+      sh`etcdkit edit ${file} --compact --disarm -o edited.db`,
     ],
-    'check-member': ['the WAL beside it can hold later writes; to check both', `etcdkit verify ${file}`],
-    'check-all-layers': ['no damage in the checked layers; to check all of them', `etcdkit verify ${file}`],
+    'check-member': ['the WAL beside it can hold later writes; to check both', sh`etcdkit verify ${file}`],
+    'check-all-layers': ['no damage in the checked layers; to check all of them', sh`etcdkit verify ${file}`],
   };
   const [words, command] = steps[step.kind];
   return [`${words}: `, { command }];
@@ -156,7 +156,7 @@ export function withVerify(error: CorruptError, path: string, cause: unknown, wa
   return new CorruptError(error.code, error.message, {
     ...(error.where ? { where: error.where } : {}),
     ...(error.upstream ? { upstream: error.upstream } : {}),
-    hint: `etcdkit verify ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`,
+    hint: sh`etcdkit verify ${argument(path)}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`,
     ...(cause === error ? {} : { cause }),
   });
 }
@@ -168,16 +168,16 @@ export function advised(error: unknown, path: string, walDir?: string): unknown 
 
 /** Returns the hint for a backup whose SHA-256 does not match. */
 export function digestHint(path: string): string {
-  return `if there is no intact copy, see what is still readable: etcdkit recover ${pathArgument(path)}`;
+  return `if there is no intact copy, see what is still readable: ${sh`etcdkit recover ${argument(path)}`}`;
 }
 
 /** Returns the command that restores a whole cluster. Its revision will be above that of each `old` input. */
-export function restoreCommand(path: string, old: readonly string[] = []): string {
-  const flags = old.map((one) => ` --old-data-dir ${pathArgument(one)}`).join('');
-  return `etcdkit restore ${pathArgument(path)} --all-members out${flags}`;
+export function restoreCommand(path: string, old: readonly string[] = []): ShellText {
+  const flags = old.map((one) => sh`--old-data-dir ${argument(one)}`);
+  return sh`etcdkit restore ${argument(path)} --all-members ${[sh`out`, flags]}`;
 }
 
 /** Returns the command that prints the plan for an input. */
-export function recoverCommand(path: string, walDir: string | undefined): string {
-  return `etcdkit recover ${pathArgument(path)}${walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`}`;
+export function recoverCommand(path: string, walDir: string | undefined): ShellText {
+  return sh`etcdkit recover ${argument(path)}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
 }

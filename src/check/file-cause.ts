@@ -1,7 +1,7 @@
 /** Detects problems that explain all findings in a file: added text, converted line endings, truncation, or a wrong file type. */
 import { createHash } from 'node:crypto';
 import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../errors.ts';
 import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';
@@ -34,23 +34,23 @@ interface SuspectFile {
  */
 export async function assertBinaryCopy({ path, isUnpacked }: SuspectFile, pacer: Pacer): Promise<void> {
   using source = openFile(path);
-  const hintFor = (what: string, command: string): string =>
+  const hintFor = (what: string, command: ShellText): string =>
     isUnpacked
       ? `remove ${what} from the extracted file: ${command} < FILE > NEW`
-      : `remove ${what}: ${command} < ${pathArgument(path)} > NEW`;
+      : `remove ${what}: ${sh`${command} < ${argument(path)} > NEW`}`;
   const prefixSize = prefixSizeOf(source);
   if (prefixSize > 0)
     throw new CorruptError(
       'backup.prefix',
       `${path} has ${prefixSize} bytes of text before the database: a redirection (2>&1) has probably added a message`,
-      { where: { file: path, offset: 0 }, hint: hintFor('the text', `tail -c +${prefixSize + 1}`) },
+      { where: { file: path, offset: 0 }, hint: hintFor('the text', sh`tail -c +${prefixSize + 1}`) },
     );
   if (!hasMagic(source)) return;
   const count = await countCrlf(source, pacer);
   const size = source.size - count;
   if (count === 0 || !(hasTrailer(size) || size % PAGE_SIZE_MIN === 0)) return;
   const isConfirmed = hasTrailer(size) && (await matchesDigestWithoutCr(source, size, pacer));
-  const remove = String.raw`perl -pe 's/\r\n/\n/'`;
+  const remove = sh`perl -pe 's/\\r\\n/\\n/'`;
   throw new CorruptError(
     'backup.crlf',
     `${path} has a CR before each of its ${count} LF bytes: a terminal (kubectl exec -t, ssh -t) or a text transfer converted it${isConfirmed ? '; without them its SHA-256 matches' : ''}`,
@@ -141,7 +141,7 @@ export function assertEtcdBuckets(bolt: BoltFile): void {
   const message = `${file} is a bbolt database of another program, with bucket ${JSON.stringify(foreign[0])}`;
   throw new ToolError('kind.unknown', message, {
     where: { file },
-    hint: `to check its pages: etcdkit db check ${pathArgument(file)}`,
+    hint: `to check its pages: ${sh`etcdkit db check ${argument(file)}`}`,
   });
 }
 
@@ -156,7 +156,7 @@ function assertComplete(path: string): void {
     `${path} is truncated: ${size - source.size} of the database's ${size} bytes are missing`,
     {
       where: { file: path, offset: source.size },
-      hint: `fetch the file again, or check whether keys are lost: etcdkit verify ${pathArgument(path)}`,
+      hint: `fetch the file again, or check whether keys are lost: ${sh`etcdkit verify ${argument(path)}`}`,
     },
   );
 }
@@ -175,7 +175,7 @@ export async function withFileCause(error: unknown, file: SuspectFile, pacer: Pa
     if (!(found instanceof CorruptError) || found.code === error.code) return error;
     // A file with a digest is a damaged backup, even if its meta pages are destroyed.
     if (error.code === 'backup.digest' && found.code === 'bolt.meta.none') return error;
-    const { code, message, where = {}, hint = `etcdkit verify ${pathArgument(path)}` } = found;
+    const { code, message, where = {}, hint = sh`etcdkit verify ${argument(path)}` } = found;
     return new CorruptError(code, message, {
       where,
       hint,

@@ -1,12 +1,11 @@
 /** The answer of a command that reads one backup to a directory of backups. */
-import { argument, pathArgument } from '../bytes/text/shell.ts';
+import { argument, joinedOption, sh, withOperands } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
 import { FAILED_SUFFIX } from '../input/backup-name.ts';
 import { isOutsideLayout } from '../input/layouts.ts';
 import type { CommandLine } from './argv.ts';
-import { flagText } from './flags.ts';
 
 /**
  * Returns an error that repeats the command line with the newest backup, if `error` rejected a directory of backups.
@@ -24,21 +23,15 @@ export async function withNewestBackup(
   const count = backups.length === 1 ? 'one backup' : `${backups.length} backups`;
   const words = flags
     .filter(({ name }) => !['json', 'password'].includes(name) && !definition?.flags[name]?.isOperand)
-    .map(({ name, value }) => argument(`${flagText(name)}=${name === 'user' ? value.split(':')[0] : value}`));
-  const command = [
-    'etcdkit',
-    ...path,
-    pathArgument(newest.path),
-    ...others.map((one) => argument(one)),
-    ...words,
-  ].join(' ');
+    .map(({ name, value }) => joinedOption(name, name === 'user' ? value.split(':')[0]! : value));
+  const command = sh`etcdkit ${[path.map(argument), argument(newest.path), withOperands(others, words)]}`;
   const message = `${directory} is a directory with ${count}, and ${path.join(' ')} reads a file`;
   const isSuspect =
     isOutsideLayout(newest.path, backups) || FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
   const doubt = isSuspect ? `its newest file, ${newest.path}, may not be a good backup` : list.doubt;
   return new ToolError(error.code, message, {
     hint: doubt
-      ? `${doubt}; to list them: etcdkit verify ${pathArgument(directory)} --summary`
+      ? `${doubt}; to list them: ${sh`etcdkit verify ${argument(directory)} --summary`}`
       : `unless the cluster had lost data by then, use the newest: ${command}`,
     cause: error,
   });

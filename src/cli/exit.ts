@@ -14,7 +14,7 @@ import {
   UsageError,
 } from '../errors.ts';
 import { flagText } from './flags.ts';
-import { hintLines, wrapped } from './print/text.ts';
+import { errorStepLines, hintLines, wrapped } from './print/text.ts';
 import type { Style } from './style.ts';
 
 /** Exit codes by outcome. */
@@ -88,12 +88,11 @@ export function describeError(
 
   const message = withFinalNames(error.message);
   const where = withFinalNames(error.where ? describeWhere(error.where) : '');
-  const steps = error.steps?.map(({ text, command }) => `${text}:\n  ${command}`).join('\n');
-  const hint = steps ?? error.hint;
+  const { steps, hint } = error;
   return [
     isWrapped ? wrapped('Error: ', message) : `Error: ${escapeControls(message)}\n`,
     where === '' || message.includes(where) ? '' : `  at: ${escapeControls(where)}\n`,
-    hintLines(hint && withFinalNames(hint)),
+    steps ? steps.map(errorStepLines).join('') : hintLines(hint && withFinalNames(hint)),
     ...(isVerbose ? describeCauses(error.cause) : []).map((line) => `${escapeControls(line)}\n`),
   ].join('');
 }

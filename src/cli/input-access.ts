@@ -1,9 +1,8 @@
 /** Reads the global flags that are needed to reach an input. */
-import { pathArgument } from '../bytes/text/shell.ts';
+import { option, sh, type ShellText } from '../bytes/text/shell.ts';
 import type { Context } from '../input/context.ts';
 import { readIdentities } from '../input/identities.ts';
 import type { CommandCall } from './command.ts';
-import { flagText } from './flags.ts';
 
 /** Throws if an identity file is unreadable, or holds no secret key of age. */
 export function inputAccessOf({
@@ -12,7 +11,7 @@ export function inputAccessOf({
 }: Pick<CommandCall, 'flags' | 'given'>): Pick<Context, 'identities' | 'inputFlags' | 'networkTimeoutMs'> {
   return {
     identities: flags.identity.flatMap(readIdentities),
-    inputFlags: flags.identity.map((path) => ` ${flagText('identity')} ${pathArgument(path)}`).join(''),
+    inputFlags: flags.identity.reduce<ShellText>((all, path) => sh`${all} ${option('identity', path)}`, sh``),
     // The default of the flag is meant for a lock, and is too short for a network.
     networkTimeoutMs: given.has('timeout') ? flags.timeout : undefined,
   };

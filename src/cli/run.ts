@@ -1,6 +1,7 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { existsSync } from 'node:fs';
 import { trustForReading } from '../bytes/disk/resolution.ts';
+import { sh } from '../bytes/text/shell.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
@@ -51,7 +52,7 @@ export async function run(invocation: Invocation): Promise<number> {
     if (style.compat && line) await repeatAsCobra(error, line, style);
     return codeOf(exitStatusOf(error), style, { command: line?.command, error });
   } finally {
-    setInputFlags('');
+    setInputFlags(sh``);
   }
 }
 
@@ -128,7 +129,7 @@ async function openContext(command: Command, call: CommandCall): ReturnType<Comm
   const { makeContext } = await import('./context.ts');
   const { inputAccessOf } = await import('./input-access.ts');
   const access = inputAccessOf(call);
-  setInputFlags(access.inputFlags ?? '');
+  setInputFlags(access.inputFlags ?? sh``);
   return { ...makeContext({ ...call, caller: command.name.replace(' ', '/') }), ...access };
 }
 

@@ -2,7 +2,7 @@
  * Builds the commands that change settings of a stopped etcd. Each command is derived from the text that its file has
  * now. If any setting cannot be changed with certainty, there are no commands at all.
  */
-import { argument, pathArgument } from '../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import { firstDocumentOf } from '../format/yaml.ts';
 import { type Host, isRancher, type Service } from './host.ts';
 import { type ServeFlag, variableOf } from './settings/flags.ts';
@@ -17,7 +17,7 @@ type TextFile = Service['files'][number] & { text: string };
 const PLAIN_VALUE = /^[\w=,:/.[\]-]+$/;
 
 /** Returns the commands, or undefined if the operator must edit the files. */
-export function editCommands(host: Host, changes: SettingChanges): string[] | undefined {
+export function editCommands(host: Host, changes: SettingChanges): ShellText[] | undefined {
   const { service, root, settings } = host;
   // With an error, a setting can be both a flag and a variable.
   if (!service || isRancher(host) || settings.errors.length > 0) return undefined;
@@ -25,7 +25,7 @@ export function editCommands(host: Host, changes: SettingChanges): string[] | un
     ...file,
     text: (root.read(file.path) ?? '').replaceAll(/^\s*#.*$/gm, ''),
   }));
-  const commands: string[] = [];
+  const commands: ShellText[] = [];
   // A new flag of a pod is placed beside an old one, so removals come last.
   for (const [name, value] of [...changes].sort(
     ([, a], [, b]) => Number(a === undefined) - Number(b === undefined),
@@ -36,6 +36,8 @@ export function editCommands(host: Host, changes: SettingChanges): string[] | un
     // An earlier use would take the place of the changed one.
     if (isFlag && settings.replacedFlags?.some(([one]) => one === name)) return undefined;
     if (value !== undefined && !PLAIN_VALUE.test(value)) return undefined;
+    // A newline would end the command of sed.
+    if (isFlag && old?.includes('\n')) return undefined;
     const found = isFlag
       ? changeFlag(files, { name, old: old!, value })
       : settings.file
@@ -53,15 +55,15 @@ interface Change {
   value: string | undefined;
 }
 
-const sed = (script: string, file: Pick<TextFile, 'stoppedPath'>): string =>
-  `sed -i ${argument(script)} ${pathArgument(file.stoppedPath)}`;
+const sed = (script: string, file: Pick<TextFile, 'stoppedPath'>): ShellText =>
+  sh`sed -i ${argument(script)} ${argument(file.stoppedPath)}`;
 
-const append = (line: string, file: Pick<TextFile, 'stoppedPath'>): string =>
-  `printf '\\n%s\\n' ${argument(line)} >> ${pathArgument(file.stoppedPath)}`;
+const append = (line: string, file: Pick<TextFile, 'stoppedPath'>): ShellText =>
+  sh`printf '\\n%s\\n' ${argument(line)} >> ${argument(file.stoppedPath)}`;
 
 const literal = (text: string): string => text.replaceAll(/[[\]*^$\\#]/g, '\\$&');
 
-function changeFlag(files: readonly TextFile[], { name, old, value }: Change): string[] {
+function changeFlag(files: readonly TextFile[], { name, old, value }: Change): ShellText[] {
   const forms = ['=', ' '].flatMap((gap) =>
     ['', '"', "'"].map((quote) => `--${name}${gap}${quote}${old}${quote}`),
   );
@@ -91,7 +93,7 @@ function changeFlag(files: readonly TextFile[], { name, old, value }: Change): s
 const isListItem = ({ text }: TextFile, word: string): boolean =>
   text.split('\n').some((line) => /^\s*- +(["']?)(.*?)\1\s*$/.exec(line)?.[2] === word);
 
-function changeKey({ root, settings }: Host, name: ServeFlag, value: string | undefined): string[] {
+function changeKey({ root, settings }: Host, name: ServeFlag, value: string | undefined): ShellText[] {
   const file = { stoppedPath: settings.file! };
   const text = root.read(settings.file!) ?? '';
   const isOneLine = new RegExp(`^${name}: +[^\\s>|].*\\n(?![ \\t]+[^\\s#])`, 'm').test(`${text}\n`);
@@ -112,7 +114,7 @@ function changeOther(
   files: readonly TextFile[],
   { flags }: EtcdSettings,
   { name, old, value }: Change,
-): string[] {
+): ShellText[] {
   const last = files.at(-1)!;
   const variable = variableOf(name);
   if (last.form === 'manifest') {

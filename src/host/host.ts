@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
 import { isDirectory, isReadDenied, listNames } from '../bytes/disk/directory.ts';
 import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
+import { type ShellText } from '../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
@@ -41,8 +42,8 @@ export type ManifestFault =
 
 /** The commands that control etcd. */
 export interface Service {
-  stop: string[];
-  start: string[];
+  stop: ShellText[];
+  start: ShellText[];
   /** A directive of the service that can undo or override a change of the settings at each start. */
   override?: string | undefined;
   /** The files that hold flags or variables, each with the path that it has after `stop`. */

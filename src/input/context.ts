@@ -1,5 +1,6 @@
 /** The environment of an operation: logger, disk, keys, cancellation and progress. All else is passed as options. */
 import { type Disk, realDisk } from '../bytes/disk/disk.ts';
+import { type ShellText } from '../bytes/text/shell.ts';
 import type { ProgressSink } from '../bytes/work/pacer.ts';
 import type { AgeIdentity } from '../format/archive/archive.ts';
 
@@ -26,7 +27,7 @@ export interface Context {
   /** Secret keys of age, `AGE-SECRET-KEY-…`, for encrypted inputs. */
   identities?: readonly AgeIdentity[] | undefined;
   /** The flags that a suggested command needs to read the same input, each with a leading space. */
-  inputFlags?: string | undefined;
+  inputFlags?: ShellText | undefined;
   /** Longest silence of an S3 server in milliseconds, or 0 for no limit. Defaults to 30 seconds. */
   networkTimeoutMs?: number | undefined;
   /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */

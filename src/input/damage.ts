@@ -1,5 +1,5 @@
 /** Rejects damaged archives for commands that need the whole input. */
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, sh } from '../bytes/text/shell.ts';
 import { CorruptError, type Finding, UnsupportedError } from '../errors.ts';
 
 /** Throws the most severe finding, as `UnsupportedError` if it is about the format. Notes are ignored. */
@@ -8,6 +8,6 @@ export function assertSound(damage: readonly Finding[], path: string): void {
     damage.find(({ severity }) => severity === 'fatal') ??
     damage.find(({ severity }) => severity === 'lossy');
   if (!worst) return;
-  const { code, message, where, hint = `etcdkit verify ${pathArgument(path)}` } = worst;
+  const { code, message, where, hint = sh`etcdkit verify ${argument(path)}` } = worst;
   throw new (worst.affects === 'format' ? UnsupportedError : CorruptError)(code, message, { where, hint });
 }

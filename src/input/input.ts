@@ -9,7 +9,7 @@
 import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
 import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, sh } from '../bytes/text/shell.ts';
 import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { isInUse } from '../member/assert-stopped.ts';
@@ -171,7 +171,7 @@ function assertNotDelta(operand: string, { isCommand }: InputOptions): void {
   if (isCommand || parseGardenerName(basename(operand))?.isFull !== false) return;
   throw new ToolError('kind.unknown', `${operand} is a delta of gardener, which needs its full backup`, {
     where: { file: operand },
-    hint: `pass the folder: ${pathArgument(dirname(operand))}`,
+    hint: `pass the folder: ${argument(dirname(operand))}`,
     affects: 'path',
   });
 }
@@ -189,7 +189,7 @@ function noteLaterDeltas(operand: string, { notice }: Context): void {
 function severalBackups(url: string): ToolError {
   return new ToolError('kind.unknown', `${url} is a folder, but not a data directory`, {
     where: { file: url },
-    hint: `name one backup; to list them: etcdkit verify ${pathArgument(url)} --summary`,
+    hint: `name one backup; to list them: ${sh`etcdkit verify ${argument(url)} --summary`}`,
     affects: 'path',
   });
 }

@@ -1,5 +1,5 @@
 /** Replaces temporary paths with the paths that the user gave (display names) in results, errors and log lines. */
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument } from '../bytes/text/shell.ts';
 import type { Context } from './context.ts';
 import { childOf } from './folder-entry.ts';
 
@@ -61,7 +61,7 @@ export class DisplayNames {
 
   #text(text: string): string {
     for (const [path, name] of this.#names) {
-      const quoted = pathArgument(path);
+      const quoted = argument(path);
       if (!text.includes(path) && !text.includes(quoted.slice(0, -1))) continue;
       // `childOf` normalizes the name, as it does for the files of a plain directory.
       const directory = childOf(name, 'x').slice(0, -1);
@@ -71,11 +71,11 @@ export class DisplayNames {
       }
       const [before = '', ...below] = text.split(`${quoted.slice(0, -1)}/`);
       const requoted = below.map((rest) =>
-        rest.replace(/^([^']*)'/, (_, inner: string) => pathArgument(directory + inner)),
+        rest.replace(/^([^']*)'/, (_, inner: string) => argument(directory + inner)),
       );
       text = [before, ...requoted]
         .join('')
-        .replaceAll(quoted, () => pathArgument(name))
+        .replaceAll(quoted, () => argument(name))
         .replaceAll(`${path}/`, () => directory)
         .replaceAll(path, () => name);
     }

@@ -6,7 +6,7 @@ import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path/posix';
 import { listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument } from '../bytes/text/shell.ts';
 import {
   CorruptError,
   type Finding,
@@ -154,7 +154,7 @@ async function unpackSelection(
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
   for (const lost of contents.lostBackups(directories)) {
     const message = `${path} lacks ${lost}, so ${name} may not be the newest backup`;
-    const hint = `to use that one, pass ${pathArgument(childOf(packed.address, name))}`;
+    const hint = `to use that one, pass ${argument(childOf(packed.address, name))}`;
     damage.push({ code: 'bundle.part', severity: 'lossy', message, where: { file: path }, hint });
   }
   const place = join(directory, name);
@@ -264,7 +264,7 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
     const selectors = choices
       .flatMap((choice) => contents.selectorOf(choice) ?? [])
       .sort((a, b) => rankOf(a) - rankOf(b));
-    const names = selectors.slice(0, SHOWN_CHOICES).map((name) => pathArgument(childOf(address, name)));
+    const names = selectors.slice(0, SHOWN_CHOICES).map((name) => argument(childOf(address, name)));
     const rest = selectors.length - names.length;
     const other = selectors.length < choices.length ? '; for the files around them, unpack the archive' : '';
     throw new UsageError(

@@ -4,7 +4,7 @@ import { basename, join, resolve } from 'node:path';
 import { isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
 import { openFile } from '../bytes/disk/source.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, sh } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { hasMagic } from '../format/bolt/meta.ts';
 import { isLevelDirectory } from '../format/level-current.ts';
@@ -58,7 +58,7 @@ export function mistakenDirectory(path: string): ToolError | undefined {
   const mistaken = (what: string, advice: string, instead: string): ToolError =>
     new ToolError('kind.unknown', `${path} is ${what}, not a data directory`, {
       where: { file: path },
-      hint: `${advice}: etcdkit verify ${pathArgument(instead)}`,
+      hint: `${advice}: ${sh`etcdkit verify ${argument(instead)}`}`,
       affects: 'path',
     });
   if (isMemberPart(path)) {

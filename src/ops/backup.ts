@@ -12,7 +12,7 @@ import { onDispose } from '../bytes/closing.ts';
 import { ScratchFile } from '../bytes/disk/scratch-file.ts';
 import { MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
 import { isTemporaryName } from '../bytes/disk/temporary-name.ts';
-import { argument, pathArgument } from '../bytes/text/shell.ts';
+import { argument, option, sh } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { assertAccessible, countsAsDamage } from '../check/outcome.ts';
 import { leavesUnchecked } from '../check/report.ts';
@@ -141,7 +141,7 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   if (damage) {
     const message = `the backup of ${endpoint} fails its check: ${damage.message}; it is kept as ${path}`;
     throw new (isUnchecked ? ToolError : CorruptError)(damage.code, message, {
-      hint: `etcdkit verify ${pathArgument(path)}`,
+      hint: sh`etcdkit verify ${argument(path)}`,
     });
   }
   if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
@@ -247,7 +247,7 @@ function disputeByRevision(fetched: Fetched, others: readonly MemberPosition[]):
   if (!ahead) return undefined;
   const fact = `${ahead.endpoint} has revision ${ahead.revision}, but the backup of ${fetched.endpoint} only ${fetched.revision}`;
   return new CorruptError('backup.regressed', `${fact}: it may have lost its data, so nothing was pruned`, {
-    hint: `save the other member: etcdkit snapshot save rescued.db --endpoints ${argument(ahead.endpoint)}`,
+    hint: `save the other member: ${sh`etcdkit snapshot save rescued.db ${option('endpoints', ahead.endpoint)}`}`,
   });
 }
 

@@ -1,4 +1,5 @@
 /** The procedure that takes a whole cluster to another etcd version offline. */
+import { option, sh } from '../bytes/text/shell.ts';
 import { restoreCommand } from '../check/advice.ts';
 
 /** Returns the steps as a hint, one per line. It names no directory, because the local member may lag behind. */
@@ -6,6 +7,6 @@ export function rebuildSteps(version: string): string {
   return [
     'stop all members, find the newest with etcdkit compare, and restore all from it:',
     '  etcdkit recover NEWEST --keep-tail -o stopped.db',
-    `  ${restoreCommand('stopped.db', ['NEWEST'])} --target-version ${version}`,
+    `  ${sh`${restoreCommand('stopped.db', ['NEWEST'])} ${option('target-version', version)}`}`,
   ].join('\n');
 }

@@ -6,6 +6,7 @@ import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { openFile } from '../bytes/disk/source.ts';
 import { joinWithAnd } from '../bytes/text/humanize.ts';
+import { sh } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import type { VerifyReport } from '../check/report.ts';
 import { verifyWal } from '../check/verify-wal.ts';
@@ -466,7 +467,7 @@ function reportOf(facts: HostFacts, diagnosis: Diagnosis): DoctorReport {
 const retryStep = (facts: HostFacts): RemedyStep =>
   step(
     'In case it has just started or this host is busy, check again with more time',
-    `${doctorCommand(facts)} --timeout 10s`,
+    sh`${doctorCommand(facts)} --timeout 10s`,
   );
 
 function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
@@ -476,7 +477,7 @@ function undecidedOf(facts: HostFacts): NonNullable<DoctorReport['undecided']> {
     return {
       facts: ['it runs in a network namespace of its own'],
       lastError,
-      steps: [step('Check again from there', `nsenter -n -t ${machine.pid} ${doctorCommand(facts)}`)],
+      steps: [step('Check again from there', sh`nsenter -n -t ${machine.pid!} ${doctorCommand(facts)}`)],
     };
   if (lacksSettings(facts.host))
     return {

@@ -5,7 +5,7 @@
  */
 import { isThere } from '../bytes/disk/directory.ts';
 import type { Source } from '../bytes/disk/source.ts';
-import { pathArgument } from '../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { advised, withVerify } from '../check/advice.ts';
 import { checkSize } from '../check/database.ts';
@@ -84,7 +84,7 @@ export class State {
   /** Whether a partial recovery has written the input, so that keys may be missing or old. */
   readonly isPartial: boolean;
   /** The flags that a suggested command needs to read the same input, each with a leading space. */
-  readonly inputFlags: string;
+  readonly inputFlags: ShellText;
   readonly revision: number;
   /** Newest stored revision, even if an older one was requested. */
   readonly newestRevision: number;
@@ -309,8 +309,7 @@ async function openState(
       current,
     )?.isLossy === true;
   if (isPartial) context.notice?.(`${path} comes from a partial recovery, so keys may be missing or old`);
-  const inputFlags =
-    (context.inputFlags ?? '') + (walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`);
+  const inputFlags = sh`${context.inputFlags ?? ''}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
   const pacer = new Pacer({ signal: context.signal });
   const point =
     until &&

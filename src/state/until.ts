@@ -1,6 +1,6 @@
 /** Finds the revision that `--until` names. */
 import { showBytes } from '../bytes/memory/order.ts';
-import { argument, pathArgument } from '../bytes/text/shell.ts';
+import { argument, option, sh, type ShellText } from '../bytes/text/shell.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import { type EffectiveWal, type WalEntry } from '../member/effective-wal.ts';
@@ -55,7 +55,7 @@ export async function resolveUntil(until: Until, subject: UntilSubject): Promise
 export async function resolveInMember(
   until: Until,
   state: Pick<UntilSubject, 'rows' | 'revision' | 'compactRevision' | 'pacer'>,
-  { wal, path, inputFlags = '' }: { wal: EffectiveWal | undefined; path: string; inputFlags?: string },
+  { wal, path, inputFlags = sh`` }: { wal: EffectiveWal | undefined; path: string; inputFlags?: ShellText },
 ): Promise<ResolvedUntil> {
   const stored = state.rows.get('meta', Buffer.from('consistent_index'));
   const index = stored ? indexOf(stored, 'consistent_index') : 0;
@@ -69,7 +69,7 @@ export async function resolveInMember(
         ? `before-delete:${until.deletedKey}`
         : undefined;
   const commandFor = (wanted: string): string =>
-    `etcdkit recover ${pathArgument(path)}${inputFlags} --until ${argument(wanted)} -o earlier.db`;
+    sh`etcdkit recover ${argument(path)}${inputFlags} ${option('until', wanted)} -o earlier.db`;
   const point = await resolveUntil(until, { ...state, index, entries, isFromStart }).catch(
     (error: unknown) => {
       const isMissing = error instanceof ToolError && error.code === 'recover.until';

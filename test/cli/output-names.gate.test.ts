@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { argument } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { CONNECTION_FLAGS } from '../../src/cli/shared-flags.ts';
 import { plainContext } from '../../src/input/context.ts';
@@ -163,7 +163,7 @@ test('only ctl replaces an existing gzip file', async (t) => {
 test('refuses to append to its input', () => {
   const cwd = scratch({ after });
   writeFileSync(join(cwd, 'in.db'), BACKUP);
-  const line = `${argument(process.execPath)} ${argument(BIN)} recover in.db -o - >> in.db`;
+  const line = `${shellQuote(process.execPath)} ${shellQuote(BIN)} recover in.db -o - >> in.db`;
   assert.equal(spawnSync('sh', ['-c', line], { cwd }).status, 2);
   assert.ok(readFileSync(join(cwd, 'in.db')).equals(BACKUP));
 });
@@ -171,7 +171,7 @@ test('refuses to append to its input', () => {
 test('fails if the reader has closed stdout, or if stderr goes there too', () => {
   const cwd = scratch({ after });
   for (const command of ['db map', 'bundle create']) {
-    const line = `${argument(process.execPath)} ${argument(BIN)} ${command} ${argument(BACKUP_PATH)} -o -`;
+    const line = `${shellQuote(process.execPath)} ${shellQuote(BIN)} ${command} ${shellQuote(BACKUP_PATH)} -o -`;
     // Descriptor 4 writes to a pipe whose only reader is already closed.
     const closed = spawnSync('sh', ['-c', `rm -f p; mkfifo p; exec 3<>p 4>p 3<&-; ${line} >&4`], {
       cwd,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { argument } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { CorruptError } from '../../src/errors.ts';
 import { DisplayNames } from '../../src/input/names.ts';
 
@@ -19,7 +19,8 @@ test('replaces the scratch path and the paths below it', () => {
 
 test('quotes a name in a shell command only if the name needs it', () => {
   for (const name of ['a.tar', 'my backup.tar', "it's $&.tar", 'line\nbreak.tar']) {
-    const command = (path: string): string => `verify ${argument(path)} --wal-dir ${argument(`${path}/wal`)}`;
+    const command = (path: string): string =>
+      `verify ${shellQuote(path)} --wal-dir ${shellQuote(`${path}/wal`)}`;
     assert.equal(namesFor(name).withDisplayPaths(command(SCRATCH)), command(name));
   }
 });

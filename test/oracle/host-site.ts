@@ -22,7 +22,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
 import type { TestContext } from 'node:test';
-import { argument } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { parseYaml } from '../../src/format/yaml.ts';
 import { Authority, type IssueOptions } from '../support/authority.ts';
 import { podManifest, UNIT_TEXT } from '../support/host-trees.ts';
@@ -135,7 +135,7 @@ export class Node {
     const { file, args: leading } = program(this.version, 'etcd');
     this.write(
       '/usr/bin/etcd',
-      `#!/bin/sh\nexec ${[file, ...leading].map(argument).join(' ')} "$@"\n`,
+      `#!/bin/sh\nexec ${[file, ...leading].map(shellQuote).join(' ')} "$@"\n`,
       0o755,
     );
   }
@@ -272,7 +272,7 @@ export class Node {
     variables: Record<string, string> = {},
   ): Promise<{ code: number | null; stdout: string; output: string }> {
     const prelude = [
-      `etcdkit() { ${[process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')].map(argument).join(' ')} "$@"; }`,
+      `etcdkit() { ${[process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')].map(shellQuote).join(' ')} "$@"; }`,
       // A background job must not keep the control pipe open.
       'nohup() { exec nohup "$@" 3>&-; }',
       ...['systemctl', 'kubeadm'].map(

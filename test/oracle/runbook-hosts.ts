@@ -10,7 +10,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
-import { argument } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { projectRoot } from '../support/project.ts';
 import { program } from './cache.ts';
 import { freeMemberPorts, peerUrlOf, startEtcd } from './etcd.ts';
@@ -179,7 +179,7 @@ export class Host {
   }
 }
 
-const commandLine = (words: readonly string[]): string => words.map(argument).join(' ');
+const commandLine = (words: readonly string[]): string => words.map(shellQuote).join(' ');
 
 /** Returns the shell functions that stand in for a host's programs, and the functions of hosts.md for systemd. */
 function prelude(home: string): string {
@@ -187,13 +187,13 @@ function prelude(home: string): string {
   const page = readFileSync(join(RUNBOOKS, 'hosts.md'), 'utf8');
   const systemd = page.split('\n## systemd\n')[1]!;
   return [
-    `cd ${argument(home)}`,
+    `cd ${shellQuote(home)}`,
     // The default limits are too short for a busy machine. A later flag overrides them.
     'etcdkit() { if [ "$1" = ctl ]; then shift; set -- ctl --dial-timeout=60s --command-timeout=60s "$@"; fi',
     '  if [ "$1" = doctor ]; then set -- "$@" --root .; fi',
     `  ${commandLine([process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')])} "$@"; }`,
-    `etcdctl() { ${argument(file)} etcdctl --dial-timeout=60s --command-timeout=60s "$@"; }`,
-    `etcdutl() { ${argument(file)} etcdutl "$@"; }`,
+    `etcdctl() { ${shellQuote(file)} etcdctl --dial-timeout=60s --command-timeout=60s "$@"; }`,
+    `etcdutl() { ${shellQuote(file)} etcdutl "$@"; }`,
     'systemctl() { echo "$*" >&3; read -r code <&3; return "$code"; }',
     // A path on another host lies in the home of that host.
     'remote() { case $1 in *:*) echo "../${1%%:*}${1#*:"$PWD"}" ;; *) echo "$1" ;; esac; }',

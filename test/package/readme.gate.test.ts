@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
-import { argument } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { freePorts } from '../oracle/server.ts';
 import { openChannel } from '../support/channel.ts';
 import { readFixture } from '../support/fixtures.ts';
@@ -30,7 +30,7 @@ async function runBlock(t: TestContext, lines: readonly string[]): Promise<void>
     t.after(() => server.stop(1000));
     script = script.replaceAll(ENDPOINT, new URL(endpoint).host);
   }
-  const output = await runGolden(['set -e', `cd ${argument(home)}`, ENTER_DEMO, script].join('\n'));
+  const output = await runGolden(['set -e', `cd ${shellQuote(home)}`, ENTER_DEMO, script].join('\n'));
   // The backups differ, and the host of the tests has no etcd.
   assert.ok(output.endsWith(`[exit ${/^etcdkit (?:diff|doctor)/.test(script) ? 1 : 0}]`), output);
 }

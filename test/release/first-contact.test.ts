@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { argument } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { parseGolden, runGolden } from '../support/golden.ts';
 import { projectRoot } from '../support/project.ts';
 import { RELEASE_NAME, releaseFile } from './image.ts';
@@ -11,6 +11,6 @@ import { RELEASE_NAME, releaseFile } from './image.ts';
 test('the binary restores three members with the commands from its help', async () => {
   const cases = parseGolden(readFileSync(join(projectRoot(), 'test/golden/first-contact.txt'), 'utf8'));
   assert.ok(cases.length > 0);
-  const binary = `etcdkit() { ${argument(releaseFile(`${RELEASE_NAME}/etcdkit`))} "$@"; }`;
+  const binary = `etcdkit() { ${shellQuote(releaseFile(`${RELEASE_NAME}/etcdkit`))} "$@"; }`;
   for (const { script, expected } of cases) assert.equal(await runGolden(`${binary}\n${script}`), expected);
 });

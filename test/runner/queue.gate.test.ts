@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { argument } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { needs } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 import { HANG_MS } from '../support/tier.ts';
@@ -102,7 +102,7 @@ test('returns the file of a deferred skip', async (t) => {
 test('retries once, only where that is allowed, and prints the retry', needs('wc'), async (t) => {
   const folder = scratch(t);
   const passingAt = (name: string, attempt: number, canRetry: boolean): Job => ({
-    ...shellJob(name, `cd ${argument(folder)}; echo >> ${name}; test $(wc -l < ${name}) -eq ${attempt}`),
+    ...shellJob(name, `cd ${shellQuote(folder)}; echo >> ${name}; test $(wc -l < ${name}) -eq ${attempt}`),
     canRetry,
   });
   const jobs = [passingAt('second', 2, true), passingAt('third', 3, true), passingAt('plain', 2, false)];
@@ -120,7 +120,7 @@ test('retries once, only where that is allowed, and prints the retry', needs('wc
 
 test('gives each process an empty TMPDIR of its own', needs('ls', 'touch'), async (t) => {
   const log = join(scratch(t), 'log');
-  const script = `echo "$TMPDIR" >> ${argument(log)}; test -z "$(ls -A "$TMPDIR")" && touch "$TMPDIR/file"`;
+  const script = `echo "$TMPDIR" >> ${shellQuote(log)}; test -z "$(ls -A "$TMPDIR")" && touch "$TMPDIR/file"`;
   const { results } = await run(t, [shellJob('a', script), shellJob('b', script)]);
   assert.deepEqual(
     results.flatMap(({ failures }) => failures),
@@ -137,6 +137,6 @@ test('kills a job that hangs, with its children', needs('sleep'), async (t) => {
 
 test('counts the CPU time of a grandchild', async (t) => {
   const burn = 'for (let used; (used = process.cpuUsage()).user + used.system < 150_000; );';
-  const { results } = await run(t, [shellJob('busy', `${argument(process.execPath)} -e '${burn}'; true`)]);
+  const { results } = await run(t, [shellJob('busy', `${shellQuote(process.execPath)} -e '${burn}'; true`)]);
   assert.ok(results[0]!.cpuSeconds >= 0.1, `${results[0]!.cpuSeconds} s`);
 });

@@ -1,18 +1,89 @@
-/** Quoting for commands that the operator copies into a shell. */
+/**
+ * Commands that the operator copies into a shell. Only {@link sh} builds one, from text in the source code and from quoted
+ * words. A value from the data therefore cannot become an option or a second command.
+ */
+import { basename, dirname } from 'node:path';
+
+declare const KIND: unique symbol;
+
+/** A command or a part of one. It is a string at run time. */
+export type ShellText = string & { readonly [KIND]: 'text' };
+
+/** A quoted value. It is not a command by itself. */
+export type ShellWord = string & { readonly [KIND]: 'word' };
+
+/** A value that {@link sh} accepts. The items of a list are joined with spaces, and empty ones are skipped. */
+export type ShellPart = ShellText | ShellWord | number | bigint | '' | readonly ShellPart[];
+
+const PLAIN_WORD = /^[\w@%+=:,./-]+$/;
+/** A name that never resolves (RFC 6761). */
+const NO_HOST = 'HOST.invalid';
+
+/** Builds a command. A placeholder must not stand directly inside quotes, or in a comment. */
+export function sh(source: TemplateStringsArray, ...parts: readonly ShellPart[]): ShellText {
+  return String.raw({ raw: source }, ...parts.map(textOf)) as ShellText;
+}
+
+function textOf(part: ShellPart): string {
+  return Array.isArray(part) ? part.map(textOf).filter(Boolean).join(' ') : String(part);
+}
+
+/** Quotes a value. One that would be read as an option gets the prefix `./`, with which a path names the same file. */
+export function argument(value: string): ShellWord {
+  return shellQuote(/^-./s.test(value) ? `./${value}` : value) as ShellWord;
+}
+
+/** Returns `--name`, `--name value`, or `--name=value` if the value begins with a dash. */
+export function option(name: string, value?: string): ShellText {
+  if (value === undefined) return sh`--${argument(name)}`;
+  return /^-./s.test(value) ? joinedOption(name, value) : sh`--${argument(name)} ${argument(value)}`;
+}
+
+/** Returns `--name=value`. */
+export function joinedOption(name: string, value: string): ShellText {
+  return shellQuote(`--${name}=${value}`) as ShellText;
+}
+
+/** Returns operands that are not paths, and the options. If one begins with a dash, they follow `--`, and end the command. */
+export function withOperands(values: readonly string[], options: ShellPart): ShellText {
+  const words = values.map((value) => shellQuote(value) as ShellWord);
+  const hasDash = values.some((value) => value.startsWith('-'));
+  return sh`${hasDash ? [options, sh`--`, words] : [words, options]}`;
+}
+
+/** Returns whether the host of a URL is a name or an address. etcd also accepts `$( )` there. */
+export function isHostName(host: string): boolean {
+  return /^(?:\w[\w.-]*|\[[\da-f:.]+\])$/i.test(host);
+}
+
+/**
+ * Returns a command that runs on the host of a URL, quoted again for the shell there. A host that is not a name or an address
+ * is replaced, because ssh can pass it to a shell through `ProxyCommand`.
+ */
+export function overSsh(host: string, command: ShellText): ShellText {
+  const name = isHostName(host) ? host.replaceAll(/[[\]]/g, '') : NO_HOST;
+  const isPlain = command.split(' ').every((word) => PLAIN_WORD.test(word));
+  return sh`ssh ${argument(name)} ${isPlain ? command : argument(command)}`;
+}
+
+/** Returns a command that copies the tree at `source` into `directory` on the host of a URL. */
+export function copyOverSsh(host: string, source: string, directory: string): ShellText {
+  // scp reads a colon as the end of a host, and only some versions pass the remote path to a shell.
+  if (isHostName(host) && PLAIN_WORD.test(directory) && !/^[^/]*:/.test(source))
+    return sh`scp -rp ${argument(source)} ${host as ShellWord}:${argument(directory)}/`;
+  const unpack = overSsh(host, sh`tar -xpof - -C ${argument(directory)}`);
+  return sh`tar -cf - -C ${argument(dirname(source))} ${argument(basename(source))} | ${unpack}`;
+}
 
 /**
  * Quotes a word for a POSIX shell if necessary. Control characters are written as `printf` escapes, so that the result
- * is safe to print to a terminal.
+ * is one line, and safe to print to a terminal. It can be an option, so {@link sh} does not accept it.
  */
-export function argument(word: string): string {
-  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
-  if (/\p{Cc}/u.test(word)) return `"$(printf %b ${argument(word.replaceAll(/[\p{Cc}\\]/gu, octalEscape))})"`;
+export function shellQuote(word: string): string {
+  if (PLAIN_WORD.test(word)) return word;
+  if (/\p{Cc}/u.test(word))
+    return `"$(printf %b ${shellQuote(word.replaceAll(/[\p{Cc}\\!]/gu, octalEscape))})"`;
   return `'${word.replaceAll("'", String.raw`'\''`)}'`;
-}
-
-/** Like {@link argument}, but prefixes `./` to a path that a command would read as a flag. */
-export function pathArgument(path: string): string {
-  return argument(/^-./s.test(path) ? `./${path}` : path);
 }
 
 function octalEscape(character: string): string {

@@ -1,7 +1,7 @@
 /** Formats the report of `recover`. */
 import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { restoreCommand } from '../../check/advice.ts';
 import {
   describeAssumption,
@@ -22,16 +22,16 @@ interface RecoverTextOptions {
   /** Path of the full list of losses. */
   lost: string | undefined;
   /** The command that has made the report. */
-  command: string;
+  command: ShellText;
   /** The flags that another command needs to read the inputs, each with a leading space. */
-  inputFlags?: string | undefined;
+  inputFlags?: ShellText | undefined;
   isVerbose: boolean;
 }
 
 /** Returns the text report, from the verdict to the next step. */
 export function recoverText(
   report: RecoverReport,
-  { lost, command, inputFlags = '', isVerbose }: RecoverTextOptions,
+  { lost, command, inputFlags = sh``, isVerbose }: RecoverTextOptions,
 ): string {
   const { paths, backup, replay, revision, losses } = report;
   let text = wrapped('', describeVerdict(report), 2) + line('inputs', paths.join(', '));
@@ -82,13 +82,13 @@ function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | un
 
 function nextStep(
   report: RecoverReport,
-  { command, inputFlags }: Record<'command' | 'inputFlags', string>,
+  { command, inputFlags }: Record<'command' | 'inputFlags', ShellText>,
 ): string {
   const { backup, verdict, laterPaths, downgradedVersion } = report;
-  const version = downgradedVersion ? ` --target-version ${downgradedVersion}` : '';
-  const output = `-o ${pathArgument(freeName(report.paths[0]!))}`;
+  const version = downgradedVersion ? sh` ${option('target-version', downgradedVersion)}` : '';
+  const output = sh`-o ${argument(freeName(report.paths[0]!))}`;
   if (lacksOnlyTail(report))
-    return stepLines('To apply the last entries too', `${command} ${flagText('keep-tail')} ${output}`);
+    return stepLines('To apply the last entries too', sh`${command} ${option('keep-tail')} ${output}`);
   if (verdict === 'PARTIAL' && report.sources.length === 0)
     return 'A restore would give an empty cluster. Add a backup, a WAL or another member to the inputs.\n';
   const goal =
@@ -98,10 +98,10 @@ function nextStep(
   if (backup)
     return stepLines(
       goal,
-      `${restoreCommand(backup.path, laterPaths)}${laterPaths.length > 0 ? inputFlags : ''}${version}`,
+      sh`${restoreCommand(backup.path, laterPaths)}${laterPaths.length > 0 ? inputFlags : ''}${version}`,
     );
   const gaps = verdict === 'PARTIAL' ? 'Other members or backups as inputs may fill the gaps. ' : '';
-  return stepLines(`${gaps}To write the backup`, `${command} ${output}`);
+  return stepLines(`${gaps}To write the backup`, sh`${command} ${output}`);
 }
 
 /** Returns the entry for `json`, `table` and `fields`. */

@@ -1,6 +1,6 @@
 /** Prints findings to stderr while a command prints the readable data. */
 import { withCommas } from '../../bytes/text/humanize.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { affectedBy, describeWhere, type ErrorCode, type FindingSink } from '../../errors.ts';
 import type { ExitStatus } from '../exit.ts';
@@ -39,7 +39,7 @@ export class DamageReport {
     const command =
       check === '' || !this.#hasDamagedFile
         ? ''
-        : `; to see all damage: etcdkit ${check} ${pathArgument(path)}`;
+        : `; to see all damage: ${sh`etcdkit ${check.split(' ').map(argument)} ${argument(path)}`}`;
     writeError(hintLines(`only the readable data was shown${command}`));
     return 'damage';
   }

@@ -1,4 +1,5 @@
 /** Formats the reports of defrag, edit, migrate and convert. */
+import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import type { DefragReport } from '../../ops/maintenance/defrag.ts';
@@ -14,7 +15,7 @@ export const sizeItem = (bytes: number): Item => ({ value: bytes, cell: humanize
 export function convertText(report: ConvertReport): string {
   const { path, output, from, to, sizeBeforeBytes, sizeBytes, recordCount, hashKv } = report;
   return (
-    `converted ${path} from ${from} to ${to} as ${output}\n` +
+    `converted ${escapeControls(path)} from ${from} to ${to} as ${escapeControls(output)}\n` +
     labeledLine('size', `${humanizeBytes(sizeBeforeBytes)} → ${humanizeBytes(sizeBytes)}`) +
     labeledLine(
       'holds',
@@ -32,7 +33,7 @@ export function defragText(report: DefragReport): string {
   const compaction = `a compaction would free about ${humanizeBytes(historyBytes)} more: etcdctl compaction REVISION`;
   const room = `${humanizeBytes(sizeAfterBytes)} needed, of ${humanizeBytes(freeBytes)} free`;
   return (
-    `${isDryRun ? 'would defragment' : 'defragmented'} ${path}${output === path ? '' : ` as ${output}`}\n` +
+    `${isDryRun ? 'would defragment' : 'defragmented'} ${escapeControls(path)}${output === path ? '' : ` as ${escapeControls(output)}`}\n` +
     labeledLine('size', `${sizes}, ${humanizeBytes(freed)} less`) +
     (isDryRun ? labeledLine('space', room) : '') +
     (isDryRun && historyBytes ? labeledLine('history', compaction) : '') +
@@ -45,7 +46,7 @@ export function editText(report: EditReport): string {
   const unlisted = report.deletedCount - deletedKeys.length;
   const deleted = [...deletedKeys.map(keyText), ...(unlisted > 0 ? [`and ${unlisted} more`] : [])];
   return (
-    `${report.isDryRun ? `would edit ${path}; nothing was written` : `edited ${path} as ${output}`}\n` +
+    `${report.isDryRun ? `would edit ${escapeControls(path)}; nothing was written` : `edited ${escapeControls(path)} as ${escapeControls(output!)}`}\n` +
     report.changes.map((change) => labeledLine('change', change)).join('') +
     deleted.map((key, i) => dataLine(i === 0 ? 'deleted' : '', key)).join('') +
     labeledLine('size', `${humanizeBytes(report.sizeBeforeBytes)} → ${humanizeBytes(report.sizeBytes)}`) +
@@ -63,7 +64,7 @@ export function migrateText(report: MigrateReport): string {
   const isChanged = steps.length > 0 || fixes.length > 0;
   const done = isDryRun ? 'would migrate' : 'migrated';
   return (
-    `${isChanged ? `${done} ${path} from ${from} to ${to}` : `${path} is already at ${to} and was not changed`}\n` +
+    `${isChanged ? `${done} ${escapeControls(path)} from ${from} to ${to}` : `${escapeControls(path)} is already at ${to} and was not changed`}\n` +
     fixes.map((fix) => labeledLine('fix', fix)).join('') +
     remaining.map((obstacle) => labeledLine('WARNING', `etcd ${to} will not start: ${obstacle}`)).join('') +
     notes.map((note) => labeledLine('note', note)).join('') +

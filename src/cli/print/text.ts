@@ -3,13 +3,20 @@
  * stands alone on its line, so that it can be copied.
  */
 import { escapeControls } from '../../bytes/text/go-text.ts';
+import { sh, type ShellText } from '../../bytes/text/shell.ts';
+import type { HintStep } from '../../errors.ts';
 
 const WIDTH = 100;
 const LABEL_WIDTH = 13;
 /** A word with the spaces before it. Quoted text is data, and counts as one word. */
 const WORD = / *(?:"(?:\\.|[^"\\]){0,80}"|[^ ])+/g;
+/** A piece of a quoted word, or a space. Data in a sentence can look like a command, so other shell syntax does not count. */
+const QUOTED = /[\w@%+=:./ -]|,(?! )|'[^']*'|\\'|"\$\(printf %b (?:'[^']*'|\\')+\)"/.source;
 /** A message ends with a command by naming it after a colon, or consists of one. */
-const FINAL_COMMAND = /^(?:(.*?):? ??(?<=: ))?((?:etcdkit|etcdctl|kubectl) (?:'[^']*'|\\'|[^',;])*)$/s;
+const FINAL_COMMAND = new RegExp(
+  `^(?:(.*?):? ??(?<=: ))??((?:etcdkit|etcdctl|kubectl) (?:${QUOTED})*(?:> /dev/null)?)$`,
+  's',
+);
 
 /** Breaks a text at spaces. `start` precedes the first line, and the other lines get `indent` spaces. */
 export function wrapped(start: string, text: string, indent = start.length): string {
@@ -38,6 +45,10 @@ export function splitCommand(message: string): { words: string; command: string 
   return command === undefined ? { words: message, command } : { words, command };
 }
 
+/** Returns whether a line of a hint is an indented command. */
+const isCommandLine = (line: string): boolean =>
+  line.startsWith(' ') && splitCommand(line.trimStart()).words === '';
+
 /** Like {@link wrapped}, but a final command gets its own line, with `commandIndent` spaces. */
 export function messageLines(start: string, message: string, commandIndent = start.length + 2): string {
   const { words, command } = splitCommand(message);
@@ -56,7 +67,18 @@ export const dataLine = (label: string, data: string): string => `${labelOf(labe
 export const tookLine = (tookMs: number): string => labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`);
 
 /** Formats a next step as a sentence, with its command below it. */
-export function stepLines(text: string, command?: string): string {
+export function stepLines(text: string, command?: ShellText): string {
+  return sentenceLines(text, command);
+}
+
+/** Formats one line of a hint as a next step. */
+export function hintStepLines(line: string): string {
+  if (isCommandLine(line)) return `${escapeControls(line)}\n`;
+  const { words, command } = splitCommand(line.trimStart());
+  return sentenceLines(words.replace(/^; |: ?$/g, '') || 'next, run', command);
+}
+
+function sentenceLines(text: string, command: string | undefined): string {
   const sentence = text.replace(/^(?!etcd)[a-z]/, (letter) => letter.toUpperCase());
   // A full stop would look like a part of a final path or flag.
   const end = /(?:^| )[\w']+$/.test(sentence) ? '.' : '';
@@ -65,10 +87,10 @@ export function stepLines(text: string, command?: string): string {
     : `${wrapped('', `${sentence}:`)}  ${escapeControls(command)}\n`;
 }
 
-let inputFlags = '';
+let inputFlags = sh``;
 
 /** Sets the flags without which the commands in hints could not read the inputs, such as ` --identity key.txt`. */
-export function setInputFlags(flags: string): void {
+export function setInputFlags(flags: ShellText): void {
   inputFlags = flags;
 }
 
@@ -81,8 +103,13 @@ function withInputFlags(line: string): string {
 export function hintLines(hint: string | undefined, indent = 2): string {
   const margin = ' '.repeat(indent);
   const format = (line: string): string =>
-    line.startsWith(' ')
+    isCommandLine(line)
       ? `${margin}${escapeControls(line)}\n`
       : messageLines(`${margin}hint: `, line, indent + 2);
   return hint?.split('\n').map(withInputFlags).map(format).join('') ?? '';
+}
+
+/** Formats a step of an error like a hint. */
+export function errorStepLines({ text, command }: HintStep): string {
+  return `${wrapped('  hint: ', `${text}:`)}    ${withInputFlags(command)}\n`;
 }

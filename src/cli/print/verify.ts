@@ -10,7 +10,7 @@ import { VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../flags.ts';
 import { findingJson, findingLines, groupFindings } from './findings.ts';
 import type { ReportEntry } from './report.ts';
-import { headLine, labeledLine, splitCommand, stepLines } from './text.ts';
+import { headLine, hintStepLines, labeledLine, stepLines } from './text.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
@@ -141,11 +141,7 @@ function nextLines({ next }: VerifyReport): string {
       if (typeof part !== 'string') return [];
       const following = parts[at + 1];
       if (typeof following === 'object') return stepLines(trimmed(part), following.command);
-      return part.split('\n').map((line) => {
-        if (line.startsWith(' ')) return `${line}\n`;
-        const { words, command } = splitCommand(line);
-        return stepLines(trimmed(words).replace(/:$/, '') || 'next, run', command);
-      });
+      return part.split('\n').map(hintStepLines);
     })
     .join('');
 }

@@ -1,6 +1,6 @@
 /** Recognizes unsupported compression and encryption formats, so that they are not reported as damage. */
 import { STDIN } from '../../bytes/disk/chunks.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { UnsupportedError } from '../../errors.ts';
 
 interface Program {
@@ -8,7 +8,7 @@ interface Program {
   /** Possible first bytes; null matches any byte. */
   starts: ReadonlyArray<ReadonlyArray<number | null>>;
   /** Command that decrypts the file, for encrypted formats. */
-  decrypt?: string;
+  decrypt?: ShellText;
   /** Whether the format is a text encoding. */
   isEncoding?: boolean;
   /** Whether the command reads standard input instead of a file argument. */
@@ -25,13 +25,13 @@ const PROGRAMS: readonly Program[] = [
     name: 'gpg',
     // RFC 4880 session key packet: a tag, a length of one or two bytes, and a version.
     starts: [[0x84, null, 3], [0x85, null, null, 3], [0x8c, null, 4], ascii('-----BEGIN PGP MESSAGE')],
-    decrypt: 'gpg -d',
+    decrypt: sh`gpg -d`,
   },
   // The encrypted file does not record its cipher, so the command uses the most common cipher.
   {
     name: 'openssl',
     starts: [ascii('Salted__')],
-    decrypt: 'openssl enc -d -aes-256-cbc -pbkdf2',
+    decrypt: sh`openssl enc -d -aes-256-cbc -pbkdf2`,
     isFilter: true,
   },
   // These patterns are the first bytes of a database and of a gzip file after text encoding.
@@ -53,16 +53,16 @@ export function foreignProgramOf(start: Uint8Array): string | undefined {
 /** Returns the error for an unsupported format. `path` is used in the hint and `file` in the message. */
 export function foreignCompression(path: string, file: string, program: string): UnsupportedError {
   const { decrypt, isEncoding, isFilter } = PROGRAMS.find(({ name }) => name === program)!;
-  const from = path === STDIN ? '' : `${isFilter ? ' <' : ''} ${pathArgument(path)}`;
+  const from = path === STDIN ? '' : sh`${isFilter ? sh` <` : ''} ${argument(path)}`;
   if (isEncoding) {
     return new UnsupportedError('bundle.compression', `${file} is encoded with ${program}`, {
       where: { file },
-      hint: `decode it first: ${program} -d${from} > NEW`,
+      hint: `decode it first: ${sh`${argument(program)} -d${from} > NEW`}`,
     });
   }
   const hint = decrypt
-    ? `decrypt it first: ${decrypt}${from} > NEW`
-    : `unpack it first: ${program} -d${path === STDIN ? '' : 'k'}${from}`;
+    ? `decrypt it first: ${sh`${decrypt}${from} > NEW`}`
+    : `unpack it first: ${sh`${argument(program)} -d${path === STDIN ? '' : sh`k`}${from}`}`;
   return new UnsupportedError(
     'bundle.compression',
     `${file} is ${decrypt ? 'encrypted' : 'compressed'} with ${program}`,

@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { basename, dirname, join, relative } from 'node:path';
-import { argument, pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { addressesOf, dnsNamesOf, isForHost } from '../../format/tls/names.ts';
 import type { CertificateFile, PairFile } from '../certificates.ts';
 import { isRancher } from '../host.ts';
@@ -122,13 +122,13 @@ function customCertDirOf({ host: { root } }: HostFacts, { role, path }: PairFile
   return directory === root.resolve(dirname(PKI)) ? undefined : join('/', relative(root.path, directory));
 }
 
-function certDirFlag(facts: HostFacts, pair: PairFile): string {
+function certDirFlag(facts: HostFacts, pair: PairFile): ShellText {
   const directory = customCertDirOf(facts, pair);
-  return directory === undefined ? '' : ` --cert-dir ${pathArgument(directory)}`;
+  return directory === undefined ? sh`` : sh` --cert-dir ${argument(directory)}`;
 }
 
 /** Without a configuration, kubeadm issues a certificate only for the host name and the address of the default route. */
-function kubeadmConfigOf(facts: HostFacts, pair: PairFile): string {
+function kubeadmConfigOf(facts: HostFacts, pair: PairFile): ShellText {
   const [url = ''] = settingList(facts.host.settings, 'initial-advertise-peer-urls');
   const [address, name, { leaf, role }] = [hostOfUrl(url), ownNameOf(facts), pair];
   // The names of another host's certificate are not kept.
@@ -153,7 +153,7 @@ function kubeadmConfigOf(facts: HostFacts, pair: PairFile): string {
       etcd: { local: { [role === 'server' ? 'serverCertSANs' : 'peerCertSANs']: names } },
     },
   ].map((one) => argument(JSON.stringify({ apiVersion: 'kubeadm.k8s.io/v1beta3', ...one })));
-  return ` --config <(printf '%s\\n' ${documents.join(' --- ')})`;
+  return sh` --config <(printf '%s\\n' ${documents[0]!} --- ${documents[1]!})`;
 }
 
 /** Returns the place that has a copy of a lost file of the CA. */
@@ -214,7 +214,7 @@ export function issueSteps(
       step(
         'Issue the certificates again',
         ...service!.stop.slice(0, 1),
-        `${kind} certificate rotate --service etcd`,
+        sh`${argument(kind)} certificate rotate --service etcd`,
       ),
       ...startSteps(facts),
     ];
@@ -244,11 +244,11 @@ export function issueSteps(
     ];
   const commands = unique.flatMap(({ path, keyPath }, at) =>
     how === 'renew'
-      ? `kubeadm certs renew ${names[at]}${certDirFlag(facts, unique[at]!)}`
+      ? sh`kubeadm certs renew ${argument(names[at]!)}${certDirFlag(facts, unique[at]!)}`
       : [
-          `for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do test ! -e "$file" || mv -b "$file" "$file.old"; done`,
+          sh`for file in ${argument(path)} ${argument(keyPath)}; do test ! -e "$file" || mv -b "$file" "$file.old"; done`,
           // A running etcd needs the old pair back if kubeadm fails.
-          `kubeadm init phase certs ${names[at]}${kubeadmConfigOf(facts, unique[at]!)} || { for file in ${pathArgument(path)} ${pathArgument(keyPath)}; do mv "$file.old" "$file"; done; false; }`,
+          sh`kubeadm init phase certs ${argument(names[at]!)}${kubeadmConfigOf(facts, unique[at]!)} || { for file in ${argument(path)} ${argument(keyPath)}; do mv "$file.old" "$file"; done; false; }`,
         ],
   );
   const api = unique.some(({ role }) => role === 'API server')

@@ -4,7 +4,7 @@
  */
 import { dirname, join } from 'node:path';
 import { joinWithAnd } from '../../bytes/text/humanize.ts';
-import { argument, pathArgument } from '../../bytes/text/shell.ts';
+import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
@@ -35,14 +35,14 @@ import { findDisplaced, findUncompared, signOfOldData, signOfOtherDirectory } fr
 export interface RemedyStep {
   text: string;
   /** Shell commands. If there are none, the operator must do the step by hand. */
-  commands: string[];
+  commands: ShellText[];
   /** Shell commands that do harm unless the condition in `text` holds, which only the operator can know. */
-  conditionalCommands?: string[];
+  conditionalCommands?: ShellText[];
 }
 
-export const step = (text: string, ...commands: string[]): RemedyStep => ({ text, commands });
+export const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
 
-export const conditionalStep = (text: string, ...conditionalCommands: string[]): RemedyStep => ({
+export const conditionalStep = (text: string, ...conditionalCommands: ShellText[]): RemedyStep => ({
   text,
   commands: [],
   conditionalCommands,
@@ -55,10 +55,10 @@ export const underCondition = (condition: string, steps: readonly RemedyStep[]):
 ];
 
 /** Returns the flags with which another command finds this host. A stop or a start moves its manifest, but not its data. */
-function hostFlags(host: Host): string {
-  const root = host.root.path === '/' ? '' : ` --root ${pathArgument(host.root.path)}`;
+function hostFlags(host: Host): ShellText {
+  const root = host.root.path === '/' ? sh`` : sh` --root ${argument(host.root.path)}`;
   return host.kind === 'process' || host.isSelected
-    ? `${root} --installation ${pathArgument(dataDirOf(host))}`
+    ? sh`${root} --installation ${argument(dataDirOf(host))}`
     : root;
 }
 
@@ -73,9 +73,9 @@ function discoveredUrlsOf(facts: HostFacts): string[] {
 }
 
 /** Returns the command that checks this host again, and finds the same peers. */
-export function doctorCommand(facts: HostFacts): string {
+export function doctorCommand(facts: HostFacts): ShellText {
   const urls = facts.givenUrls.length > 0 ? facts.givenUrls : discoveredUrlsOf(facts);
-  return `etcdkit doctor${hostFlags(facts.host)}${urls.map((url) => ` --peer ${argument(url)}`).join('')}`;
+  return sh`etcdkit ${[sh`doctor${hostFlags(facts.host)}`, urls.map((url) => option('peer', url))]}`;
 }
 
 export const remainingStep = (facts: HostFacts): RemedyStep =>
@@ -91,13 +91,13 @@ export const askPeerStep = (facts: HostFacts): RemedyStep =>
   step(`If this member has or had peers, ${askPeerText(facts)}.`);
 
 /** Returns the start of a `ctl` command for these endpoints, or else for this member. */
-export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = []): string {
-  const asked = endpoints.length === 0 ? '' : ` --endpoints ${argument(endpoints.join(','))}`;
-  return `etcdkit ctl --host${hostFlags(host)}${asked}`;
+export function ctlCommand({ host }: HostFacts, endpoints: readonly string[] = []): ShellText {
+  const asked = endpoints.length === 0 ? '' : sh` ${option('endpoints', endpoints.join(','))}`;
+  return sh`etcdkit ctl --host${hostFlags(host)}${asked}`;
 }
 
 /** Returns the start of a `ctl` command for this member, or for the voters if it is a learner. */
-export function voterCommand(facts: HostFacts): string {
+export function voterCommand(facts: HostFacts): ShellText {
   const cluster = ownClusterOf(facts);
   return ctlCommand(facts, cluster?.own?.isLearner ? endpointsOfOthers(cluster) : []);
 }
@@ -118,7 +118,7 @@ export function loginSteps({ data, peers, host }: HostFacts): RemedyStep[] {
 export function stopSteps({ host, machine, data }: HostFacts): RemedyStep[] {
   const { service, kind } = host;
   if (kind === 'systemd' && machine?.pid !== undefined && data.schema) {
-    const wait = `flock -w 10 ${pathArgument(memberDatabaseOf(join(dataDirOf(host), 'member')))} true`;
+    const wait = sh`flock -w 10 ${argument(memberDatabaseOf(join(dataDirOf(host), 'member')))} true`;
     return [
       step(
         `Stop etcd. If flock fails, the unit has not started process ${machine.pid}, so end that by hand`,
@@ -315,9 +315,8 @@ export const afterJoinSteps = ({ data }: HostFacts): RemedyStep[] =>
 /** Makes the steps conditional from the one that can end etcd. The kubelet may run any of several manifests. */
 export function guardStop({ host }: HostFacts, steps: RemedyStep[], condition: string): RemedyStep[] {
   const others = host.manifestFault?.kind === 'doubled' ? host.manifestFault.others : [];
-  const stops = (command: string): boolean =>
-    command === host.service?.stop[0] ||
-    others.some((path) => command.startsWith(`mv ${pathArgument(path)} `));
+  const stops = (command: ShellText): boolean =>
+    command === host.service?.stop[0] || others.some((path) => command.startsWith(sh`mv ${argument(path)} `));
   const at = steps.findIndex(({ commands, conditionalCommands = [] }) =>
     [...commands, ...conditionalCommands].some(stops),
   );
@@ -421,9 +420,9 @@ export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
   const { host, data } = facts;
   const [member, walDir] = [join(dataDirOf(host), 'member'), settingPath(host, 'wal-dir')];
   const hasOwnWal = walDir !== undefined && !walDir.startsWith(`${member}/`) && data.wal !== 'absent';
-  const move = (path: string): string => `mv ${pathArgument(path)} ${pathArgument(path + suffixOf(facts))}`;
+  const move = (path: string): ShellText => sh`mv ${argument(path)} ${argument(path + suffixOf(facts))}`;
   // A member that crash-loops can create its directory at any time.
-  const moveMember = data.schema ? move(member) : `test ! -e ${pathArgument(member)} || ${move(member)}`;
+  const moveMember = data.schema ? move(member) : sh`test ! -e ${argument(member)} || ${move(member)}`;
   return [
     step('Move the old data aside', moveMember, ...(hasOwnWal ? [move(walDir)] : [])),
     ...createSteps(facts),
@@ -432,8 +431,8 @@ export function moveAsideSteps(facts: HostFacts): RemedyStep[] {
 
 export function createSteps({ uncreatable, host: { account } }: HostFacts): RemedyStep[] {
   if (uncreatable.length === 0) return [];
-  const paths = uncreatable.map(pathArgument).join(' ');
-  const command = `install -d -m 700 -o ${account!.uid} -g ${account!.gids[0]} ${paths}`;
+  const paths = uncreatable.map(argument);
+  const command = sh`install -d -m 700 -o ${account!.uid} -g ${account!.gids[0]!} ${paths}`;
   return [step('Create the directory that the user of etcd may not create', command)];
 }
 
@@ -454,7 +453,7 @@ export function recoverSteps(facts: HostFacts, { skipsWal = false } = {}): Remed
     ...stopSteps(facts),
     step(
       'Save what is left. Add any backups to the command. If it exits with 3, read what is lost, and go on',
-      `${recover} -o ${rescuedNameOf(facts)}`,
+      sh`${recover} -o ${argument(rescuedNameOf(facts))}`,
     ),
     restoreStep(facts),
   ];
@@ -479,9 +478,9 @@ export function restoreStep(facts: HostFacts, others: readonly Member[] = []): R
     ...others.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)),
   ];
   // k3s and RKE2 restore a single member by themselves.
-  const cluster = isRancher(host) ? '' : ` --initial-cluster ${argument(listed.join(','))}`;
+  const cluster = isRancher(host) ? '' : sh` ${option('initial-cluster', listed.join(','))}`;
   return step(
     'Restore it as a new cluster. The output has the remaining steps',
-    `etcdkit restore ${rescuedNameOf(facts)} --all-members out-${timestampOf(facts)} --old-data-dir ${pathArgument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
+    sh`etcdkit restore ${argument(rescuedNameOf(facts))} --all-members out-${argument(timestampOf(facts))} --old-data-dir ${argument(dataDirOf(host))}${cluster}${hostFlags(host)}`,
   );
 }

@@ -1,7 +1,7 @@
 /** Builds the steps that replace this member with a copy from the leader, or that explain why it must be kept. */
 import { dirname } from 'node:path';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
-import { argument, pathArgument } from '../../bytes/text/shell.ts';
+import { argument, option, sh, withOperands } from '../../bytes/text/shell.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
@@ -76,12 +76,12 @@ export function promoteStep(
   { url, mayBeStandby }: { url: string; mayBeStandby: boolean },
 ): RemedyStep {
   const ctl = ctlCommand(facts, endpointsOfOthers(cluster));
-  const row = `${ctl} member list | grep -F ${argument(url)}`;
+  const row = sh`${ctl} member list | grep -F ${argument(url)}`;
   // With pipefail, a direct pipe would fail at any other cause, such as an alarm.
-  const check = `echo "$(${doctorCommand(facts)} --json)" | grep -q '"caughtUp":true'`;
-  const promote = `${ctl} member promote "$(${row} | cut -d, -f1)"`;
+  const check = sh`echo "$(${doctorCommand(facts)} --json)" | grep -q '"caughtUp":true'`;
+  const promote = sh`${ctl} member promote "$(${row} | cut -d, -f1)"`;
   // One command, so that Ctrl-C cannot skip the check. The pause grows, because each check makes the voters hash.
-  const command = `n=0; until ${row} | grep -q 'false$'; do ${check} && ${promote} || sleep $((n+=1)); done`;
+  const command = sh`n=0; until ${row} | grep -q 'false$'; do ${check} && ${promote} || sleep $((n+=1)); done`;
   return mayBeStandby
     ? conditionalStep('Only if this learner is to vote, promote it', command)
     : step(
@@ -260,7 +260,7 @@ function comparisonSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] |
       ? step('Find the right data first, as in docs/recovery/corrupt-member.md.')
       : step(
           `Check again. If that does not help, compare them with ${ctlCommand(facts, endpointsOfOthers(cluster))} endpoint hashkv, and follow docs/recovery/corrupt-member.md`,
-          `${doctorCommand(facts)} --timeout 60s`,
+          sh`${doctorCommand(facts)} --timeout 60s`,
         ),
   ];
 }
@@ -309,7 +309,7 @@ function conflictSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] | u
   const entry = named ?? others.find((one) => isUnlisted && !hasStarted(one));
   if (!entry) return undefined;
   const [urls, endpoints] = [entry.peerUrls.join(', '), endpointsOfOthers(cluster)];
-  const remove = `${ctlCommand(facts, endpoints)} member remove ${formatId(entry.id)}`;
+  const remove = sh`${ctlCommand(facts, endpoints)} member remove ${argument(formatId(entry.id))}`;
   const isRemovable = endpoints.length > 0 && cluster.peers.every(({ member }) => member!.id !== entry.id);
   return [
     step(
@@ -356,7 +356,7 @@ export const obstacleToJoining = (facts: HostFacts, cluster: ClusterView | undef
 function disarmSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   const listed = cluster.peers.find(({ alarms }) => alarms)?.alarms;
   if (!(listed?.includes('corrupt') ?? hasAlarm(facts, 'corrupt'))) return [];
-  const command = `${ctlCommand(facts, endpointsOfOthers(cluster))} alarm disarm`;
+  const command = sh`${ctlCommand(facts, endpointsOfOthers(cluster))} alarm disarm`;
   const hashes = cluster.peers.map(
     ({ member }) => (facts.hashesOfOthers ?? facts.hashes)?.get(member!.id)?.hash,
   );
@@ -378,7 +378,7 @@ function rancherSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
       ? [
           step(
             'Remove the member, because kubectl fails under the alarm',
-            `${ctl} member remove ${formatId(cluster.own.id)}`,
+            sh`${ctl} member remove ${argument(formatId(cluster.own.id))}`,
           ),
         ]
       : [];
@@ -389,14 +389,14 @@ function rancherSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
     ...remove,
     ...disarm,
     step(
-      `On another server, remove this one: kubectl delete node ${ownNameOf(facts).replace(/-[\da-f]{8}$/, '')}`,
+      `On another server, remove this one: ${sh`kubectl delete node ${argument(ownNameOf(facts).replace(/-[\da-f]{8}$/, ''))}`}`,
     ),
     step(
       `In the configuration or the unit of ${facts.host.kind}, set server to the URL of another server, set token to that of the cluster, and remove cluster-init.`,
     ),
     conditionalStep(
       'Only after that, move the old data aside and start. Without server, it would begin empty',
-      `mv ${pathArgument(directory)} ${pathArgument(directory + suffixOf(facts))}`,
+      sh`mv ${argument(directory)} ${argument(directory + suffixOf(facts))}`,
       ...facts.host.service!.start,
     ),
   ];
@@ -411,8 +411,8 @@ function handOverSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   return [
     step(
       'Hand over the leadership, and check that the others follow. Skip this if this member hangs',
-      `${all} move-leader ${formatId(next.id)}`,
-      ...others.map((url) => `${ctlCommand(facts, [url])} member list`),
+      sh`${all} move-leader ${argument(formatId(next.id))}`,
+      ...others.map((url) => sh`${ctlCommand(facts, [url])} member list`),
     ),
   ];
 }
@@ -467,9 +467,9 @@ function joinSteps(facts: HostFacts, cluster: ClusterView): RemedyStep[] {
   // By default, a cluster admits one learner at a time.
   const isLearner = own?.isLearner || (!isWaiting && others.every((one) => !one.isLearner));
   const mayBeStandby = own !== undefined && own.isLearner && hasStarted(own);
-  const add = `${ctl} member add ${argument(name)} --peer-urls ${argument(urls.join(','))}${isLearner ? ' --learner' : ''}`;
+  const add = sh`${ctl} member add ${withOperands([name], [option('peer-urls', urls.join(',')), isLearner ? sh`--learner` : ''])}`;
   const register = [
-    ...(own && !isWaiting ? [`${ctl} member remove ${formatId(own.id)}`] : []),
+    ...(own && !isWaiting ? [sh`${ctl} member remove ${argument(formatId(own.id))}`] : []),
     ...(isWaiting ? [] : [add]),
   ];
   const oldest = oldestVersionOf(cluster);

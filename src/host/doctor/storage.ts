@@ -1,6 +1,6 @@
 /** Facts about the files of a member that do not depend on their content: permissions, free space and times. */
 import { spawnSync } from 'node:child_process';
-import { accessSync, constants, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
+import { accessSync, constants, lstatSync, type Stats, type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { isDirectory, listNames, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
@@ -53,6 +53,28 @@ export interface Denial {
   ownerUid: number;
   /** The directory `snap`, with a final slash, if it is a link and holds the path. `chown -R` would skip it. */
   linkedTree?: string;
+  /** A link that leads to the path or through it, and that root does not own. */
+  untrustedLink?: UntrustedLink;
+}
+
+interface UntrustedLink {
+  path: string;
+  target: string;
+  uid: number;
+}
+
+/** Returns the first link on the way to `path` that root does not own, also behind links of root. */
+function findUntrustedLink(path: string, seen = new Set<string>()): UntrustedLink | undefined {
+  if (seen.has(path)) return undefined;
+  seen.add(path);
+  const above = findUntrustedLink(dirname(path), seen);
+  const target = linkAt(path);
+  if (above || target === undefined) return above;
+  const { uid } = lstatSync(path);
+  if (uid !== 0) return { path, target, uid };
+  // Normalizing would hide a link before `..`, and a final slash would follow one.
+  const next = target.startsWith('/') ? target : `${dirname(path)}/${target}`;
+  return findUntrustedLink(next.replace(/(?<=.)\/+$/, ''), seen);
 }
 
 function statIfVisible(path: string): Stats | undefined {
@@ -114,6 +136,9 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
       const permission =
         stat &&
         permissions.find((one) => !isGranted(stat, account, one) && !isGrantedByAcl(path, account, one));
+      const ways =
+        part === 'parent' ? used.filter((one) => view.root.follow(one).startsWith(`${path}/`)) : [];
+      const untrustedLink = permission && [path, ...ways].map((one) => findUntrustedLink(one)).find(Boolean);
       return permission
         ? {
             path,
@@ -122,6 +147,7 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
             owner: `${stat.uid}:${stat.gid} with mode ${(stat.mode & 0o777).toString(8)}`,
             ownerUid: stat.uid,
             ...(linkAt(snapDir) && `${path}/`.startsWith(`${snapDir}/`) && { linkedTree: `${snapDir}/` }),
+            ...(untrustedLink && { untrustedLink }),
             isShared: (stat.mode & 0o070) !== 0,
           }
         : [];

@@ -1,6 +1,7 @@
 /** Reads etcd from k3s and RKE2, which write its configuration file at each start. */
 import { posix } from 'node:path';
 import { isThere, realPathOf } from '../../bytes/disk/directory.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
@@ -205,7 +206,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
   ) as [string, string, string];
   const unit = RANCHER_UNITS[kind];
   // The unit of RKE2 leaves the pod of etcd running.
-  const stop = [`systemctl stop ${unit}`, ...(kind === 'rke2' ? ['rke2-killall.sh'] : [])];
+  const stop = [sh`systemctl stop ${argument(unit)}`, ...(kind === 'rke2' ? [sh`rke2-killall.sh`] : [])];
   return {
     kind,
     root,
@@ -218,7 +219,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     release,
     account,
     clients: isThere(certFile) ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
-    service: { stop, start: [`systemctl start ${unit}`], files: [] },
+    service: { stop, start: [sh`systemctl start ${argument(unit)}`], files: [] },
     log: kind === 'rke2' ? { podDirectory: root.resolve('/var/log/pods') } : { unit },
   };
 }

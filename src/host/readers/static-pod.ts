@@ -5,7 +5,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
@@ -306,14 +306,14 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
 
 function serviceOf(host: Host): Service {
   const { root, source } = host;
-  const move = (from: string, to: string): string => `mv ${pathArgument(from)} ${pathArgument(to)}`;
+  const move = (from: string, to: string): ShellText => sh`mv ${argument(from)} ${argument(to)}`;
   const isStopped = host.manifestFault?.kind === 'moved';
   const stoppedPath = isStopped ? source : freePathFor(root, basename(source));
   // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
   const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
-  const wait = isFile(database) ? [`flock -w 120 ${pathArgument(database)} true`] : [];
+  const wait = isFile(database) ? [sh`flock -w 120 ${argument(database)} true`] : [];
   const directory = root.resolve(manifestDirectoryOf(root));
-  const create = isThere(directory) ? [] : [`mkdir -p ${pathArgument(directory)}`];
+  const create = isThere(directory) ? [] : [sh`mkdir -p ${argument(directory)}`];
   return {
     stop: isStopped ? [] : [move(source, stoppedPath), ...wait],
     start: [...create, move(stoppedPath, isStopped ? join(directory, POD_MANIFEST_NAME) : source)],

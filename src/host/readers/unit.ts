@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { basename, posix } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
-import { argument } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText, type ShellWord } from '../../bytes/text/shell.ts';
 import { dataDirOf, type Host, localPathIn, type Service } from '../host.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
 import { linkAt, type Root } from '../root.ts';
@@ -216,7 +216,7 @@ function readUnit(root: Root, name: string): Host | undefined {
       ...(apiServerOf(root)?.clients ?? []),
     ],
     service: {
-      stop: [`systemctl stop ${unit}`],
+      stop: [sh`systemctl stop ${unit}`],
       start: startCommands(unit),
       files,
       missingPaths,
@@ -236,10 +236,10 @@ function overrideOf(directives: ReadonlyMap<string, string[]>): string | undefin
 }
 
 /** systemd would otherwise use the unit as it was before an edit, and refuse to start one that has failed too often. */
-const startCommands = (unit: string): string[] => [
-  'systemctl daemon-reload',
-  `systemctl reset-failed ${unit} 2>/dev/null || true`,
-  `systemctl start ${unit}`,
+const startCommands = (unit: ShellWord): ShellText[] => [
+  sh`systemctl daemon-reload`,
+  sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
+  sh`systemctl start ${unit}`,
 ];
 
 /** Expands a `*` in the name of an EnvironmentFile. */

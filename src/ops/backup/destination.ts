@@ -5,7 +5,7 @@ import { isDirectory, listNames } from '../../bytes/disk/directory.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { stageFile } from '../../bytes/disk/staging.ts';
 import { isTemporaryName, withFinalNames } from '../../bytes/disk/temporary-name.ts';
-import { argument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { type ErrorCode, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { childOf } from '../../input/folder-entry.ts';
@@ -113,7 +113,7 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
         // A failed download says nothing about the object, which may be the only new backup.
         if (isStored && error instanceof ToolError && UNREAD_CODES.includes(error.code))
           throw new ToolError(error.code, `the backup is stored, but was not read back: ${error.message}`, {
-            hint: `etcdkit verify ${argument(url)}`,
+            hint: sh`etcdkit verify ${argument(url)}`,
             cause: error,
           });
         // The name is this job's own. A failed request can still have created the object.

@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { onDispose } from '../../bytes/closing.ts';
 import { openFile } from '../../bytes/disk/source.ts';
 import { type PendingDigest, startSha256 } from '../../bytes/hash/sha256.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { assertKnownVersion } from '../../check/outcome.ts';
 import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
@@ -220,7 +220,7 @@ async function check(
   if (report.verdict !== 'CHANGED WHILE READ') return report;
   throw new ToolError('backup.changing', `${name} changed while it was read`, {
     where: { file: name },
-    hint: `if a server runs on it: etcdkit bundle create ${pathArgument(name)} --endpoints URL -o NAME.tar.gz`,
+    hint: `if a server runs on it: ${sh`etcdkit bundle create ${argument(name)} --endpoints URL -o NAME.tar.gz`}`,
   });
 }
 
@@ -233,7 +233,7 @@ function damageOf(
   if (first && !acceptsDamage) {
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
     const canVerify = (path === name || cuts !== undefined) && existsLocally(name);
-    const all = canVerify ? `to see all damage: etcdkit verify ${pathArgument(name)}\n` : '';
+    const all = canVerify ? `to see all damage: ${sh`etcdkit verify ${argument(name)}`}\n` : '';
     throw new CorruptError(first.code, `${name} is damaged: ${first.message}`, {
       where: first.where,
       hint: `${all}with --accept-damage it is bundled as it is`,

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { openFile } from '../../bytes/disk/source.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
 import { temporaryPath } from '../../bytes/disk/temporary-name.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { EndpointOptions } from '../../client/with-client.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
@@ -163,7 +163,7 @@ function stopped(path: string, walDir: string | undefined, source: string): Give
 function inUse(source: string, directory: string): RefusedError {
   return new RefusedError('lock.held', `${source} is locked: an etcd is running on it`, {
     where: { file: source },
-    hint: `fetch the database from the server: etcdkit bundle create ${pathArgument(directory)} --endpoints URL -o NAME.tar.gz`,
+    hint: `fetch the database from the server: ${sh`etcdkit bundle create ${argument(directory)} --endpoints URL -o NAME.tar.gz`}`,
   });
 }
 
@@ -205,7 +205,7 @@ async function assertNothingLost(
   if (kind === 'running member' || log === undefined || log.lastIndex <= consistentIndex) return;
   const message = `the database of ${source} is at entry ${consistentIndex}, and its log goes on to ${log.lastIndex}`;
   throw new RefusedError('bundle.log', `${message}: without the log those writes are lost`, {
-    hint: `bundle it as .tar.gz, or first: etcdkit snapshot save --data-dir ${pathArgument(source)} --keep-tail -o FILE`,
+    hint: `bundle it as .tar.gz, or first: ${sh`etcdkit snapshot save --data-dir ${argument(source)} --keep-tail -o FILE`}`,
   });
 }
 

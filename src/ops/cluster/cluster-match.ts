@@ -4,7 +4,7 @@
  * changed since the backup must be equal to the key in the backup. A data directory also has the ids in its WAL.
  */
 import { compareBytes, latin1, showBytes } from '../../bytes/memory/order.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { ClusterMatch, VerifyReport } from '../../check/report.ts';
 import type { Client } from '../../client/client.ts';
@@ -66,7 +66,7 @@ function assertComparable({ name, context }: OpenedInput, server: EndpointOption
       'backup.unhealthy',
       `cannot compare ${name} with ${client.endpoints.join(',')}: there is no leader`,
       {
-        hint: `to check the files alone: etcdkit verify ${pathArgument(name)}`,
+        hint: `to check the files alone: ${sh`etcdkit verify ${argument(name)}`}`,
       },
     );
   });
@@ -298,6 +298,6 @@ function judgeMatch(
   if (sharesIds) return { isSame: true, reason, ...(equalCount === 0 && { sharesOnly: 'member ids' }) };
   if (equalCount > 0 && equalCount === sampleSize) return { isSame: true, reason, sharesOnly: 'keys' };
   throw new ToolError('backup.unhealthy', `${name} may be of another cluster: ${reason}`, {
-    hint: `if that cluster was restored or has replaced all members since, check the files alone: etcdkit verify ${pathArgument(name)}`,
+    hint: `if that cluster was restored or has replaced all members since, check the files alone: ${sh`etcdkit verify ${argument(name)}`}`,
   });
 }

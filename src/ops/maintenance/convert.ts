@@ -6,7 +6,7 @@ import { basename, join } from 'node:path';
 import { closing } from '../../bytes/closing.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { CorruptError, UsageError } from '../../errors.ts';
@@ -83,7 +83,7 @@ async function convertOpened(opened: OpenedInput, options: ConvertOptions): Prom
   const input = inputOf(opened);
   if (input.engine.name === to && packedEngine === undefined)
     throw new UsageError('usage', `${path} already uses the ${to} engine`, {
-      hint: `to rewrite it: etcdkit defrag ${pathArgument(path)} -o ${pathArgument(output)}`,
+      hint: `to rewrite it: ${sh`etcdkit defrag ${argument(path)} -o ${argument(output)}`}`,
     });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('converting') });
   try {

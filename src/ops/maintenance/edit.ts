@@ -7,6 +7,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Source } from '../../bytes/disk/source.ts';
+import { sh, type ShellText } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { advised, recoverCommand, restoreCommand } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
@@ -85,7 +86,7 @@ export interface EditReport {
   /** Hash of the keys, as printed by `hashkv`. */
   hashKv: number;
   /** The command that restores all members from the result. Undefined for a dry run. */
-  next: string | undefined;
+  next: ShellText | undefined;
   tookMs: number;
 }
 
@@ -156,7 +157,7 @@ async function editOpened(
   const leaves = new GatheredLeaves(original.rows, { name: 'the edited database', buckets: BUCKETS });
   const { hash } = await hashKv(leaves, { revision: 0, pacer });
   original.assertUnchanged();
-  let next: string | undefined;
+  let next: ShellText | undefined;
   if (file && !isDryRun) {
     await file.write(async (staged) => {
       await writeBackup({ open: () => source, inputBytes: sizeBytes }, staged, context);
@@ -184,11 +185,11 @@ function inPlaceError(dataDir: string): RefusedError {
   const steps = [
     {
       text: 'stop etcd on all members, copy their data directories to one host, and find the newest',
-      command: 'etcdkit compare DIR...',
+      command: sh`etcdkit compare DIR...`,
     },
     {
       text: 'edit the newest, with the changes of this command',
-      command: 'etcdkit edit NEWEST -o edited.db CHANGES',
+      command: sh`etcdkit edit NEWEST -o edited.db CHANGES`,
     },
     { text: 'restore all members from the result', command: restoreCommand('edited.db', ['NEWEST']) },
   ];
@@ -271,7 +272,7 @@ function assertEditable({ kind, loss, warnings }: Base, { name, walDir }: Opened
   // A member that was stopped while it installed the leader's database is not damaged.
   if ((kind === 'database' || kind === 'received database') && loss === undefined) return;
   throw new CorruptError('log.start', `${name} is damaged: ${loss ?? warnings[0]}`, {
-    hint: `recover it, and edit the result: ${recoverCommand(name, walDir)} --keep-tail -o rescued.db`,
+    hint: `recover it, and edit the result: ${sh`${recoverCommand(name, walDir)} --keep-tail -o rescued.db`}`,
   });
 }
 

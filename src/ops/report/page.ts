@@ -1,7 +1,7 @@
 /** Renders a report as one HTML document. The document has no script and loads nothing. */
 import { createHash } from 'node:crypto';
 import { plural, withCommas } from '../../bytes/text/humanize.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { formatTime } from '../../bytes/text/time.ts';
 import { adviceParts } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
@@ -128,7 +128,7 @@ function findings({ path, findings, layers }: VerifyReport, redaction: Redaction
   const more = items.splice(FINDINGS_EXPANDED);
   return markup`${list(items)}${more.length > 0 && collapsed(plural(more.length, 'more finding'), list(more))}
     <p class="note">${count > FINDINGS_SHOWN && `${withCommas(count - FINDINGS_SHOWN)} more are not listed. `}
-    For the full messages, run <code>etcdkit verify ${pathArgument(path)} --verbose</code></p>`;
+    For the full messages, run <code>${sh`etcdkit verify ${argument(path)} --verbose`}</code></p>`;
 }
 
 function differences(
@@ -143,7 +143,7 @@ function differences(
     ${digest && markup`<p class="note">SHA-256 of its ${digest.subject}: <code>${digest.sha256}</code></p>`}
     ${!isSound && markup`<p class="bad">An input is not known to be good, so differences can be false or hidden.</p>`}
     ${ifRead(diff, (read) => changes(read, redaction))}
-    <p class="note">To compare the values, run <code>etcdkit diff ${pathArgument(first.path)} ${pathArgument(verified.path)} --values</code></p>`;
+    <p class="note">To compare the values, run <code>${sh`etcdkit diff ${argument(first.path)} ${argument(verified.path)} --values`}</code></p>`;
 }
 
 function changes(diff: DiffFigures, redaction: Redaction): Markup {

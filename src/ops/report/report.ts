@@ -1,4 +1,5 @@
 /** `report`: writes the results of `snapshot verify`, `du`, `db map` and `diff` as one HTML file. */
+import { sh } from '../../bytes/text/shell.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import type { Context } from '../../input/context.ts';
 import { OutputFile } from '../output-file.ts';
@@ -32,7 +33,7 @@ export async function writeHtmlReport(
   const paths = [path, other, walDir].filter((input) => input !== undefined);
   const file = new OutputFile(output, { inputs: paths }, context);
   const figures = await gatherFigures(path, options, context);
-  figures.verified.next.inputFlags = context.inputFlags ?? '';
+  figures.verified.next.inputFlags = context.inputFlags ?? sh``;
   const text = renderPage(figures, new Redaction({ hidesKeys }), Date.now());
   await file.writeText(text);
   const inputs = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];

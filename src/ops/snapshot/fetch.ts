@@ -9,7 +9,7 @@ import { openFile, readAt } from '../../bytes/disk/source.ts';
 import type { StagedFile } from '../../bytes/disk/staging.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { leavesUnchecked } from '../../check/report.ts';
 import type { Client } from '../../client/client.ts';
@@ -91,7 +91,7 @@ function keepFailed(
   disk.syncDirectory(dirname(kept));
   return new (isUnchecked ? ToolError : CorruptError)(error.code, `${error.message}; it is kept as ${kept}`, {
     where: { ...error.where, file: kept },
-    hint: `etcdkit verify ${pathArgument(kept)}`,
+    hint: sh`etcdkit verify ${argument(kept)}`,
     cause: error,
   });
 }

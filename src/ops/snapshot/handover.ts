@@ -5,7 +5,14 @@
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import { isFile, isThere, realPathOf } from '../../bytes/disk/directory.ts';
-import { argument, pathArgument } from '../../bytes/text/shell.ts';
+import {
+  argument,
+  joinedOption,
+  option,
+  sh,
+  type ShellPart,
+  type ShellText,
+} from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
@@ -48,17 +55,9 @@ export interface HandoverOptions extends Pick<
 }
 
 /** Returns the command that writes the state for which the caller has asked as a backup. */
-function rescueCommand(path: string, options: HandoverOptions): string {
+function rescueCommand(path: string, options: HandoverOptions): ShellText {
   const { until, keepsTail, sourceWalDir, isClusterIdIgnored } = options;
-  return [
-    recoverCommand(path, sourceWalDir),
-    until && `--until ${argument(formatUntil(until))}`,
-    keepsTail && '--keep-tail',
-    isClusterIdIgnored && '--ignore-cluster-id',
-    '-o rescued.db',
-  ]
-    .filter(Boolean)
-    .join(' ');
+  return sh`${[recoverCommand(path, sourceWalDir), until ? option('until', formatUntil(until)) : '', keepsTail ? sh`--keep-tail` : '', isClusterIdIgnored ? sh`--ignore-cluster-id` : '']} -o rescued.db`;
 }
 
 /**
@@ -84,7 +83,7 @@ export async function planHandover(
   // Some releases of k3s cannot restore their own .zip (k3s-io/k3s#14526).
   const plainPath = input.isUnpacked ? resolve(`unpacked-${basename(path)}.db`) : path;
   const canUnpack = input.isUnpacked && !isThere(plainPath);
-  const unpack = `${recoverCommand(path, undefined)} -o ${pathArgument(plainPath)}`;
+  const unpack = sh`${recoverCommand(path, undefined)} -o ${argument(plainPath)}`;
   const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
   if (!isReadable || options.until) {
     return new RefusedError('restore.handover', `${kind} restores its etcd itself, from a plain backup`, {
@@ -107,19 +106,19 @@ export async function planHandover(
     return found;
   });
   const { source, flag, steps: tokenSteps } = planToken(path, hashes, options);
-  const unit = RANCHER_UNITS[kind];
+  const unit = argument(RANCHER_UNITS[kind]);
   const server = rancherServerDirectory(root, kind);
-  const directory = pathArgument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));
+  const directory = argument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));
   const place = root.isForeign ? `the server that boots from ${root.path}` : 'this server';
   // The flags of the unit do not apply to a command in a shell.
   const unitFlags = IDENTITY_SETTINGS.map((name) => {
     const setting = readRancherSetting(root, kind, name);
-    return setting?.isOfUnit ? ` --${name}=${argument(setting.text)}` : '';
-  }).join('');
+    return setting?.isOfUnit ? joinedOption(name, setting.text) : '';
+  });
   const joins = readRancherSetting(root, kind, 'server');
-  const reset = `${kind} server --cluster-reset --cluster-reset-restore-path=${pathArgument(realPathOf(plainPath))} --etcd-s3=false${unitFlags}${flag}`;
+  const reset = sh`${argument(kind)} server --cluster-reset --cluster-reset-restore-path=${argument(realPathOf(plainPath))} ${[sh`--etcd-s3=false`, unitFlags]}${flag}`;
   // Stopping the unit of RKE2 leaves its etcd running.
-  const stopPods = kind === 'rke2' ? ' && rke2-killall.sh' : '';
+  const stopPods = kind === 'rke2' ? sh` && rke2-killall.sh` : '';
   return new RefusedError(
     'restore.handover',
     `nothing was restored: ${kind} must do that itself. ${path} is a good backup${version ? ` of etcd ${version}` : ''}, and fits the token in ${source}`,
@@ -129,18 +128,18 @@ export async function planHandover(
           ? [
               {
                 text: `remove the setting server here, or ${kind} refuses the reset`,
-                command: `vi ${pathArgument(joins.source)}`,
+                command: sh`vi ${argument(joins.source)}`,
               },
             ]
           : []),
         ...tokenSteps,
         ...(canUnpack ? [{ text: 'unpack the backup', command: unpack }] : []),
-        { text: 'stop every server', command: `systemctl stop ${unit}${stopPods}` },
+        { text: 'stop every server', command: sh`systemctl stop ${unit}${stopPods}` },
         { text: `restore on ${place}`, command: reset },
-        { text: `start ${place}`, command: `systemctl start ${unit}` },
+        { text: `start ${place}`, command: sh`systemctl start ${unit}` },
         {
           text: 'on each other server, which needs the token in its settings, and the URL of this one as server',
-          command: `mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
+          command: sh`mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
         },
       ],
     },
@@ -163,10 +162,13 @@ function planConversion(
     steps: [
       {
         text: `write it for etcd ${wanted}`,
-        command: `etcdkit restore ${pathArgument(path)} --target-version ${wanted} --data-dir ${directory} > /dev/null`,
+        command: sh`etcdkit restore ${argument(path)} --target-version ${argument(wanted)} --data-dir ${argument(directory)} > /dev/null`,
       },
-      { text: 'make a backup of that', command: `${recoverCommand(directory, undefined)} -o ${file}` },
-      { text: 'show the remaining steps', command: `etcdkit restore ${file}` },
+      {
+        text: 'make a backup of that',
+        command: sh`${recoverCommand(directory, undefined)} -o ${argument(file)}`,
+      },
+      { text: 'show the remaining steps', command: sh`etcdkit restore ${argument(file)}` },
     ],
   });
 }
@@ -179,7 +181,7 @@ function planToken(
   path: string,
   hashes: readonly string[],
   { kind, root, environment }: HandoverOptions,
-): { source: string; flag: string; steps: HintStep[] } {
+): { source: string; flag: ShellPart; steps: HintStep[] } {
   if (hashes.length === 0)
     throw new RefusedError(
       'restore.token',
@@ -208,9 +210,13 @@ function planToken(
   const isMissing = configured?.isOfUnit === true && !fits(inShell.text);
   const enter = {
     text: `enter the token from ${source}, which applies only to the unit`,
-    command: `read -rs ${variable}`,
+    command: sh`read -rs ${argument(variable)}`,
   };
   // sudo drops the variable, but keeps a flag.
   const needsFlag = isMissing || (inShell === exported && configured?.isOfUnit !== false);
-  return { source, flag: needsFlag ? ` --token="$${variable}"` : '', steps: isMissing ? [enter] : [] };
+  return {
+    source,
+    flag: needsFlag ? sh` --token="$${argument(variable)}"` : '',
+    steps: isMissing ? [enter] : [],
+  };
 }

@@ -1,7 +1,7 @@
 /** Adapts a restore to the host on which it runs. */
 import { dirname, join, resolve } from 'node:path';
 import { isDirectory, realPathOf } from '../../bytes/disk/directory.ts';
-import { argument, pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
 import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
 import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/doctor/listeners.ts';
@@ -182,28 +182,30 @@ async function serviceOf(host: Host, { installation }: HostOptions): Promise<Hos
 /** A user has the same name on all hosts, but often another number. chown knows only the names of this machine. */
 function chownArgumentOf({ account, root }: Host): string | undefined {
   if (!account || account.uid === 0) return undefined;
-  return account.name && root.path === '/'
-    ? argument(`${account.name}:`)
-    : `${account.uid}:${account.gids[0]}`;
+  return account.name && root.path === '/' ? `${account.name}:` : `${account.uid}:${account.gids[0]}`;
 }
 
 /** Returns commands for every host of this kind, whether its etcd runs, is stopped or has no data. */
-function stopCommandsOf(host: Host): string[] {
+function stopCommandsOf(host: Host): ShellText[] {
   const { kind, service, root, source, manifestFault } = host;
-  const database = pathArgument(memberDatabaseOf(join(dataDirOf(host), 'member')));
+  const database = argument(memberDatabaseOf(join(dataDirOf(host), 'member')));
   const port = /:\d+$/.exec(settingList(host.settings, 'listen-peer-urls')[0] ?? '')?.[0];
   // An etcd whose data was moved or deleted keeps only its port, and one that is ending keeps only its lock.
   const waits = [
-    ...(port ? [`timeout 120 sh -c 'while ss -Hltn sport = ${port} | grep LISTEN; do sleep 2; done'`] : []),
-    `test ! -e ${database} || flock --verbose -w 120 ${database} true`,
+    ...(port
+      ? [
+          sh`timeout 120 sh -c ${argument(sh`while ss -Hltn sport = ${argument(port)} | grep LISTEN; do sleep 2; done`)}`,
+        ]
+      : []),
+    sh`test ! -e ${database} || flock --verbose -w 120 ${database} true`,
   ];
   if (kind !== 'kubeadm') return [...service!.stop, ...waits];
   const isMoved = manifestFault?.kind === 'moved';
   const { stoppedPath } = service!.files[0]!;
-  const manifest = pathArgument(isMoved ? root.resolve(podManifestOf(root)) : source);
+  const manifest = argument(isMoved ? root.resolve(podManifestOf(root)) : source);
   return [
-    ...(isMoved ? [`mkdir -p ${pathArgument(dirname(stoppedPath))}`] : []),
-    `test ! -e ${manifest} || mv -b ${manifest} ${pathArgument(stoppedPath)}`,
+    ...(isMoved ? [sh`mkdir -p ${argument(dirname(stoppedPath))}`] : []),
+    sh`test ! -e ${manifest} || mv -b ${manifest} ${argument(stoppedPath)}`,
     ...waits,
   ];
 }
@@ -223,6 +225,6 @@ async function doubtAboutManifest(host: Host): Promise<string | undefined> {
   const evidence = evidenceOfOldCopy({ host, times, runs: await readRuns(host, TIMEOUT_MS) });
   return (
     evidence &&
-    `${host.source} may be an old copy: ${evidence}. Move the current manifest to /etc/kubernetes, or confirm this one with --installation ${pathArgument(host.source)}`
+    `${host.source} may be an old copy: ${evidence}. Move the current manifest to /etc/kubernetes, or confirm this one with --installation ${argument(host.source)}`
   );
 }

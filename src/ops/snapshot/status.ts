@@ -5,7 +5,7 @@
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import { withFileCause } from '../../check/file-cause.ts';
@@ -149,6 +149,6 @@ function integrityError(database: Database, errors: Finding[], count: number): C
   return new CorruptError(first.code, `the database is damaged: ${first.message}${more}`, {
     where: first.where,
     upstream: `snapshot file integrity check failed. ${count} errors found.\n${lines.join('\n')}`,
-    hint: `etcdkit verify ${pathArgument(database.path)}`,
+    hint: sh`etcdkit verify ${argument(database.path)}`,
   });
 }

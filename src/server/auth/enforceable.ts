@@ -1,5 +1,5 @@
 /** Checks that the server can enforce the users and roles stored in its data. */
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { RefusedError } from '../../errors.ts';
 import type { Users } from '../../store/apply/users.ts';
 
@@ -14,7 +14,7 @@ export function assertEnforceable(users: Users, path: string): void {
         'server.auth',
         `authentication is enabled in ${path}, but ${what} ` +
           `${JSON.stringify(name)} cannot be read, so it cannot be enforced`,
-        { cause, hint: `list the damage with etcdkit verify ${pathArgument(path)}` },
+        { cause, hint: `list the damage with ${sh`etcdkit verify ${argument(path)}`}` },
       );
     }
   };

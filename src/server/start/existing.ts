@@ -4,6 +4,7 @@
  * `member/replay.ts` for the entries that are applied.
  */
 import type { Disk } from '../../bytes/disk/disk.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import { assertContinues } from '../../member/replay.ts';
@@ -60,7 +61,9 @@ function chooseVersions({ schema, wal }: MemberFiles, emulate: Version | undefin
   throw new UsageError(
     'server.config',
     `the directory is of etcd ${own}: etcd ${emulate} could not start on it, so it is not emulated there`,
-    { hint: `leave --emulate out, or migrate a copy first: etcdkit migrate --target-version ${emulate}` },
+    {
+      hint: `leave --emulate out, or migrate a copy first: ${sh`etcdkit migrate --target-version ${argument(emulate)}`}`,
+    },
   );
 }
 

@@ -9,7 +9,7 @@ import type { Disk } from '../../bytes/disk/disk.ts';
 import { isSegmentLocked, type Lock, lockExclusive } from '../../bytes/disk/lock.ts';
 import { removeTree } from '../../bytes/disk/staging.ts';
 import { isTemporaryName } from '../../bytes/disk/temporary-name.ts';
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { adviceText } from '../../check/advice.ts';
 import { assertAgreement } from '../../check/agreement.ts';
 import { verify } from '../../check/verify.ts';
@@ -212,7 +212,7 @@ function engineFor(database: string, wanted: EngineName | undefined): EngineName
   if (!present || !wanted || present === wanted) return present ?? wanted ?? 'bolt';
   throw new RefusedError('server.config', `${database} uses the engine ${present}, not ${wanted}`, {
     where: { file: database },
-    hint: `omit --backend, or convert the directory: etcdkit convert DATA-DIR --to ${wanted} -o NEW-DIR`,
+    hint: `omit --backend, or convert the directory: ${sh`etcdkit convert DATA-DIR --to ${argument(wanted)} -o NEW-DIR`}`,
   });
 }
 
@@ -326,7 +326,7 @@ async function toldByVerify(
   const more = report.damageCount > 1 ? ` (the first of ${report.damageCount} findings)` : '';
   return new CorruptError(first!.code, `${dataDir} is damaged: ${first!.message}${more}`, {
     where: first!.where,
-    hint: `list all findings with etcdkit verify ${pathArgument(dataDir)}; ${adviceText(report.next)}`,
+    hint: `list all findings with ${sh`etcdkit verify ${argument(dataDir)}`}; ${adviceText(report.next)}`,
     cause: error,
   });
 }

@@ -1,5 +1,5 @@
 /** Checks that a file can be read at a requested revision. */
-import { pathArgument } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 
 interface HeldRevisions {
@@ -11,7 +11,7 @@ interface HeldRevisions {
   /** Path of the input, for the command in the hint. */
   input?: string | undefined;
   /** The flags that go with `input`, each with a leading space. */
-  inputFlags?: string;
+  inputFlags?: ShellText;
 }
 
 /**
@@ -20,7 +20,7 @@ interface HeldRevisions {
  */
 export function assertHeldRevision(
   revision: number,
-  { current, compactRevision, flag = '--rev', input = 'STOPPED-MEMBER', inputFlags = '' }: HeldRevisions,
+  { current, compactRevision, flag = '--rev', input = 'STOPPED-MEMBER', inputFlags = sh`` }: HeldRevisions,
 ): void {
   if (revision !== 0 && revision < compactRevision) {
     throw new ToolError(
@@ -28,7 +28,7 @@ export function assertHeldRevision(
       `revision ${revision} was compacted: the oldest available is ${compactRevision}`,
       {
         upstream: 'mvcc: required revision has been compacted',
-        hint: `${flag} ${compactRevision} or higher\nto rebuild it from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(input)}${inputFlags} --until ${revision} -o earlier.db`,
+        hint: `${flag} ${compactRevision} or higher\nto rebuild it from a WAL or an older backup, add those to: ${sh`etcdkit recover ${argument(input)}${inputFlags} --until ${revision} -o earlier.db`}`,
       },
     );
   }

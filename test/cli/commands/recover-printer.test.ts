@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sh } from '../../../src/bytes/text/shell.ts';
 import { recoverText } from '../../../src/cli/commands/recover-printer.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { recover } from '../../../src/ops/recover.ts';
@@ -11,7 +12,7 @@ test('says for a PARTIAL result too why later writes may be missing', async () =
   assert.match(
     recoverText(
       { ...report, verdict: 'PARTIAL', losses },
-      { lost: undefined, command: 'etcdkit recover', isVerbose: false },
+      { lost: undefined, command: sh`etcdkit recover`, isVerbose: false },
     ),
     /^ {2}unknown +more writes may be missing: the inputs have no WAL$/m,
   );

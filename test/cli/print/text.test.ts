@@ -31,3 +31,10 @@ test('colours a verdict, but not the same word in a name or a detail', () => {
     'a: <yellow GOOD>, but full\n  note: DAMAGED\n<red NOT READY>\nGOODS: <green GOOD>\nGOOD.db: <red DAMAGED>\n',
   );
 });
+
+test('does not lay out shell syntax from the data as a command', () => {
+  assert.equal(splitCommand('the key a: etcdkit $(mark)').command, undefined);
+  assert.doesNotMatch(hintLines('remove a\n  mark'), /^ *mark/m);
+  const command = "etcdkit verify 'a: etcdkit '\\''b'";
+  assert.deepEqual(splitCommand(command), { words: '', command });
+});

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { crc32, deflateRawSync, gzipSync } from 'node:zlib';
-import { argument } from '../../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../../src/bytes/text/shell.ts';
 import type { ToolError } from '../../../src/errors.ts';
 import { containerOf } from '../../../src/format/archive/container.ts';
 import { readParts } from '../../../src/format/archive/reader.ts';
@@ -58,7 +58,7 @@ for (const [name, start, message, hint] of foreign)
       );
     assert.equal(error.code, 'bundle.compression');
     assert.match(error.message, message);
-    assert.ok(error.hint?.includes(hint + argument(path)), error.hint);
+    assert.ok(error.hint?.includes(hint + shellQuote(path)), error.hint);
   });
 
 test('names a single compressed file as gunzip does', async (t) => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sh } from '../../../src/bytes/text/shell.ts';
 import type { Peer } from '../../../src/host/doctor/peers.ts';
 import { guardRepair, startSteps, step } from '../../../src/host/doctor/remedies.ts';
 import { findHost } from '../../../src/host/find.ts';
@@ -102,7 +103,7 @@ for (const [sign, over] of Object.entries(SIGNS))
     });
     for (const steps of [
       startSteps({ ...facts, isRunning: false }),
-      guardRepair(facts, [step('Repair', 'true')]),
+      guardRepair(facts, [step('Repair', sh`true`)]),
     ]) {
       assert.equal(steps.at(-1)!.commands.length > 0, sign === 'none');
       assert.match(steps[0]!.text, /old copy/);

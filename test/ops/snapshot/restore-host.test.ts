@@ -5,7 +5,7 @@ import { existsSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { argument } from '../../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../../src/bytes/text/shell.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { plainContext } from '../../../src/input/context.ts';
@@ -64,7 +64,7 @@ for (const kind of ['k3s', 'rke2']) {
         assert.ok(error instanceof ToolError);
         assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
         const parts = {
-          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${name === 'b.db' ? join(root, name) : argument(resolve(`unpacked-${name}.db`))} `,
+          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${name === 'b.db' ? join(root, name) : shellQuote(resolve(`unpacked-${name}.db`))} `,
           ', unpacking': `etcdkit recover ${root}/b.db.gz -o `,
           ', unzipping': `etcdkit recover ${root}/b.db.zip -o `,
           ', converting': 'etcdkit restore for-3.5.db',

@@ -1,11 +1,11 @@
 /** The `db check` command; with `--compat`, the output matches `bbolt check`. */
 import { withCommas } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, option, sh } from '../../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import { describeCode, type ErrorCode, type Finding, labelWhere } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags } from '../../flags.ts';
 import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { formatOf } from '../../print/printer.ts';
@@ -90,11 +90,11 @@ function summaryText(path: string, groups: readonly Group[], { fromPage }: { fro
     const more = count > 1 ? ` and ${withCommas(count - 1)} more` : '';
     return labeledLine(at === 0 ? 'damage' : '', `${place}${more}: ${describeCode(first.code)}`);
   });
-  const subtree = fromPage === 0 ? '' : ` ${flagText('from-page')} ${fromPage}`;
+  const subtree = fromPage === 0 ? '' : sh` ${option('from-page', String(fromPage))}`;
   return [
     headLine(path, 'DAMAGED'),
     ...lines,
-    stepLines('to list every finding', `etcdkit db check ${pathArgument(path)}${subtree} -w table`),
-    stepLines('to see what can be recovered', `etcdkit verify ${pathArgument(path)}`),
+    stepLines('to list every finding', sh`etcdkit db check ${argument(path)}${subtree} -w table`),
+    stepLines('to see what can be recovered', sh`etcdkit verify ${argument(path)}`),
   ].join('');
 }

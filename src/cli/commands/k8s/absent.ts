@@ -1,5 +1,5 @@
 /** Messages that tell the user about deleted objects and unknown fields, because the output contains neither. */
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, option, sh } from '../../../bytes/text/shell.ts';
 import type { Deletions, ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
 import { flagText } from '../../flags.ts';
 import { stepLines, wrapped } from '../../print/text.ts';
@@ -29,15 +29,15 @@ export function describeNothing(
   if (hasAll) return wrapped('', `${none} ${what}${hint}.`);
   const earlier = hint && ' Some objects were deleted earlier.';
   const words = [
-    pathArgument(path),
+    argument(path),
     ...(kind === undefined ? [] : [argument(kind)]),
-    ...(name === undefined ? [] : ['-n', argument(name)]),
+    ...(name === undefined ? [] : [sh`-n`, argument(name)]),
   ];
   for (const [flag, value] of Object.entries({ 'wal-dir': walDir, 'registry-prefix': registryPrefix }))
-    if (value !== undefined) words.push(flagText(flag), argument(value));
+    if (value !== undefined) words.push(option(flag, value));
   return stepLines(
     `${none} ${what}${hint}.${earlier} To list the deletions`,
-    `etcdkit k8s deleted ${words.join(' ')}`,
+    sh`etcdkit k8s deleted ${words}`,
   );
 }
 

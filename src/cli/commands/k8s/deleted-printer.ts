@@ -1,6 +1,7 @@
 /** Formats the report of `k8s deleted`: the deletions by time, namespace and kind, and the commands that undo them. */
 import { plural } from '../../../bytes/text/humanize.ts';
 import { escapeControls } from '../../../bytes/text/go-text.ts';
+import { sh } from '../../../bytes/text/shell.ts';
 import { formatTime } from '../../../bytes/text/time.ts';
 import type { DeletedObject, DeletedReport, Incident } from '../../../ops/inspect/k8s/deleted.ts';
 import { flagText } from '../../flags.ts';
@@ -90,7 +91,7 @@ export function compactionLines({ compactRevision, oldestMs, isLive, earlier }: 
   const single = stepLines(
     'For one object, put its key after before-delete:, such as /registry/secrets/NAMESPACE/NAME',
   );
-  const rest = stepLines('To list what was deleted before that', 'etcdkit k8s deleted earlier.db');
+  const rest = stepLines('To list what was deleted before that', sh`etcdkit k8s deleted earlier.db`);
   return `${stepLines(text, recover)}  ${escapeControls(extract)}\n${earlier.isNeeded ? rest : single}`;
 }
 

@@ -1,6 +1,6 @@
 /** The `k8s extract` command. */
 import { plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh, type ShellText, withOperands } from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
 import type { ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
@@ -60,7 +60,7 @@ async function run(call: ExtractCall): Promise<ExitStatus> {
   const [path = '', kind] = call.operands;
   if (call.flags.deleted && call.flags.rev === 0 && call.flags.until === undefined)
     throw new UsageError('usage', `${flagText('deleted')} needs ${flagText('rev')} or ${flagText('until')}`, {
-      hint: `to find the revision: etcdkit k8s deleted ${pathArgument(path)}`,
+      hint: `to find the revision: ${sh`etcdkit k8s deleted ${argument(path)}`}`,
     });
   const damage = new DamageReport();
   const options = {
@@ -110,11 +110,11 @@ function extractText(
   for (const volume of keptVolumes)
     text += stepLines(
       `Before a claim can have the volume ${volume} back`,
-      `kubectl patch pv ${volume} ${RELEASE}`,
+      sh`kubectl patch pv ${withOperands([volume], RELEASE)}`,
     );
   if (!isApplyReady || fileCount === 0) return text;
   const what = isIncomplete ? 'the objects of this incomplete result' : 'the objects';
-  const command = (verb: string): string => `kubectl ${verb} -f ${pathArgument(directory)}`;
+  const command = (verb: string): ShellText => sh`kubectl ${argument(verb)} -f ${argument(directory)}`;
   if (isOnlyDeleted) return text + stepLines(`To create ${what}`, command('apply'));
   if (kind === undefined && namespace !== undefined)
     return text + stepLines(`To create ${what}, and set any that exist back to this state`, command('apply'));
@@ -126,7 +126,7 @@ function extractText(
 }
 
 /** Arguments of `kubectl patch` that release a retained volume by removing the uid of its deleted claim. */
-const RELEASE = `--type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`;
+const RELEASE = sh`--type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`;
 
 function describeExtract(report: ExtractReport, isIncomplete: boolean): Report {
   const { directory, revision, fileCount, leftOut, unreadable, keptVolumes } = report;

@@ -1,7 +1,7 @@
 /** Formats the preview and the report of `kv restore`. */
 import { showBytes } from '../../../bytes/memory/order.ts';
 import { plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../../ops/cluster/restore-keys.ts';
 import type { KeyAction, KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { flagText } from '../../flags.ts';
@@ -12,7 +12,7 @@ type Options = Pick<RestoreKeysOptions, 'server' | 'guard' | 'record' | 'isDryRu
 
 /** The real run that follows a dry run. */
 export interface NextRun {
-  command: string;
+  command: ShellText;
   /** Revision that the command takes as its guard. Undefined if it has no guard. */
   previewRevision: number | undefined;
   /** Lines to read before running the command. */
@@ -50,7 +50,7 @@ export function previewText(preview: KeysPreview, path: string, { server }: Opti
   }
   if (leasedCount > 0) text += line('leases', `${plural(leasedCount, 'key')} had a lease`);
   if (kubernetesCount === 0) return text;
-  const extract = `etcdkit k8s extract ${pathArgument(path)} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
+  const extract = sh`etcdkit k8s extract ${argument(path)} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
   return (
     text +
     line(

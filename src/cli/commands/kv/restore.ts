@@ -1,5 +1,12 @@
 /** The `kv restore` command. */
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import {
+  argument,
+  joinedOption,
+  option,
+  sh,
+  type ShellText,
+  withOperands,
+} from '../../../bytes/text/shell.ts';
 import { UsageError } from '../../../errors.ts';
 import { isLocalDirectory } from '../../../input/operand.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
@@ -140,12 +147,15 @@ function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview:
   const previewRevision = flags.if === 'any' ? undefined : (flags['preview-rev'] ?? preview.clusterRevision);
   if (previewRevision !== undefined) values.set('preview-rev', String(previewRevision));
   const flagWords = [...values].map(([name, value]) => flagWord(name, value));
-  const words = key.startsWith('-') ? [...flagWords, '--', argument(key)] : [argument(key), ...flagWords];
-  return { command: ['etcdkit kv restore', pathArgument(path), ...words].join(' '), previewRevision, notes };
+  return {
+    command: sh`etcdkit kv restore ${argument(path)} ${withOperands([key], flagWords)}`,
+    previewRevision,
+    notes,
+  };
 }
 
-function flagWord(name: string, value: string): string {
+function flagWord(name: string, value: string): ShellText {
   const isBoolean = (FLAGS as Flags)[name]?.kind === 'boolean';
-  if (!isBoolean) return `${flagText(name)} ${argument(value)}`;
-  return value === 'true' ? flagText(name) : `${flagText(name)}=${value}`;
+  if (!isBoolean) return option(name, value);
+  return value === 'true' ? option(name) : joinedOption(name, value);
 }

@@ -1,5 +1,6 @@
 /** Formats the report of `snapshot restore`. */
 import { join } from 'node:path';
+import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { RestoreReport } from '../../../ops/snapshot/restore.ts';
@@ -10,7 +11,7 @@ import { dataLine, labeledLine as line, tookLine, wrapped } from '../../print/te
 /** Returns the text report. */
 export function restoreText(report: RestoreReport, { isVerbose }: { isVerbose: boolean }): string {
   const { members, isDryRun } = report;
-  let text = `${isDryRun ? 'would restore' : 'restored'} ${report.path} for etcd ${report.targetVersion}\n`;
+  let text = `${isDryRun ? 'would restore' : 'restored'} ${escapeControls(report.path)} for etcd ${report.targetVersion}\n`;
   text += line(
     'cluster',
     `${formatId(report.clusterId)}, ${members.length} member${members.length === 1 ? '' : 's'}, token ${report.token}`,

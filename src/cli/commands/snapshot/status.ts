@@ -1,6 +1,6 @@
 /** The `snapshot status` command. */
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { CorruptError } from '../../../errors.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
@@ -50,7 +50,7 @@ async function run(call: CommandCall): Promise<void> {
   else {
     throw new CorruptError('backup.digest', message, {
       where: { file: path },
-      hint: `etcdkit verify ${pathArgument(path)}`,
+      hint: sh`etcdkit verify ${argument(path)}`,
     });
   }
 }

@@ -1,5 +1,6 @@
 /** The `snapshot verify` command. */
 import { isDirectory, isFile } from '../../../bytes/disk/directory.ts';
+import { option, sh } from '../../../bytes/text/shell.ts';
 import { ToolError } from '../../../errors.ts';
 import { plainContext } from '../../../input/context.ts';
 import { isOutsideLayout } from '../../../input/layouts.ts';
@@ -112,7 +113,7 @@ export async function runVerify(
   const verifyOne = await loadVerifier(server);
   // A summary has one line per backup, so notices about unpacking go to the log.
   if (!printer) context.notice = (line) => context.log.info({}, line);
-  const { inputFlags = '' } = context;
+  const { inputFlags = sh`` } = context;
   const summary = await verifySeries(
     inputs,
     {
@@ -126,8 +127,8 @@ export async function runVerify(
         // Other commands read the whole folder of gardener.
         const isSelection = parts !== undefined && (flags.exclude?.length || operands.length > 1);
         const { revision } = report.facts;
-        const until = isSelection && revision !== undefined ? ` ${flagText('until')} ${revision}` : '';
-        return { ...report, next: { ...report.next, inputFlags: inputFlags + until } };
+        const until = isSelection && revision !== undefined ? sh` ${option('until', String(revision))}` : '';
+        return { ...report, next: { ...report.next, inputFlags: sh`${inputFlags}${until}` } };
       },
       onReport: printer?.add,
     },

@@ -1,7 +1,7 @@
 /** Checks of the data: damage and the quota. */
 import { basename, join } from 'node:path';
 import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import { affectedBy, type ErrorCode, type Finding } from '../../../errors.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
@@ -100,7 +100,7 @@ function damageIn(facts: HostFacts, part: 'WAL' | 'database'): CheckResult {
   if (found.length === 0) return undefined;
   const more =
     found.length > FINDINGS_SHOWN
-      ? [`etcdkit verify ${pathArgument(dataDirOf(host))} shows ${plural(verify.damageCount, 'finding')}`]
+      ? [`${sh`etcdkit verify ${argument(dataDirOf(host))}`} shows ${plural(verify.damageCount, 'finding')}`]
       : [];
   // Once its first segment is purged, a sound WAL needs a raft snapshot to start from.
   const isOnlyStart =
@@ -140,7 +140,7 @@ export const checkStrayEntry: HostCheck = (facts) => {
     summary: `an entry beside the data stops etcd: ${strayEntry.obstacle}`,
     proof: [`${strayEntry.path} exists`],
     steps: [
-      step('Move it away', `mv ${pathArgument(strayEntry.path)} ${pathArgument(aside)}`),
+      step('Move it away', sh`mv ${argument(strayEntry.path)} ${argument(aside)}`),
       ...(facts.isRunning ? [] : restartSteps(facts)),
     ],
     avoid: 'Do not delete member/ or restore a backup: the data is not the cause.',
@@ -225,7 +225,7 @@ export const checkStartObstacle: HostCheck = (facts) => {
     steps: [
       step(
         'Show what must change first',
-        `etcdkit upgrade check ${pathArgument(dataDirOf(host))} --to ${minor}`,
+        sh`etcdkit upgrade check ${argument(dataDirOf(host))} --to ${argument(minor)}`,
       ),
     ],
     avoid: 'Do not delete the data: the previous version can probably still start from it.',
@@ -282,18 +282,18 @@ function shrinkSteps(facts: HostFacts, then: RemedyStep): RemedyStep[] {
   const { metrics } = facts.own;
   if (!metrics?.hasLeader)
     return [step('When etcd runs and has a leader, show the commands that free space', doctorCommand(facts))];
-  const ctl = `${voterCommand(facts)} --command-timeout 10m`;
+  const ctl = sh`${voterCommand(facts)} --command-timeout 10m`;
   const silent = namesWithoutClientPort(facts, { needsTrust: true });
   const learners = knownMembersOf(facts).filter((one) => one.isLearner && hasStarted(one));
   // A member that is down would block the command, and a learner rejects it.
   const cluster = ownClusterOf(facts);
   const own = cluster?.own?.isLearner ? [] : [hostConnectionOf(facts.host).endpoint];
-  const defrag = `${ctlCommand(facts, cluster && [...own, ...endpointsOfOthers(cluster)])} --command-timeout 10m defrag`;
-  const compact = `${ctl} compaction --physical ${metrics.revision}`;
+  const defrag = sh`${ctlCommand(facts, cluster && [...own, ...endpointsOfOthers(cluster)])} --command-timeout 10m defrag`;
+  const compact = sh`${ctl} compaction --physical ${metrics.revision}`;
   // The call Status does not show whether that is already done.
   const compaction =
     metrics.compactRevision < metrics.revision
-      ? [step('Drop the history of the keys', metrics.isFromStatus ? `${compact} || true` : compact)]
+      ? [step('Drop the history of the keys', metrics.isFromStatus ? sh`${compact} || true` : compact)]
       : [];
   const absent = joinWithAnd(absenteesOf(facts).map(({ member }) => nameOfMember(member)));
   const steps = [
@@ -344,7 +344,7 @@ export const checkQuotaAlarm: HostCheck = (facts) => {
       : undefined;
   const disarm = step(
     'Clear the alarm. If it returns, delete keys or raise quota-backend-bytes, as in docs/recovery/nospace.md',
-    `${voterCommand(facts)} alarm disarm`,
+    sh`${voterCommand(facts)} alarm disarm`,
   );
   const areAllKnown =
     facts.own.metrics?.hasLeader === true &&
@@ -405,11 +405,11 @@ export const checkKills: HostCheck = (facts) => {
     host.kind === 'kubeadm'
       ? step(
           'Find out why the kubelet stops it. Usual reasons are a failed probe, and a cgroup driver that differs from that of containerd',
-          'journalctl -u kubelet -n 200 | grep -i etcd',
+          sh`journalctl -u kubelet -n 200 | grep -i etcd`,
         )
       : step(
           'Find out what stops it, such as a timeout of the unit, a timer or a configuration tool',
-          'journalctl -n 200',
+          sh`journalctl -n 200`,
         );
   return {
     summary: 'something stops etcd soon after each start',

@@ -1,4 +1,5 @@
 /** Checks for data that ends with the running etcd. `facts.data` does not describe that process then. */
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, hostWalDirOf, unmountedPaths } from '../../host.ts';
 import { hasPeers, knownMembersOf, nameOfMember, ownClusterOf } from '../cluster.ts';
@@ -55,19 +56,19 @@ function saveSteps(facts: HostFacts): RemedyStep[] {
     return [
       step(
         'Stop the clients, and save a backup while etcd still runs',
-        `${ctlCommand(facts)} snapshot save ${backupNameOf(facts)}`,
+        sh`${ctlCommand(facts)} snapshot save ${argument(backupNameOf(facts))}`,
       ),
     ];
-  const update = `sh -c 'flock -s 0 && cp /dev/stdin ${backupNameOf(facts)}'`;
+  const update = sh`sh -c ${argument(sh`flock -s 0 && cp /dev/stdin ${argument(backupNameOf(facts))}`)}`;
   return [
     step(
       'Copy the open database at once, in a root shell outside of the data directory. The second command copies it again when etcd ends',
-      `cp ${link} ${file}`,
-      `nohup flock ${file} ${update} < ${link} > /dev/null 2>&1 & sleep 1`,
+      sh`cp ${argument(link)} ${argument(file)}`,
+      sh`nohup flock ${argument(file)} ${update} < ${argument(link)} > /dev/null 2>&1 & sleep 1`,
     ),
     step(
       'Check the copy. If it is damaged, stop the clients, and repeat cp. Damage that remains needs etcdkit recover',
-      `etcdkit verify ${file}`,
+      sh`etcdkit verify ${argument(file)}`,
     ),
   ];
 }
@@ -75,8 +76,8 @@ function saveSteps(facts: HostFacts): RemedyStep[] {
 function stopAndWaitSteps(facts: HostFacts): RemedyStep[] {
   const update = step(
     'Wait for the second copy. It has the last writes, and is the backup',
-    `flock -w 120 ${firstCopyNameOf(facts)} true`,
-    `etcdkit verify ${backupNameOf(facts)}`,
+    sh`flock -w 120 ${argument(firstCopyNameOf(facts))} true`,
+    sh`etcdkit verify ${argument(backupNameOf(facts))}`,
   );
   return [...stopSteps(facts), ...(facts.machine?.databaseLink ? [update] : [])];
 }

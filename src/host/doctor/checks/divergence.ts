@@ -1,5 +1,6 @@
 /** Checks that the members have the same data, by their hashes and their revisions. */
 import { joinWithAnd } from '../../../bytes/text/humanize.ts';
+import { sh } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
 import { ALARM_TYPE } from '../../../format/proto/rpcpb.ts';
 import {
@@ -127,7 +128,7 @@ function noMajorityStep(facts: HostFacts, unheard: readonly bigint[]): RemedySte
   if (lacking.length > 0)
     return step(
       `There is no comparable hash of ${joinWithAnd(lacking)}, so the majority is unknown. Check again with more time. If that does not help, use ${ctlCommand(facts)} endpoint hashkv --cluster`,
-      `${doctorCommand(facts)} --timeout 60s`,
+      sh`${doctorCommand(facts)} --timeout 60s`,
     );
   return step(
     'No majority shows the right data. Run etcdkit doctor on any other member that is down. If most exit at their initial hash check, stop the one that runs first. Otherwise choose a member with etcdkit compare. Follow docs/recovery/quorum-lost.md with its directory alone. That loses the writes that only the others have.',
@@ -139,7 +140,7 @@ function disarmSteps(facts: HostFacts, blamed: string): RemedyStep[] {
   return [
     conditionalStep(
       'The hashes agree now. If the member that differed was replaced, or a compaction has removed the difference, clear the alarm',
-      `${voterCommand(facts)} alarm disarm`,
+      sh`${voterCommand(facts)} alarm disarm`,
     ),
     step(
       `If the alarm returns while the hashes agree, a member still has the hash of that compaction. Restart ${blamed || 'the members one at a time'}, and clear it again.`,

@@ -1,7 +1,7 @@
 /** Checks of permissions, addresses, ports, locks and disks. */
 import { basename, join } from 'node:path';
 import { humanizeBytes, joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
@@ -91,33 +91,45 @@ export const checkPermissions: HostCheck = (facts) => {
       ? undefined
       : notChecked(`${facts.data.accessError}; run this as root`);
   const { uid, gids } = host.account!;
+  const link = denials.find(({ untrustedLink }) => untrustedLink)?.untrustedLink;
+  if (link)
+    return {
+      summary: 'a link leads to files that the user of etcd may not use',
+      proof: [`${link.path} is a link to ${link.target}, and belongs to user ${link.uid}, not to root`],
+      steps: [
+        step(
+          'If the target holds the files of etcd, create the link again as root. Otherwise remove it, and put the files back.',
+        ),
+        step('Check again', doctorCommand(facts)),
+      ],
+      avoid: 'Do not change the owner or the mode of the target: that user may have chosen it.',
+    };
   // The data directory can also hold the files of other programs.
   const dataDir = dataDirOf(host);
   const denied = denials.filter(({ part }) => part === 'data').map(({ path }) => `${path}/`);
-  const top = denied.includes(`${dataDir}/`) ? pathArgument(dataDir) : '';
+  const top = denied.includes(`${dataDir}/`) ? argument(dataDir) : '';
   // The slash follows a link to the tree. chown -H would also change the targets of the links inside it.
   const linked = denials.flatMap(({ linkedTree }) => linkedTree ?? []);
   const trees = [join(dataDir, MEMBER_DIRECTORY), hostWalDirOf(host), join(dataDir, 'fixtures')]
     .filter((tree) => denied.some((path) => path.startsWith(`${tree}/`)))
     .map((tree) => `${tree}/`)
     .concat([...new Set(linked)])
-    .map(pathArgument)
-    .join(' ');
+    .map(argument);
   // Another user keeps its file. A mode for all users could expose keys.
-  const grant = ({ path, part, permission, isShared, ownerUid }: Denial): string[] => {
-    const file = pathArgument(path);
+  const grant = ({ path, part, permission, isShared, ownerUid }: Denial): ShellText[] => {
+    const file = argument(path);
     // etcd writes this file again, and it may be a link to any other.
-    if (basename(path) === '.touch') return [`rm ${file}`];
+    if (basename(path) === '.touch') return [sh`rm ${file}`];
     if (ownerUid === uid || (part === 'file' && ownerUid === 0))
-      return [`chown ${uid} ${file}`, `chmod u+${permission} ${file}`];
+      return [sh`chown ${uid} ${file}`, sh`chmod u+${argument(permission)} ${file}`];
     return isShared
-      ? [`setfacl -m u:${uid}:${permission} ${file}`]
-      : [`chgrp ${gids[0]} ${file}`, `chmod g+${permission} ${file}`];
+      ? [sh`setfacl -m u:${uid}:${argument(permission)} ${file}`]
+      : [sh`chgrp ${gids[0]!} ${file}`, sh`chmod g+${argument(permission)} ${file}`];
   };
   const commands = [
     ...denials.filter(({ part }) => part !== 'data').flatMap(grant),
-    ...(top ? [`chown ${uid}:${gids[0]} ${top}`, `chmod u+rwx ${top}`] : []),
-    ...(trees ? [`chown -R ${uid}:${gids[0]} ${trees}`, `chmod -R u+rwX ${trees}`] : []),
+    ...(top ? [sh`chown ${uid}:${gids[0]!} ${top}`, sh`chmod u+rwx ${top}`] : []),
+    ...(trees.length > 0 ? [sh`chown -R ${uid}:${gids[0]!} ${trees}`, sh`chmod -R u+rwX ${trees}`] : []),
   ];
   const steps = [step('Give the files to that user', ...commands), ...resumeSteps(facts)];
   return {
@@ -180,14 +192,14 @@ export const checkAddresses: HostCheck = (facts) => {
 /** Another member may hold the only copy of some data, so no command ends it. */
 function endSteps(holders: readonly Holder[], facts: HostFacts): RemedyStep[] {
   const member = holders.find(({ isMember }) => isMember);
-  const pids = [...new Set(holders.map(({ pid }) => pid))];
+  const pids = [...new Set(holders.flatMap(({ pid }) => pid ?? []))];
   if (!member && !pids.includes(INIT_PID))
     return [
       step(
         `Stop ${holders[0]!.description}, or the service that runs it`,
-        `kill ${pids.join(' ')}`,
+        sh`kill ${pids}`,
         // A suspended process handles the signal only once it continues.
-        `kill -CONT ${pids.join(' ')} 2>/dev/null || true`,
+        sh`kill -CONT ${pids} 2>/dev/null || true`,
       ),
       ...(facts.machine?.portHolders.some(({ isShared }) => isShared)
         ? [
@@ -213,7 +225,7 @@ export const checkSuspension: HostCheck = ({ machine, own }) => {
     summary: 'the process of etcd is suspended',
     proof: [`a signal such as SIGSTOP has stopped process ${machine.pid}, and it does not answer`],
     steps: [
-      conditionalStep('Unless it was suspended on purpose, let it continue', `kill -CONT ${machine.pid}`),
+      conditionalStep('Unless it was suspended on purpose, let it continue', sh`kill -CONT ${machine.pid}`),
     ],
     avoid: 'Do not replace the member: its data is not the cause.',
   };
@@ -285,8 +297,8 @@ export const checkMount: HostCheck = (facts) => {
     ...stopSteps(facts),
     step(
       `Mount it. If the disk is lost for good, ${unit ? 'remove that unit' : 'remove its line from /etc/fstab'} instead`,
-      ...(isOccupied ? [`umount ${pathArgument(point)}`] : []),
-      unit ? `systemctl start ${argument(unit)}` : `mount ${pathArgument(point)}`,
+      ...(isOccupied ? [sh`umount ${argument(point)}`] : []),
+      unit ? sh`systemctl start ${argument(unit)}` : sh`mount ${argument(point)}`,
     ),
     ...sharedFaultSteps(facts),
     step('Check again before you start etcd', doctorCommand(facts)),
@@ -315,7 +327,7 @@ export const checkOpenFiles: HostCheck = ({ machine, own }) => {
     steps: [
       step(
         'Raise the limit of the running process',
-        `prlimit --pid ${machine!.pid} --nofile=${Math.max(65_536, 2 * countMax)}`,
+        sh`prlimit --pid ${machine!.pid!} --nofile=${Math.max(65_536, 2 * countMax)}`,
       ),
       step('Raise LimitNOFILE of its service too, and look for a client that leaks connections.'),
     ],
@@ -333,7 +345,7 @@ export const checkDisk: HostCheck = (facts) => {
     proof: [
       data.deviceError ?? `the file system of ${disk!.path} has the mount option ${disk!.failure ?? 'ro'}`,
     ],
-    steps: [step('Look for a disk error in the log of the kernel', 'dmesg --level=err,crit')],
+    steps: [step('Look for a disk error in the log of the kernel', sh`dmesg --level=err,crit`)],
     // etcd exits at its next write.
     isCurrent: (data.deviceError ?? disk?.failure) !== undefined,
     avoid: 'Do not run fsck before you have copied the data directory.',
@@ -364,7 +376,7 @@ export const checkFullDisk: HostCheck = (facts) => {
     (facts.data.wal === 'absent' ? 2 : 1) * SEGMENT_SIZE + GROWTH_BYTES + awaitedBytes,
   );
   const ample = humanizeBytes(RESERVE_BYTES + (awaitedBytes || (facts.data.sizeBytes ?? 0)));
-  const mount = `"$(df --output=target ${pathArgument(full.path)} | tail -1)"`;
+  const mount = sh`"$(df --output=target ${argument(full.path)} | tail -1)"`;
   return {
     summary: 'the disk of etcd is full',
     proof: [
@@ -376,7 +388,7 @@ export const checkFullDisk: HostCheck = (facts) => {
     steps: [
       step(
         'List the largest directories',
-        `du -xh${full.lacksInodes ? ' --inodes' : ''} -d 3 ${mount} | sort -h | tail`,
+        sh`du -xh${full.lacksInodes ? sh` --inodes` : ''} -d 3 ${mount} | sort -h | tail`,
       ),
       step(
         `${full.lacksInodes ? 'Remove files' : `Free at least ${least}, and if possible ${ample},`} outside of member/, such as logs or images, or enlarge the volume. Inside, only member/snap/db.tmp.* of a failed defragmentation may go.`,

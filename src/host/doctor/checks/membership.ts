@@ -1,7 +1,7 @@
 /** Checks of the identity of this member, against what its peers know. */
 import { dirname, join } from 'node:path';
 import { joinWithAnd } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh, type ShellWord } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
 import { isAbsentFounder } from '../../../member/history.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
@@ -446,19 +446,19 @@ export const checkNestedRestore: HostCheck = (facts) => {
   const dataDir = dataDirOf(host);
   const owner =
     host.account && host.account.uid !== 0
-      ? [`chown -R ${host.account.uid}:${host.account.gids[0]} ${pathArgument(`${dataDir}/member`)}`]
+      ? [sh`chown -R ${host.account.uid}:${host.account.gids[0]!} ${argument(`${dataDir}/member`)}`]
       : [];
   const isSimple = isCertain && settingPath(host, 'wal-dir') === undefined;
   const isTooHigh = nested.memberDir === dataDir;
-  const inData = (name: string): string => pathArgument(join(dataDir, name));
+  const inData = (name: string): ShellWord => argument(join(dataDir, name));
   // A restore into member/ moves aside together with that directory.
   const source =
     nested.memberDir === join(dataDir, 'member/member')
       ? join(dataDir, `member${suffixOf(facts)}/member`)
       : nested.memberDir;
   const moves = isTooHigh
-    ? [`mkdir -m 700 ${inData('member')}`, `mv ${inData('snap')} ${inData('wal')} ${inData('member')}/`]
-    : [`mv ${pathArgument(source)} ${pathArgument(dataDir)}/`];
+    ? [sh`mkdir -m 700 ${inData('member')}`, sh`mv ${inData('snap')} ${inData('wal')} ${inData('member')}/`]
+    : [sh`mv ${argument(source)} ${argument(dataDir)}/`];
   const swap = [
     ...stopSteps(facts),
     ...moveAsideSteps(facts),

@@ -1,6 +1,6 @@
 /** Checks of the other members: which of them take part in the cluster, and whether they are a quorum. */
 import { joinWithAnd, plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
@@ -157,7 +157,7 @@ function rebuildSteps(facts: HostFacts): RemedyStep[] {
   const recover =
     copies.length === 0
       ? recoverCommand(dataDir, walDir)
-      : `etcdkit recover ${[dataDir, walDir ?? [], copies].flat().map(pathArgument).join(' ')}`;
+      : sh`etcdkit recover ${[dataDir, walDir ?? [], copies].flat().map(argument)}`;
   const copySteps = others.map((name, at) =>
     step(
       `${name} may have later writes. Stop its etcd, and copy its data directory with its WAL to ${copies[at]} here.`,
@@ -171,7 +171,7 @@ function rebuildSteps(facts: HostFacts): RemedyStep[] {
     ...stopSteps(facts),
     step(
       'Write a backup. Add copies of their data directories, even damaged ones: only those may have the last writes',
-      `${recover} --keep-tail -o ${rescuedNameOf(facts)}`,
+      sh`${recover} --keep-tail -o ${argument(rescuedNameOf(facts))}`,
     ),
     restoreStep(facts, survivors),
     step('Add new members one at a time.'),
@@ -254,8 +254,8 @@ const identityOf = ({ id, name, clientUrls }: Member): string => [id, name, ...c
 
 const NO_MIXED_CLIENTS = 'Do not let clients use several of them: they do not share their writes.';
 
-const backupCommand = (facts: HostFacts): string =>
-  `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`;
+const backupCommand = (facts: HostFacts): ShellText =>
+  sh`${ctlCommand(facts)} snapshot save backup-${argument(timestampOf(facts))}.db`;
 
 function servingRivalFault(facts: HostFacts, rival: ClusterView): CheckResult {
   const revision = Math.max(...rival.peers.map(({ metrics }) => metrics?.revision ?? 0));

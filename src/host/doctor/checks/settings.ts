@@ -1,6 +1,6 @@
 /** Checks of the manifest, the settings and the version. */
 import { basename } from 'node:path';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { isNewer } from '../../../member/upgrade.ts';
 import {
   formatMinor,
@@ -67,12 +67,11 @@ export const checkDoubledManifest: HostCheck = (facts) => {
   const { manifestFault: fault, source, root } = facts.host;
   if (fault?.kind !== 'doubled') return undefined;
   const moves = fault.others.map(
-    (path) => `mv ${pathArgument(path)} ${pathArgument(freePathFor(root, `unused-${basename(path)}`))}`,
+    (path) => sh`mv ${argument(path)} ${argument(freePathFor(root, `unused-${basename(path)}`))}`,
   );
   const usual = fault.others.find((path) => basename(path) === POD_MANIFEST_NAME);
   const rename =
-    usual &&
-    step('Give it the name that kubeadm expects', `mv ${pathArgument(source)} ${pathArgument(usual)}`);
+    usual && step('Give it the name that kubeadm expects', sh`mv ${argument(source)} ${argument(usual)}`);
   const [stop, ...wait] = facts.host.service!.stop;
   // One command moves all of them, so that the kubelet does not start the kept one meanwhile.
   const keep = facts.isRunning
@@ -81,7 +80,11 @@ export const checkDoubledManifest: HostCheck = (facts) => {
         ...(rename ? [rename] : []),
       ]
     : [
-        step(`Stop etcd, and keep only ${basename(source)}`, [...moves, stop].join(' && '), ...wait),
+        step(
+          `Stop etcd, and keep only ${basename(source)}`,
+          sh`${moves.map((move) => sh`${move} &&`)} ${stop!}`,
+          ...wait,
+        ),
         ...startSteps(facts),
       ];
   const [paths, dataDirs] = [
@@ -345,7 +348,7 @@ export const checkForcedCluster: HostCheck = (facts) => {
   // After a restart, a forced etcd 3.6 can wait for the vote of a member that it no longer lists.
   const save = step(
     'Save a backup. If etcd elects no leader after the restart, restore it as in docs/recovery/all-members-gone.md',
-    `${ctlCommand(facts)} snapshot save backup-${timestampOf(facts)}.db`,
+    sh`${ctlCommand(facts)} snapshot save backup-${argument(timestampOf(facts))}.db`,
   );
   const keep = step(
     'Keep the files of the members that it has removed: they can have writes that this one lacks. Run etcdkit doctor on their hosts.',

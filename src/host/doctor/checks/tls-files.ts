@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { dirname } from 'node:path';
 import { plural } from '../../../bytes/text/humanize.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { formatMinor, knownVersion } from '../../../store/versions.ts';
 import { chainTo, isValidAt, type PairFile } from '../../certificates.ts';
 import { FLAG_RULES } from '../../settings/known-flags.ts';
@@ -51,7 +51,7 @@ function unusableList({ revocationLists, own, version, isRunning }: HostFacts): 
   const readsPem = known === undefined || FLAG_RULES[known].readsPemCrl;
   const list = revocationLists.find(({ format }) => format === undefined || (format === 'PEM' && !readsPem));
   if (!list) return undefined;
-  const [path, converted] = [list.path, `${list.path}.der`].map(pathArgument);
+  const [path, converted] = [argument(list.path), argument(`${list.path}.der`)];
   return {
     summary: 'etcd cannot read a revocation list, so it rejects every certificate',
     proof: [
@@ -63,8 +63,8 @@ function unusableList({ revocationLists, own, version, isRunning }: HostFacts): 
       list.format
         ? step(
             'Convert it. A running etcd loads it by itself',
-            `openssl crl -in ${path} -outform DER -out ${converted}`,
-            `cp -b ${converted} ${path}`,
+            sh`openssl crl -in ${path} -outform DER -out ${converted}`,
+            sh`cp -b ${converted} ${path}`,
           )
         : step('Write it again from the CA, in the format DER.'),
     ],
@@ -122,7 +122,7 @@ export const checkTlsFiles: HostCheck = (facts) => {
       ? [
           step(
             'Move it aside, so that etcd makes a new one',
-            ...generated.map((path) => `mv ${pathArgument(path)} ${pathArgument(path + suffixOf(facts))}`),
+            ...generated.map((path) => sh`mv ${argument(path)} ${argument(path + suffixOf(facts))}`),
           ),
           ...restartSteps(facts),
         ]
@@ -201,7 +201,7 @@ function renewSteps(facts: HostFacts, found: readonly Dated[]): RemedyStep[] {
   ];
 }
 
-const CLOCK_STEP = step('Check the time service on each host', 'timedatectl status');
+const CLOCK_STEP = step('Check the time service on each host', sh`timedatectl status`);
 
 function rejectedDatesFault(facts: HostFacts, rejecting: HostFacts['peers']): CheckResult {
   return {

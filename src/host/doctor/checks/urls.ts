@@ -1,6 +1,6 @@
 /** Checks that the URLs at which peers and clients call this member lead to it. */
 import { BlockList, isIP } from 'node:net';
-import { argument } from '../../../bytes/text/shell.ts';
+import { argument, option, sh } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../../format/urls.ts';
@@ -133,7 +133,7 @@ function updateSteps(facts: HostFacts, own: Member, url: string | undefined): Re
   const condition = schemeCondition(facts, own, url);
   const isMoved = own.peerUrls.every((one) => !isLocalUrl(one) && hostOfUrl(one) !== hostOfUrl(url));
   const register = (text: string, next: string): RemedyStep[] => {
-    const update = `${ctlCommand(facts, endpoints)} member update ${formatId(own.id)} --peer-urls ${argument(next)}`;
+    const update = sh`${ctlCommand(facts, endpoints)} member update ${argument(formatId(own.id))} ${option('peer-urls', next)}`;
     return [...loginSteps(facts), condition ? conditionalStep(condition, update) : step(text, update)];
   };
   const members = cluster?.members ?? knownMembersOf(facts);

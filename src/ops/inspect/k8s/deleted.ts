@@ -5,7 +5,7 @@
  * which serve as the clock. Memory grows with the number of deleted objects since the last compaction.
  */
 import { latin1, partitionPoint } from '../../../bytes/memory/order.ts';
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, option, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { parseRegistryKey, type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
 import { decodeKubeValue } from '../../../format/kube/value.ts';
@@ -63,9 +63,9 @@ export interface Incident {
   /** Whether the compaction may have dropped an object that the cluster does not generate. */
   isCompacted: boolean;
   /** The command that writes the manifests. Undefined if all are compacted, generated, or exist again. */
-  command: string | undefined;
+  command: ShellText | undefined;
   /** Set if objects were created again, perhaps with other content. It writes the state before the incident for a comparison. */
-  earlierCommand?: string;
+  earlierCommand?: ShellText;
 }
 
 export interface DeletedReport {
@@ -87,7 +87,7 @@ export interface DeletedReport {
 interface EarlierState {
   /** Whether a listed incident needs them. Otherwise they have a placeholder for an unlisted namespace. */
   isNeeded: boolean;
-  commands: [recover: string, extract: string];
+  commands: [recover: ShellText, extract: ShellText];
 }
 
 /** Reads the deletions since the last compaction. Throws `kube.registry` and `kube.kind` like the other listings. */
@@ -110,7 +110,7 @@ export function findIncidents(
     const isRecent = ({ objects: list }: Incident): boolean =>
       list.some((one) => (latestOf(one) ?? Infinity) >= (options.sinceMs ?? 0));
     const { compactRevision, isLive } = state;
-    const input = `${pathArgument(state.path)}${context.inputFlags ?? ''}`;
+    const input = sh`${argument(state.path)}${context.inputFlags ?? ''}`;
     const lastOfKey = new Map(found.map((one) => [one.key, one]));
     const wasRecreated = (one: DeletedObject): boolean => one.existsAgain || lastOfKey.get(one.key) !== one;
     const counts = new Map<string, number>();
@@ -168,7 +168,7 @@ export function findIncidents(
         compacted || isBeyond
           ? earlierState(compacted, {
               ...options,
-              input: isLive ? 'COPY' : input,
+              input: isLive ? sh`COPY` : input,
               prefix: objects.registryPrefix,
             })
           : undefined,
@@ -179,7 +179,7 @@ export function findIncidents(
 /** The remaining records do not show when a compacted deletion began, so `recover` must find that by the key. */
 function earlierState(
   incident: Incident | undefined,
-  { input, prefix, ...options }: DeletedOptions & { input: string; prefix: string },
+  { input, prefix, ...options }: DeletedOptions & { input: ShellText; prefix: string },
 ): EarlierState {
   const namespace = incident ? incident.namespace : (options.namespace ?? 'NAME');
   const first = incident?.objects.find(({ isGenerated }) => !isGenerated);
@@ -187,25 +187,23 @@ function earlierState(
   const wal = input === 'COPY' ? [] : flagsOf({ 'wal-dir': options.walDir });
   const isPart = incident && !incident.isWholeNamespace;
   const extract = [
-    'etcdkit k8s extract earlier.db',
+    sh`etcdkit k8s extract earlier.db`,
     isPart ? argument(first!.resource) : [],
-    namespace === undefined ? [] : `-n ${argument(namespace)}`,
+    namespace === undefined ? [] : sh`-n ${argument(namespace)}`,
     flagsOf({ 'registry-prefix': options.registryPrefix, 'encryption-config': options.encryptionConfig }),
-    '--apply-ready -o earlier',
+    sh`--apply-ready -o earlier`,
   ];
   const recover = [
-    'etcdkit recover',
+    sh`etcdkit recover`,
     input,
     wal,
-    `--until ${argument(`before-delete:${key}`)} -o earlier.db`,
+    sh`${option('until', `before-delete:${key}`)} -o earlier.db`,
   ];
-  return { isNeeded: incident !== undefined, commands: [recover.flat().join(' '), extract.flat().join(' ')] };
+  return { isNeeded: incident !== undefined, commands: [sh`${recover}`, sh`${extract}`] };
 }
 
-function flagsOf(values: Record<string, string | undefined>): string[] {
-  return Object.entries(values).flatMap(([name, value]) =>
-    value === undefined ? [] : `--${name} ${argument(value)}`,
-  );
+function flagsOf(values: Record<string, string | undefined>): ShellText[] {
+  return Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : option(name, value)));
 }
 
 async function readDeletions(
@@ -332,26 +330,25 @@ function groupIncidents(found: readonly DeletedObject[]): Group[] {
 /** Only the command for a namespace that is gone, or going, takes all of it. Any other leaves the live objects alone. */
 function extractCommand(
   { namespace, isWholeNamespace, objects, revision }: Group & Pick<Incident, 'revision'>,
-  input: string,
+  input: ShellText,
   { registryPrefix, encryptionConfig, walDir }: DeletedOptions,
   { directory, isComparison }: { directory: string; isComparison?: boolean },
-): string {
+): ShellText {
   const kinds = new Set(objects.filter(({ isGenerated }) => !isGenerated).map(({ resource }) => resource));
   const flags = {
     'registry-prefix': registryPrefix,
     'encryption-config': encryptionConfig,
     'wal-dir': walDir,
   };
-  return [
-    `etcdkit k8s extract ${input}`,
+  const words = [
+    sh`etcdkit k8s extract ${input}`,
     isWholeNamespace ? [] : argument([...kinds].join(',')),
-    namespace === undefined ? [] : `-n ${argument(namespace)}`,
-    `--rev ${revision}`,
-    isComparison || (isWholeNamespace && !objects[0]!.existsAgain) ? [] : '--deleted',
+    namespace === undefined ? [] : sh`-n ${argument(namespace)}`,
+    sh`--rev ${revision}`,
+    isComparison || (isWholeNamespace && !objects[0]!.existsAgain) ? [] : sh`--deleted`,
     flagsOf(flags),
-    isComparison ? [] : '--apply-ready',
-    `-o ${pathArgument(directory)}`,
-  ]
-    .flat()
-    .join(' ');
+    isComparison ? [] : sh`--apply-ready`,
+    sh`-o ${argument(directory)}`,
+  ];
+  return sh`${words}`;
 }

@@ -1,5 +1,5 @@
 /** `k8s get`: reads one object in the form in which the API server would serve it. */
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { ToolError } from '../../../errors.ts';
 import type { KubeValue } from '../../../format/kube/value.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
@@ -74,11 +74,11 @@ function notFound(
   const { lastRevision, count } = deletions;
   if (count > 1)
     return new ToolError('kube.not-found', `${message}: ${count} with that name were deleted`, {
-      hint: `etcdkit k8s deleted ${pathArgument(path)}${inputFlags} ${argument(kind)} --verbose`,
+      hint: sh`etcdkit k8s deleted ${argument(path)}${inputFlags} ${argument(kind)} --verbose`,
     });
   const hint =
     lastRevision === undefined
-      ? `its earlier versions were compacted; to rebuild them from a WAL or an older backup, add those to: etcdkit recover ${pathArgument(path)}${inputFlags} --until ${deletions.revision - 1} -o earlier.db`
+      ? `its earlier versions were compacted; to rebuild them from a WAL or an older backup, add those to: ${sh`etcdkit recover ${argument(path)}${inputFlags} --until ${deletions.revision - 1} -o earlier.db`}`
       : `--rev ${lastRevision} shows it as it was`;
   return new ToolError('kube.not-found', `${message}: it was deleted at revision ${deletions.revision}`, {
     hint,

@@ -1,7 +1,7 @@
 /** Reads the Kubernetes objects of a state in key order. */
 import { prefixEnd } from '../../../bytes/memory/order.ts';
 import { escapeControls } from '../../../bytes/text/go-text.ts';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { CorruptError, ToolError } from '../../../errors.ts';
 import { membersOf } from '../../../format/kube/members.ts';
@@ -170,7 +170,7 @@ export class KubeObjects {
           },
         );
       throw new ToolError('kube.kind', `unknown resource type ${JSON.stringify(this.#unknownWord)}`, {
-        hint: `to list the stored types: etcdkit k8s kinds ${pathArgument(this.state.path)}`,
+        hint: `to list the stored types: ${sh`etcdkit k8s kinds ${argument(this.state.path)}`}`,
       });
     }
   }

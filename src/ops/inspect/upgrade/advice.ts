@@ -1,6 +1,6 @@
 /** Suggests a remedy for each upgrade obstacle, for a running cluster and for a stopped member. */
 import { dirname } from 'node:path';
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import { restoreCommand } from '../../../check/advice.ts';
 import type { InputPaths } from '../../../member/paths.ts';
 import type { ObstacleKind } from '../../../member/upgrade.ts';
@@ -26,8 +26,8 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   const { path, from, to, input } = situation;
   if (kind === 'non-utf8-name')
     return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
-  if (input.memberDir === undefined) return `${restoreCommand(path)} --target-version ${to}`;
-  if (kind === 'start') return `etcdkit verify ${pathArgument(path)}`;
+  if (input.memberDir === undefined) return sh`${restoreCommand(path)} --target-version ${argument(to)}`;
+  if (kind === 'start') return sh`etcdkit verify ${argument(path)}`;
   const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
   const ways = [whileItRuns(kind, situation)];
   // That fix corrects the member rows for later versions too.
@@ -52,7 +52,7 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefin
     case 'storage-version':
     case 'cluster-version': {
       const next = pathBetween(from, to)[1] ?? to;
-      return `while the cluster runs, start the downgrade, and wait until its status shows ${next}.0: etcdctl downgrade enable ${next}`;
+      return `while the cluster runs, start the downgrade, and wait until its status shows ${next}.0: ${sh`etcdctl downgrade enable ${argument(next)}`}`;
     }
     case 'downgrade':
       return 'while the cluster runs: etcdctl downgrade cancel';
@@ -76,7 +76,7 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefin
  * Returns the `etcdkit migrate` command to suggest. The command includes `--fix-cluster-version`, which takes a
  * snapshot so that the server does not replay the old WAL entries.
  */
-function migrateCommand({ input, walDir, to }: Situation): string {
-  const log = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
-  return `etcdkit migrate --data-dir ${pathArgument(dirname(input.memberDir!))}${log} --target-version ${to} --fix-cluster-version`;
+function migrateCommand({ input, walDir, to }: Situation): ShellText {
+  const log = walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`;
+  return sh`etcdkit migrate --data-dir ${argument(dirname(input.memberDir!))}${log} --target-version ${argument(to)} --fix-cluster-version`;
 }

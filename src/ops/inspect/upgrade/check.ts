@@ -3,7 +3,7 @@
  * steps to take before the upgrade. The rules for starting a server are in `member/upgrade.ts`. This module adds the
  * checks for problems that appear while the server runs.
  */
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
 import { type Finding, ToolError } from '../../../errors.ts';
@@ -75,7 +75,7 @@ const levelObstacle = (path: string): Finding => ({
   severity: 'fatal',
   where: { file: path },
   message: 'the database is a LevelDB, which no etcd reads',
-  hint: `etcdkit convert ${pathArgument(path)} --to bolt -o NEW`,
+  hint: sh`etcdkit convert ${argument(path)} --to bolt -o NEW`,
 });
 
 async function checkOpened(
@@ -86,7 +86,7 @@ async function checkOpened(
   const known = [...opened.damage, ...(opened.level ? [levelObstacle(path)] : [])];
   const damage: Finding[] = [];
   const report = (finding: Finding): void =>
-    void damage.push({ hint: `etcdkit verify ${pathArgument(path)}`, ...finding });
+    void damage.push({ hint: sh`etcdkit verify ${argument(path)}`, ...finding });
   const read = await readUpgradeInput(opened, report);
   const data = await judgeData(read, context);
   const isSchemaRead = [...damage, ...data.findings].every(
@@ -107,7 +107,8 @@ async function checkOpened(
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
   const memberCount = whole && clusterOf(whole.state).members.length;
   const isAgreed = !whole || !isProvisional(parseVersion(clusterOf(whole.state).clusterVersion ?? ''));
-  const ask = (other: Version): string => `etcdkit upgrade check ${pathArgument(path)} --to ${other}`;
+  const ask = (other: Version): ShellText =>
+    sh`etcdkit upgrade check ${argument(path)} --to ${argument(other)}`;
   const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });
   const isStopped = lasting.some(({ severity }) => severity === 'fatal');
   const findings = [
@@ -166,7 +167,7 @@ function judgeOtherFiles(
   const obstacle = starts?.find(({ version }) => version === to)?.obstacle;
   if (obstacle === undefined || !state) return [];
   if (obstaclesAsIs(parseVersion(to)!, state).some(({ severity }) => severity === 'fatal')) return [];
-  const [message, hint] = [`etcd ${to} cannot start: ${obstacle}`, `etcdkit verify ${pathArgument(path)}`];
+  const [message, hint] = [`etcd ${to} cannot start: ${obstacle}`, sh`etcdkit verify ${argument(path)}`];
   return [{ code: 'upgrade.start', severity: 'fatal', where: {}, message, hint }];
 }
 

@@ -1,5 +1,5 @@
 /** Plans the changes of a migration, or explains why it is impossible. Does no I/O. */
-import { pathArgument } from '../../../bytes/text/shell.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../../errors.ts';
 import { divergenceOf } from '../../../member/divergence.ts';
 import type { EffectiveWal } from '../../../member/effective-wal.ts';
@@ -112,8 +112,8 @@ function assertNoDivergence(changes: readonly string[], options: PlanOptions): v
 function clusterHint({ dataDir, walDir, from, target }: PlanOptions): string {
   const version = formatMinor(target);
   if (compareMinor(target, from) <= 0) return rebuildSteps(version);
-  const wal = walDir === undefined ? '' : ` --wal-dir ${pathArgument(walDir)}`;
-  return `upgrade without migrate, because etcd raises the storage version itself:\n  etcdkit upgrade check ${pathArgument(dataDir)}${wal} --to ${version}`;
+  const wal = walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`;
+  return `upgrade without migrate, because etcd raises the storage version itself:\n  ${sh`etcdkit upgrade check ${argument(dataDir)}${wal} --to ${argument(version)}`}`;
 }
 
 /** Plans the fix. Throws if the WAL has intact records after a torn write, because the fix would discard them. */
@@ -212,7 +212,7 @@ function explained(
       `save the v2 data with an etcdctl of 3.5 first; ${FIX_FLAG} together with --force leaves it behind`,
     );
   }
-  if (hints.length === 0) hints.push(`etcdkit verify ${pathArgument(options.dataDir)}`);
+  if (hints.length === 0) hints.push(sh`etcdkit verify ${argument(options.dataDir)}`);
   return new RefusedError(error.code, error.message, { where, hint: hints.join('\n') });
 }
 

@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { argument } from '../../../bytes/text/shell.ts';
+import { isHostName, option, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import { RefusedError, UsageError } from '../../../errors.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
@@ -42,7 +42,7 @@ export interface NewClusterOptions {
   /** Keeps etcdutl's defaults for the token and the bump. */
   isCompatible?: boolean | undefined;
   /** The command line of this run, for a hint that adds `--initial-cluster` to it. */
-  commandLine?: string | undefined;
+  commandLine?: ShellText | undefined;
   /** Resolves a host name in a peer URL. Defaults to the system resolver. */
   resolve?: (host: string) => Promise<string>;
 }
@@ -131,7 +131,7 @@ function isDirectoryName(name: string): boolean {
  */
 export function initialClusterOf(
   { members, confState }: Pick<SchemaState, 'members' | 'confState'>,
-  { learners = [], commandLine = 'etcdkit restore BACKUP --all-members DIR' }: NewClusterOptions,
+  { learners = [], commandLine = sh`etcdkit restore BACKUP --all-members DIR` }: NewClusterOptions,
   old: readonly OldMembers[] = [],
 ): string {
   const inRaft = [...(confState?.voters ?? []), ...(confState?.learners ?? [])];
@@ -145,6 +145,8 @@ export function initialClusterOf(
     const label = `member ${isNamed ? name : formatId(id)}`;
     if (!isNamed) problems.push(`${label} has no usable name`);
     if (peerUrls.length === 0) problems.push(`${label} has no peer URL`);
+    if (peerUrls.some(hasInvalidHost))
+      problems.push(`${label} has a peer URL whose host is not a name or an address`);
     if (isLearner && !learners.includes(name)) problems.push(`${label} is listed as a learner`);
     if (isRaftKnown && !inRaft.includes(id)) problems.push(`${label} may have been removed`);
   }
@@ -162,11 +164,16 @@ export function initialClusterOf(
   const steps = [
     {
       text: `check the members in this command${doubt}${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
-      command: `${commandLine} --initial-cluster ${argument(formatCluster(proposed) || 'NAME=URL')}`,
+      command: sh`${commandLine} ${option('initial-cluster', formatCluster(proposed) || 'NAME=URL')}`,
     },
   ];
   const message = `cannot take the members from the input: ${problems.join('; ')}`;
   throw new UsageError('restore.membership', message, { steps });
+}
+
+function hasInvalidHost(url: string): boolean {
+  const host = URL.parse(url)?.hostname;
+  return url.startsWith('http') && host !== undefined && !isHostName(host);
 }
 
 function isKnownTo({ members, removedMembers }: OldMembers, { id, name, peerUrls }: Member): boolean {

@@ -3,7 +3,15 @@ import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import { realPathOf } from '../../../bytes/disk/directory.ts';
 import { isSameFile } from '../../../bytes/disk/open-file-holders.ts';
-import { argument, pathArgument } from '../../../bytes/text/shell.ts';
+import {
+  argument,
+  copyOverSsh,
+  option,
+  overSsh,
+  sh,
+  type ShellPart,
+  type ShellText,
+} from '../../../bytes/text/shell.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../../format/urls.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
@@ -22,15 +30,15 @@ export interface RestoredMember {
 /** One step, with the commands that carry it out. */
 export interface NextStep {
   text: string;
-  commands: string[];
+  commands: ShellText[];
 }
 
 /** The etcd service of the host on which the restore runs. */
 export interface HostService {
   /** The program that must restore this etcd itself, if there is one. */
   restorer?: string | undefined;
-  stop: readonly string[];
-  start: readonly string[];
+  stop: readonly ShellText[];
+  start: readonly ShellText[];
   /** The name of its member, if the settings have one. */
   name: string | undefined;
   /** The advertised peer URLs, if the settings have any. */
@@ -68,8 +76,8 @@ interface Restored extends Data {
 }
 
 const STOP_TEXT = 'stop etcd on every old host, also on those that joined after the backup';
-const USUAL_DATA_DIR = '/var/lib/etcd';
-const KUBEADM_STOP = 'mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/  # with kubeadm, instead';
+const USUAL_DATA_DIR = sh`/var/lib/etcd`;
+const KUBEADM_STOP = sh`mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/  # with kubeadm, instead`;
 const CLIENT_PORT = 2379;
 /** Distance between the client ports of members on one host. */
 const PORT_STEP = 100;
@@ -108,13 +116,11 @@ function isOfThisHost({ name, peerUrls }: RestoredMember, { service, members }: 
   return name === (service?.name ?? 'default') && isReachable;
 }
 
-const sshTo = ({ peerUrls }: RestoredMember): string =>
-  `ssh ${hostOf(peerUrls[0]!).replaceAll(/[[\]]/g, '')}`;
-
 /** scp overwrites files, so the command fails if that host still has a member. */
-function remoteCopyOf(member: RestoredMember, dataDir: string): string {
-  const source = pathArgument(join(member.dataDir!, 'member'));
-  return `${sshTo(member)} mkdir ${dataDir}/member && scp -rp ${source} ${hostOf(member.peerUrls[0]!)}:${dataDir}/`;
+function remoteCopyOf(member: RestoredMember, dataDir: string): ShellText {
+  const host = hostOf(member.peerUrls[0]!);
+  const create = overSsh(host, sh`mkdir ${argument(dataDir)}/member`);
+  return sh`${create} && ${copyOverSsh(host, join(member.dataDir!, 'member'), dataDir)}`;
 }
 
 /** Names the hosts of the new cluster. Any other old host would go on with the old cluster, or found an empty one. */
@@ -137,7 +143,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   const place = placeOf(members);
   const own = locals.find((member) => isOfThisHost(member, restored));
   if (restored.service && own) return serviceSteps(restored, restored.service, own);
-  const steps: NextStep[] = [{ text: STOP_TEXT, commands: ['systemctl stop etcd', KUBEADM_STOP] }];
+  const steps: NextStep[] = [{ text: STOP_TEXT, commands: [sh`systemctl stop etcd`, KUBEADM_STOP] }];
   if (restored.service?.name !== undefined) {
     const { name, peerUrls } = restored.service;
     const urls = peerUrls ? `, whose settings have ${peerUrls[0]}` : '';
@@ -150,8 +156,8 @@ export function nextStepsOf(restored: Restored): NextStep[] {
       {
         text: `move the old data away ${place}; these commands assume --data-dir ${USUAL_DATA_DIR}`,
         commands: [
-          `mv ${USUAL_DATA_DIR}/member ${USUAL_DATA_DIR}.old-$(date +%s)`,
-          `mkdir -p -m 700 ${USUAL_DATA_DIR}`,
+          sh`mv ${USUAL_DATA_DIR}/member ${USUAL_DATA_DIR}.old-$(date +%s)`,
+          sh`mkdir -p -m 700 ${USUAL_DATA_DIR}`,
         ],
       },
       { text: 'copy each directory to its host, and make the user of etcd its owner', commands: copies },
@@ -190,30 +196,34 @@ function serviceSteps(
         commands: [],
       },
     ];
-  const [dataDir, walDir] = [service.dataDir, service.walDir].map((path) => path && pathArgument(path));
+  const dataDir = argument(service.dataDir);
+  const walDir = service.walDir ? argument(service.walDir) : undefined;
   const isInPlace = isSameFile(own.dataDir!, service.dataDir);
-  const aside = (path: string): string => `test ! -e ${path} || mv ${path} ${path}.old-$(date +%s)`;
-  const copyOf = (member: RestoredMember): string =>
+  const aside = (path: ShellPart): ShellText => sh`test ! -e ${path} || mv ${path} ${path}.old-$(date +%s)`;
+  const copyOf = (member: RestoredMember): ShellText =>
     member === own
-      ? `cp -a ${pathArgument(join(own.dataDir!, 'member'))} ${dataDir}/`
-      : remoteCopyOf(member, dataDir!);
+      ? sh`cp -a ${argument(join(own.dataDir!, 'member'))} ${dataDir}/`
+      : remoteCopyOf(member, service.dataDir);
   const locals = members.filter((member) => member.dataDir !== undefined);
   const remote = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
-  const restoredWal = hasSeparateWal(own) ? pathArgument(resolve(own.walDir!)) : `${dataDir}/member/wal`;
-  const wantedWal = walDir ?? `${dataDir}/member/wal`;
+  const restoredWal = hasSeparateWal(own) ? argument(resolve(own.walDir!)) : sh`${dataDir}/member/wal`;
+  const wantedWal = walDir ?? sh`${dataDir}/member/wal`;
   const isWalInPlace = restoredWal === wantedWal || isSameFile(own.walDir!, service.walDir ?? '');
   // The operator repeats the last step if a start times out.
   const moveWal = isWalInPlace
     ? []
-    : [`test ! -d ${restoredWal} || { ${aside(wantedWal)} && mv ${restoredWal} ${wantedWal}; }`];
+    : [sh`test ! -d ${restoredWal} || { ${aside(wantedWal)} && mv ${restoredWal} ${wantedWal}; }`];
   // The data directory can also hold the files of other programs.
-  const trees = `${dataDir}/member/${walDir ? ` ${walDir}/` : ''}`;
+  const trees = sh`${dataDir}/member/${walDir ? sh` ${walDir}/` : ''}`;
   const { owner } = service;
-  const chown = owner === undefined ? [] : [`chown ${owner} ${dataDir}`, `chown -R ${owner} ${trees}`];
+  const chown =
+    owner === undefined
+      ? []
+      : [sh`chown ${argument(owner)} ${dataDir}`, sh`chown -R ${argument(owner)} ${trees}`];
   // A host that keeps its old data would go on with the old cluster.
   const probes = locals
     .filter((one) => one !== own && !isInPlace)
-    .map((one) => `${sshTo(one)} ls -d ${dataDir}`);
+    .map((one) => overSsh(hostOf(one.peerUrls[0]!), sh`ls -d ${dataDir}`));
   const check = `read the settings of each other host, and remove force-new-cluster. If they name ${dataDir} and it is missing, create it. If they name other paths, use those in all steps`;
   const steps = [
     ...(probes.length > 0 ? [{ text: check, commands: probes }] : []),
@@ -226,7 +236,7 @@ function serviceSteps(
       : [
           {
             text: `move the old data aside ${placeOf(locals)}`,
-            commands: [aside(`${dataDir}/member`), `mkdir -p -m 700 ${dataDir}`],
+            commands: [aside(sh`${dataDir}/member`), sh`mkdir -p -m 700 ${dataDir}`],
           },
           {
             text: 'copy the restored data to its host',
@@ -243,7 +253,7 @@ function serviceSteps(
       : []),
   ];
   // Without its data, the first node of kubeadm founds an empty cluster.
-  const start = [`ls ${dataDir}/member/snap/db`, ...moveWal, ...chown, ...service.start];
+  const start = [sh`ls ${dataDir}/member/snap/db`, ...moveWal, ...chown, ...service.start];
   const together = members.length > 1 ? ', on all at once, because each waits for a quorum' : '';
   return [...steps, { text: `start etcd ${placeOf(members)}${together}`, commands: start }];
 }
@@ -269,7 +279,7 @@ function hasSeparateWal({ dataDir = '', walDir = '' }: RestoredMember): boolean 
   return resolve(walDir) !== resolve(dataDir, 'member', 'wal');
 }
 
-function startCommand(member: RestoredMember, restored: Restored): string {
+function startCommand(member: RestoredMember, restored: Restored): ShellText {
   const { members, oldMembers, token } = restored;
   const { name, peerUrls, dataDir = '', walDir = '' } = member;
   const known = oldMembers.find((old) => old.name === name && old.clientUrls.length > 0);
@@ -297,7 +307,7 @@ function startCommand(member: RestoredMember, restored: Restored): string {
     'listen-client-urls': listenUrls(clientUrls),
     ...Object.fromEntries(neededFlags(restored).map(({ flag, value }) => [flag, value])),
   };
-  return ['etcd', ...Object.entries(flags).map(([flag, value]) => `--${flag} ${argument(value)}`)].join(' ');
+  return sh`etcd ${Object.entries(flags).map(([flag, value]) => option(flag, value))}`;
 }
 
 /** Returns the host of a member, with one name for all loopback addresses. */

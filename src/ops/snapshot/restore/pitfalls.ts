@@ -1,4 +1,5 @@
 /** Notes and warnings about a successful restore whose result can fail later. */
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { DEFAULT_PEER_URLS } from '../../../member/cluster-plan.ts';
@@ -101,7 +102,7 @@ interface Restored {
 export function peerUrlNotes({ members: [member, ...others] }: Restored): string[] {
   if (others.length > 0 || member?.peerUrls.join() !== DEFAULT_PEER_URLS) return [];
   return [
-    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host: etcdkit ctl --host member update ${formatId(member.id)} --peer-urls=URL`,
+    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host: ${sh`etcdkit ctl --host member update ${argument(formatId(member.id))} --peer-urls=URL`}`,
   ];
 }
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
+import { sh } from '../../../../src/bytes/text/shell.ts';
 import type { Member } from '../../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import {
@@ -102,7 +103,7 @@ describe('the members of an input', () => {
     };
     return initialClusterOf(
       { members, confState },
-      { target: { allMembers: 'out' }, commandLine: 'RUN', learners },
+      { target: { allMembers: 'out' }, commandLine: sh`RUN`, learners },
     );
   };
 

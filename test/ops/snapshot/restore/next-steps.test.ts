@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sh } from '../../../../src/bytes/text/shell.ts';
 import {
   type HostService,
   type NextStep,
@@ -13,8 +14,8 @@ import { needsLinux } from '../../../support/needs.ts';
 import { scratch } from '../../../support/scratch.ts';
 
 const SERVICE: HostService = {
-  stop: ['halt'],
-  start: ['launch'],
+  stop: [sh`halt`],
+  start: [sh`launch`],
   name: 'a',
   dataDir: '/data',
   walDir: undefined,
@@ -83,7 +84,7 @@ test(
   (t) => {
     const dataDir = scratch(t);
     const walDir = join(dataDir, 'wal');
-    const script = stepsOfOne({ dataDir, walDir, start: ['echo started'] })
+    const script = stepsOfOne({ dataDir, walDir, start: [sh`echo started`] })
       .at(-1)!
       .commands.join('\n');
     assert.equal(String(spawnSync('sh', ['-ec', script]).stdout), '');
