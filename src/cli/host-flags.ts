@@ -1,6 +1,8 @@
 /** Reads the flags that select the etcd of a host, and takes connection settings from it. */
+import { basename } from 'node:path';
 import { ToolError, UsageError } from '../errors.ts';
 import type { hostConnectionOf } from '../host/certificates.ts';
+import type { MachineFacts } from '../host/doctor/machine.ts';
 import type { HostOptions } from '../host/find.ts';
 import { flagText, type FlagValues } from './flags.ts';
 import type { HOST_FLAGS } from './shared-flags.ts';
@@ -23,8 +25,8 @@ export function assertHostFlag(flags: HostCall['flags'] & { host: boolean }): vo
 export type HostConnection = ReturnType<typeof hostConnectionOf> & { source: string };
 
 /**
- * Returns the endpoint and the TLS files of the host's etcd. With `needsEndpoint`, it fails if another etcd has that
- * port. Throws `host.` and `io.` errors.
+ * Returns the endpoint and the TLS files of the host's etcd. With `needsEndpoint`, it fails unless the endpoint
+ * leads to the process of that etcd. Throws `host.` and `io.` errors.
  */
 export async function readHostConnection(
   call: HostCall,
@@ -45,20 +47,28 @@ export async function readHostConnection(
   const { findOutdatedProcess, readMachine, readRunningHost, withLoadedPorts } =
     await import('../host/doctor/machine.ts');
   const machine = await readMachine(host);
-  const pid = machine?.pid;
-  const other = machine?.portHolders.find(({ isMember }) => isMember);
-  if (needsEndpoint && other && (pid === undefined || other.isShared) && !findOutdatedProcess(host, machine))
-    throw new ToolError(
-      'host.unresolved',
-      `${other.description} has the port of ${other.url}, but not the data of ${host.source}`,
-      {
-        hint: `to use that etcd, pass ${flagText('installation')} process; otherwise run: etcdkit doctor`,
-      },
-    );
+  const { leadsToProcess } = await import('../host/endpoint.ts');
+  const running = host.kind === 'process' ? host : findOutdatedProcess(host, machine);
+  const pid = running ? Number(basename(running.source)) : machine?.pid;
   const connection = connectionOf(
     withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
   );
-  return { ...connection, source: host.source };
+  const { endpoint } = connection;
+  if (!needsEndpoint || (pid !== undefined && (await leadsToProcess(endpoint, pid))))
+    return { ...connection, source: host.source };
+  const message = `cannot show that ${endpoint} leads to the etcd of ${host.source}`;
+  throw new ToolError('host.unresolved', `${message}: ${describeObstacle(machine, pid)}`, {
+    hint: `pass ${flagText('endpoints')} with an address of that etcd`,
+  });
+}
+
+function describeObstacle(machine: MachineFacts | undefined, pid: number | undefined): string {
+  if (machine?.sharesNetwork === false)
+    return `process ${pid} has a network of its own, which nsenter can enter`;
+  const other = machine?.portHolders.find(({ isMember }) => isMember);
+  if (other) return `${other.description} has the port of ${other.url}, but not the data`;
+  if (pid === undefined) return 'it does not run, or its process is hidden from this user';
+  return `process ${pid} does not listen there, or another one does too`;
 }
 
 /**
