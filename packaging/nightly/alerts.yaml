@@ -37,7 +37,7 @@ groups:
         expr: etcdkit_backup_job_regressed == 1
         labels: { severity: critical }
         annotations:
-          summary: 'etcd has a lower revision than a backup in {{ $labels.directory }}, and may have lost its data'
+          summary: 'etcd may have lost data since the previous backup in {{ $labels.directory }}'
       - alert: EtcdBackupCheckStale
         expr: time() - etcdkit_backup_check_timestamp_seconds > 26 * 3600
         labels: { severity: critical }

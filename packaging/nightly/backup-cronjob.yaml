@@ -47,7 +47,9 @@ spec:
                 requests: { cpu: 100m, memory: 256Mi }
               volumeMounts:
                 - { name: backups, mountPath: /backups }
-                - { name: pki, mountPath: /pki, readOnly: true }
+                - { name: ca, mountPath: /pki/ca.crt, readOnly: true }
+                - { name: cert, mountPath: /pki/healthcheck-client.crt, readOnly: true }
+                - { name: key, mountPath: /pki/healthcheck-client.key, readOnly: true }
                 - { name: metrics, mountPath: /metrics }
                 - { name: tmp, mountPath: /tmp }
           containers:
@@ -70,9 +72,16 @@ spec:
           volumes:
             - name: backups
               hostPath: { path: /var/backups/etcd, type: DirectoryOrCreate }
-            - name: pki
-              hostPath: { path: /etc/kubernetes/pki/etcd, type: Directory }
+            # The folder of these files also holds the key of the CA.
+            - name: ca
+              hostPath: { path: /etc/kubernetes/pki/etcd/ca.crt, type: File }
+            - name: cert
+              hostPath: { path: /etc/kubernetes/pki/etcd/healthcheck-client.crt, type: File }
+            - name: key
+              hostPath: { path: /etc/kubernetes/pki/etcd/healthcheck-client.key, type: File }
             - name: metrics
-              hostPath: { path: /var/lib/node_exporter/textfile_collector, type: Directory }
+              # To export the metrics, replace emptyDir by:
+              # hostPath: { path: /var/lib/node_exporter/textfile_collector, type: Directory }
+              emptyDir: {}
             - name: tmp
               emptyDir: {}

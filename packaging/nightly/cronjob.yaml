@@ -50,6 +50,8 @@ spec:
             - name: backups
               hostPath: { path: /var/backups/etcd, type: Directory }
             - name: metrics
-              hostPath: { path: /var/lib/node_exporter/textfile_collector, type: Directory }
+              # To export the metrics, replace emptyDir by:
+              # hostPath: { path: /var/lib/node_exporter/textfile_collector, type: Directory }
+              emptyDir: {}
             - name: tmp
               emptyDir: {}

@@ -18,6 +18,9 @@ import { IMAGE_USER, type Mount, type Outcome, runInImage, runInRoot, unpackedIm
 const MANIFESTS = join(projectRoot(), 'packaging', 'nightly');
 const manifest = (name: string): string => readFileSync(join(MANIFESTS, name), 'utf8');
 const podOf = (name: string) => parse(manifest(name)).spec.jobTemplate.spec.template.spec;
+const EXPORTED = '/var/lib/node_exporter/textfile_collector';
+const unitWithMetrics = (name: string): string =>
+  manifest(name).replaceAll('\\\n', '').replaceAll('${METRICS}', EXPORTED);
 const POD = podOf('cronjob.yaml');
 const [CONTAINER] = POD.containers;
 
@@ -183,15 +186,16 @@ test('backups that only root can read raise alerts, until the patch for k3s is a
 });
 
 test('the command of the systemd service writes only to its writable path', async (t) => {
-  const unit = manifest('etcdkit-verify.service').replaceAll('\\\n', '');
+  const unit = unitWithMetrics('etcdkit-verify.service');
   const setting = (name: string): string => new RegExp(`^${name}=(.*)`, 'm').exec(unit)![1]!;
   const [program, ...args] = setting('ExecStart').split(/ +/);
-  assert.equal(dirname(args.at(-1)!), `--output=${setting('ReadWritePaths')}`);
+  assert.equal(dirname(args.at(-1)!), `--output=${EXPORTED}`);
+  assert.equal(setting('ReadWritePaths'), `-${EXPORTED}`);
   const volumes = volumesOf(t);
   writeBackup(join(volumes.backups, 'a.db'), { revision: 2, ageHours: 2 });
   const mounts = [
     { source: volumes.backups, target: args[2]!, isReadOnly: true },
-    { source: volumes.metrics, target: setting('ReadWritePaths') },
+    { source: volumes.metrics, target: EXPORTED },
   ];
   const { code, stderr } = await runInImage(args, { mounts, entrypoint: [program!] });
   assert.equal(code, 0, stderr);
@@ -200,7 +204,7 @@ test('the command of the systemd service writes only to its writable path', asyn
 
 test('the jobs that make and check a backup run in the image, and alert if the revision falls', async (t) => {
   const pod = podOf('backup-cronjob.yaml');
-  const unit = manifest('etcdkit-backup.service').replaceAll('\\\n', '');
+  const unit = unitWithMetrics('etcdkit-backup.service');
   const commands: string[][][] = [
     [pod.initContainers[0].args, pod.containers[0].args],
     Array.from(unit.matchAll(/^ExecStart=\S+ (.*)/gm), ([, line]) => line!.split(/ +/)),
@@ -233,8 +237,21 @@ test('the jobs that make and check a backup run in the image, and alert if the r
   }
 });
 
-test('docs/nightly.md shows every manifest in full', () => {
+test('the manifests require no path of the host but the backups and three TLS files', () => {
+  const pathsOf = (name: string): string[] =>
+    podOf(name).volumes.flatMap((volume: { hostPath?: { path: string } }) => volume.hostPath?.path ?? []);
+  const files = ['ca.crt', 'healthcheck-client.crt', 'healthcheck-client.key'];
+  assert.deepEqual(pathsOf('cronjob.yaml'), ['/var/backups/etcd']);
+  assert.deepEqual(pathsOf('backup-cronjob.yaml'), [
+    '/var/backups/etcd',
+    ...files.map((name) => `/etc/kubernetes/pki/etcd/${name}`),
+  ]);
+  for (const name of ['etcdkit-backup.service', 'etcdkit-verify.service'])
+    assert.doesNotMatch(manifest(name), /^(?:EnvironmentFile|ReadWritePaths)=(?:.* )?\//m);
+});
+
+test('docs/nightly.md links to every manifest', () => {
   const page = readFileSync(join(projectRoot(), 'docs', 'nightly.md'), 'utf8');
-  const shown = Array.from(page.matchAll(/^```(?:yaml|ini)\n(.*?)^```$/gms), ([, text]) => text!);
-  assert.deepEqual(shown.sort(), readdirSync(MANIFESTS).map(manifest).sort());
+  const linked = page.match(/(?<=\]\(\.\.\/packaging\/nightly\/)[^)]+/g)!;
+  assert.deepEqual(linked.sort(), readdirSync(MANIFESTS).sort());
 });
