@@ -141,7 +141,7 @@ export const CODES = {
   'apply.confchange': ['wal', 'an entry holds a membership change that etcd never writes'],
   'backup.short': ['file', 'the server stopped before the backup was complete'],
   'backup.unhealthy': ['call', 'no member is fit to take a backup from'],
-  'backup.regressed': ['call', 'the new backup has a lower revision than a stored one'],
+  'backup.regressed': ['call', 'the revision or the key count fell since the last backup'],
   'backup.stored': ['call', 'the stored backup differs from the one that was sent'],
   'delta.malformed': ['archive', 'a delta of gardener does not match its SHA-256, or does not decode'],
   'delta.gap': ['archive', 'revisions or the full backup are missing from a folder of gardener'],

@@ -88,7 +88,7 @@ const LAYOUTS: readonly BackupLayout[] = [
     folder: { matches: (name, names) => name === 'v1' || names.some((one) => GARDENER_NAME.test(one)) },
   },
   { writer: 'Talos', backup: /\d{4}-\d\d-\d\dT[^/]+\.snap(?:\.zst)?(?:\.age)?$/ },
-  { writer: 'etcdkit', backup: /-r\d+(?:-[io]\w+)*-[0-9a-f]{8}\.db(?:\.gz)?(?:\.age)?$/ },
+  { writer: 'etcdkit', backup: /-r\d+-k\d+-[0-9a-f]{8}\.db(?:\.gz)?(?:\.age)?$/ },
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;
@@ -98,7 +98,6 @@ const TEXT_NAME = /\.(?:html|json|lock|log|md|prom|sh|txt|ya?ml)$|^README$/i;
 /** Names that are not backups in any folder. */
 const OTHER_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
   [TEMPORARY_NAME, 'temporary file'],
-  [/\.db\.gz(?:\.age)?\.disputed$/, 'another member had different data at the time of this backup'],
   [/^\./, 'hidden file'],
   [CHECKSUM_NAME, 'checksum or signature'],
   [TEXT_NAME, 'not named like a backup'],

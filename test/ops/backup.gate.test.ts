@@ -6,12 +6,7 @@ import { ToolError } from '../../src/errors.ts';
 import { type Context, plainContext } from '../../src/input/context.ts';
 import { isNamedAsBackup } from '../../src/input/layouts.ts';
 import { type BackupOptions, type BackupReport, takeBackup } from '../../src/ops/backup.ts';
-import {
-  doubtAboutNewest,
-  findLastBreak,
-  type BackupName,
-  formatBackupName,
-} from '../../src/input/backup-name.ts';
+import { doubtAboutNewest, formatBackupName } from '../../src/input/backup-name.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { plantMember } from '../check/directories.ts';
 import { type BackupSource, startBackupSource } from '../support/backup-source.ts';
@@ -32,14 +27,12 @@ function run(
 }
 
 const nameOf = (clusterId: bigint, timeMs = 0): string =>
-  formatBackupName({ clusterId, timeMs, revision: 2 }, false);
+  formatBackupName({ clusterId, timeMs, revision: 2, keyCount: 1 }, false);
 
 test('keeps the newest backups of the cluster, and every file that it did not name', async (t) => {
   const source = await startBackupSource(t);
   const others = ['etcd-1.db.gz', nameOf(8n), `${nameOf(7n)}.keep`, `copy-${nameOf(7n)}`];
   const folder = writeFiles(scratch(t), Object.fromEntries(others.map((name) => [name, Buffer.alloc(1)])));
-  // The clock was wrong once.
-  writeFiles(folder, { [nameOf(7n, Date.UTC(2999, 0))]: Buffer.alloc(1) });
   const names: string[] = [];
   for (source.revision = 8; source.revision <= 10; source.revision++)
     names.push(basename((await run(source, folder, { keep: 2 })).path));
@@ -66,97 +59,49 @@ test('rejects a secret key as a recipient without repeating it, and a data direc
   await assert.rejects(run(source, folder), { code: 'restore.target-exists' });
 });
 
-test('prunes nothing for as long as a stored backup has a higher revision', async (t) => {
+test('keeps the last full backup for 3N runs after a wipe, while the cluster grows again', async (t) => {
+  const keep = 3;
   const source = await startBackupSource(t, { revision: 9 });
   const folder = scratch(t);
-  await run(source, folder);
-  for (source.revision = 3; source.revision <= 4; source.revision++)
-    assert.equal((await run(source, folder)).failure?.code, 'backup.regressed');
-  assert.equal(readdirSync(folder).length, 3);
+  await run(source, folder, { keep });
+  const full = await run(source, folder, { keep });
+  source.revision = 3;
+  const wiped = await run(source, folder, { keep });
+  assert.equal(wiped.failure?.code, 'backup.regressed');
+  const later: string[] = [];
+  while (later.length < 3 * keep) {
+    source.revision += 2;
+    const { path, failure, warnings } = await run(source, folder, { keep });
+    assert.equal(failure, undefined);
+    assert.ok(warnings.join().includes(`${full.path} and ${wiped.path} are kept`));
+    later.push(path);
+  }
+  const paths = readdirSync(folder).map((name) => join(folder, name));
+  assert.deepEqual(paths, [full.path, wiped.path, ...later.slice(-keep)]);
 });
 
-test('keeps all backups before a wipe after the cluster has passed its revision', async (t) => {
-  const names = [5, 8, 1, 4].map((revision, hour) =>
-    formatBackupName({ clusterId: 7n, timeMs: hour * 3_600_000, revision }, false),
-  );
-  const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(1)])));
-  const source = await startBackupSource(t, { revision: 9 });
-  await run(source, folder);
-  const { path, warnings } = await run(source, folder);
-  assert.deepEqual(readdirSync(folder), [...names.slice(0, 3), basename(path)]);
-  assert.match(warnings.join(), /the revision fell or the clock was set back at/);
-});
-
-test('names a backup after the stored ones if the clock is behind, and so keeps those before a wipe', async (t) => {
-  const laterMs = Date.now() + 10 * 24 * 3_600_000;
-  const names = [5, 8].map((revision) =>
-    formatBackupName({ clusterId: 7n, timeMs: laterMs + revision, revision }, false),
-  );
-  const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(1)])));
-  const source = await startBackupSource(t, { revision: 3 });
-  const wiped = await run(source, folder);
-  assert.match(wiped.warnings.join(), /the clock of this host is behind/);
-  for (source.revision = 9; source.revision <= 10; source.revision++) await run(source, folder);
-  assert.deepEqual(
-    names.filter((name) => readdirSync(folder).includes(name)),
-    names,
-  );
-});
-
-test('prunes after a host whose clock is a little ahead', async (t) => {
-  const ahead = formatBackupName({ clusterId: 7n, timeMs: Date.now() + 3_600_000, revision: 3 }, false);
-  const folder = writeFiles(scratch(t), { [ahead]: Buffer.alloc(1) });
-  const { path } = await run(await startBackupSource(t, { revision: 9 }), folder);
-  assert.deepEqual(readdirSync(folder), [basename(path)]);
-});
-
-for (const [evidence, marks] of Object.entries({
-  'the oldest record changed': { oldest: { revision: 2, digest: '0000' } },
-  'a compacted record came back': { oldest: { revision: 3, digest: '0000' } },
-}))
-  test(`keeps the backups of another history with a lower revision, if ${evidence}`, async (t) => {
-    const old = formatBackupName({ clusterId: 7n, timeMs: 0, revision: 4, ...marks }, false);
-    const folder = writeFiles(scratch(t), { [old]: Buffer.alloc(1) });
-    const source = await startBackupSource(t);
-    const first = await run(source, folder);
-    assert.match(first.failure!.message, new RegExp(`because ${evidence}`));
-    await run(source, folder);
-    const { path, failure } = await run(source, folder);
-    assert.deepEqual(
-      [failure, readdirSync(folder)],
-      [undefined, [old, basename(first.path), basename(path)]],
-    );
-  });
-
-test('takes more revisions than raft entries for another history', () => {
-  const at = (timeMs: number, revision: number, index?: number): BackupName => ({
-    clusterId: 7n,
-    timeMs,
-    revision,
-    index,
-  });
-  assert.equal(
-    findLastBreak([at(0, 5, 9), at(1, 6), at(2, 1000, 12), at(3, 1001, 13)])?.first.revision,
-    1000,
-  );
-  assert.equal(findLastBreak([at(0, 5, 9), at(1, 5, 8), at(2, 7, 11)]), undefined);
+test('warns of a stored backup with a later time', async (t) => {
+  const folder = writeFiles(scratch(t), { [nameOf(7n, Date.UTC(2999, 0))]: Buffer.alloc(600) });
+  const { warnings, failure, keptCount } = await run(await startBackupSource(t), folder);
+  assert.deepEqual([failure, keptCount], [undefined, 2]);
+  assert.match(warnings.join(), /check the clock/);
 });
 
 test('doubts the newest backup only if an older one is of another history', () => {
-  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1 }, false);
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, false);
   assert.match(doubtAboutNewest(path, [{ path: nameOf(7n) }, { path }])!, /^the revision fell/);
   assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n, 9001) }, { path }]), undefined);
 });
 
 test('doubts the newest backup after a wipe, although the cluster has grown since', () => {
   const paths = [41, 4, 54].map((revision, at) => ({
-    path: formatBackupName({ clusterId: 7n, timeMs: at * 9000, revision }, false),
+    path: formatBackupName({ clusterId: 7n, timeMs: at * 9000, revision, keyCount: 1 }, false),
   }));
   assert.match(doubtAboutNewest(paths[2]!.path, paths)!, /-r41-.* may have more data/);
 });
 
 test('doubts the newest backup if its cluster has replaced one with a higher revision', () => {
-  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1 }, false);
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, false);
   const paths = [nameOf(8n), path].map((one) => ({ path: one }));
   assert.match(doubtAboutNewest(path, paths)!, /^the cluster id changed/);
   assert.equal(doubtAboutNewest(path, [...paths, { path: nameOf(8n, 9001) }]), undefined);
@@ -166,26 +111,6 @@ test('stores a backup on a file system that refuses chmod', async (t) => {
   const disk = { ...hastyDisk(), setMode: () => assert.fail('chmod was called') };
   assert.equal((await run(await startBackupSource(t), scratch(t), {}, { disk })).failure, undefined);
 });
-
-test('prunes a stub before an older backup, and compares with a damaged one', async (t) => {
-  const source = await startBackupSource(t, { revision: 9 });
-  const [older, empty] = [nameOf(7n, 1), nameOf(7n, 2)];
-  const folder = writeFiles(scratch(t), { [older]: Buffer.alloc(600), [empty]: Buffer.alloc(20) });
-  assert.deepEqual((await run(source, folder, { keep: 2 })).pruned, [join(folder, empty)]);
-  writeFiles(folder, { [`${older.replace('-r2-', '-r10-')}.damaged`]: Buffer.alloc(1) });
-  assert.equal((await run(source, folder)).failure?.code, 'backup.regressed');
-});
-
-for (const rename of [(name: string) => `${name}.disputed`, (name: string) => `keep-${name}`])
-  test(`keeps the backups from before a wipe that only ${rename('NAME')} shows`, async (t) => {
-    const nameAt = (timeMs: number, revision: number): string =>
-      formatBackupName({ clusterId: 7n, timeMs, revision }, false);
-    const names = [nameAt(10_000, 8), rename(nameAt(20_000, 2)), nameAt(30_000, 9)];
-    const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, Buffer.alloc(600)])));
-    const { pruned, warnings } = await run(await startBackupSource(t, { revision: 9 }), folder);
-    assert.deepEqual(pruned, [join(folder, names[2]!)]);
-    assert.match(warnings.join(), /all older backups are kept/);
-  });
 
 test('passes over a member without a leader, and one with a damaged database', async (t) => {
   const [first, ...others] = await Promise.all(
@@ -198,37 +123,12 @@ test('passes over a member without a leader, and one with a damaged database', a
   await assert.rejects(run(first!, scratch(t)), { code: 'backup.unhealthy' });
 });
 
-for (const clusterId of [7n, 8n])
-  test(`disputes a backup of cluster ${clusterId} that is behind a member without a leader`, async (t) => {
-    const [wiped, ahead] = await Promise.all(
-      [
-        { revision: 3, clusterId },
-        { revision: 9, leader: 0n },
-      ].map((over) => startBackupSource(t, over)),
-    );
-    const { path, failure } = await run(wiped!, scratch(t), { fallbacks: [ahead!.endpoint] });
-    assert.match(path, /\.disputed$/);
-    assert.match(failure!.message, /has revision 9, but the backup of .* only 3/);
-  });
-
 test('takes the member that the alarm CORRUPT names last', async (t) => {
   const [corrupt, other] = await Promise.all(
     [{ isCorrupt: true }, {}].map((over) => startBackupSource(t, over)),
   );
   assert.equal((await run(corrupt!, scratch(t), { fallbacks: [other!.endpoint] })).endpoint, other!.endpoint);
 });
-
-for (const difference of [{ hash: 2 }, { revision: 4 }, { revision: 6 }])
-  test(`passes over a member that differs from the majority by ${JSON.stringify(difference)}`, async (t) => {
-    const [first, ...others] = await Promise.all(
-      [difference, { memberId: 2n }, { memberId: 3n }].map((over) => startBackupSource(t, over)),
-    );
-    const { endpoint, warnings } = await run(first!, scratch(t), {
-      fallbacks: others.map((one) => one.endpoint),
-    });
-    assert.equal(endpoint, others[0]!.endpoint);
-    assert.match(warnings.join(), /has other data than most members/);
-  });
 
 for (const [id, code] of [
   ['memberId', undefined],
@@ -242,47 +142,17 @@ for (const [id, code] of [
     await (code ? assert.rejects(running, { code }) : assert.doesNotReject(running));
   });
 
-test('takes no backup of a member that has replaced the compared one behind an endpoint', async (t) => {
-  const [first, ...others] = await Promise.all(
-    [1n, 2n, 3n].map((memberId) => startBackupSource(t, { memberId })),
-  );
-  Object.defineProperty(first, 'hash', { get: () => ((first!.memberId = 4n), 1) });
-  const { endpoint, warnings } = await run(first!, scratch(t), {
-    fallbacks: others.map((one) => one.endpoint),
-  });
-  assert.equal(endpoint, others[0]!.endpoint);
-  assert.match(warnings.join(), /no longer leads to member 1/);
-});
-
-test('compares the only endpoint with the members that it lists, except those of another cluster', async (t) => {
-  const others = await Promise.all([2n, 3n].map((memberId) => startBackupSource(t, { memberId })));
-  const outvoted = await startBackupSource(t, { hash: 2, others });
-  assert.equal((await run(outvoted, scratch(t))).endpoint, others[0]!.endpoint);
-  for (const other of others) other.clusterId = 8n;
-  const { endpoint, warnings, failure } = await run(outvoted, scratch(t));
-  assert.deepEqual([endpoint, warnings, failure], [outvoted.endpoint, [], undefined]);
-});
-
-test('takes the later of two members that differ, and prunes nothing', async (t) => {
-  const [first, later] = await Promise.all(
-    [{ revision: 4 }, { memberId: 2n }].map((over) => startBackupSource(t, over)),
-  );
-  const folder = scratch(t);
-  await run(later!, folder);
-  const { endpoint, failure, pruned } = await run(first!, folder, { fallbacks: [later!.endpoint], keep: 1 });
-  assert.deepEqual([endpoint, failure?.code, pruned], [later!.endpoint, 'backup.unhealthy', []]);
-  assert.match(readdirSync(folder).at(-1)!, /\.disputed$/);
-  assert.equal((await verifyAll([folder])).backups.length, 1);
-});
-
-test('prunes nothing if the members cannot be compared', async (t) => {
-  const [first, second] = await Promise.all(
-    [{}, { memberId: 2n, compactRevision: 2n }].map((over) => startBackupSource(t, over)),
-  );
-  const folder = scratch(t);
-  await run(first!, folder);
-  const { failure, pruned } = await run(first!, folder, { fallbacks: [second!.endpoint], keep: 1 });
-  assert.deepEqual([failure?.code, pruned], ['backup.unhealthy', []]);
+test('takes the given endpoint with the highest revision, asks no other, and asks for no hash', async (t) => {
+  const beforeHashing = t.mock.fn();
+  const others: BackupSource[] = [];
+  for (const revision of [4, 5, 6])
+    others.push(await startBackupSource(t, { revision, memberId: BigInt(revision), others, beforeHashing }));
+  const [first, second, unnamed] = others;
+  const onAnswer = t.mock.fn(() => 7n);
+  Object.defineProperty(unnamed, 'clusterId', { get: onAnswer });
+  assert.equal((await run(first!, scratch(t))).revision, 4);
+  assert.equal((await run(first!, scratch(t), { fallbacks: [second!.endpoint] })).revision, 5);
+  assert.deepEqual([beforeHashing.mock.callCount(), onAnswer.mock.callCount()], [0, 0]);
 });
 
 test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
@@ -292,20 +162,20 @@ test('passes over a member that has started a cluster of its own, and warns if i
   ];
   const folder = scratch(t);
   assert.equal((await run(wiped, folder, { fallbacks: [old.endpoint] })).clusterId, old.clusterId);
-  assert.match((await run(wiped, folder)).warnings.join(), /the cluster id changed/);
+  assert.match((await run(wiped, folder)).warnings.join(), /it may be new or wiped/);
 });
 
-test('keeps a damaged backup under another name, and prunes nothing', async (t) => {
+test('keeps the first and the newest damaged backup under another name, and the good one', async (t) => {
   const source = await startBackupSource(t);
   const folder = scratch(t);
   await run(source, folder);
   source.isDamaged = true;
-  await assert.rejects(run(source, folder), { name: 'CorruptError' });
+  for (let count = 0; count < 4; count++) await assert.rejects(run(source, folder), { name: 'CorruptError' });
   assert.deepEqual(
     readdirSync(folder)
       .map((name) => name.split('.').at(-1)!)
       .sort(),
-    ['damaged', 'gz'],
+    ['damaged', 'damaged', 'gz'],
   );
 });
 

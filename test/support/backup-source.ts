@@ -12,9 +12,6 @@ export interface BackupSource {
   endpoint: string;
   clusterId: bigint;
   memberId: bigint;
-  /** Its answer to HashKV. */
-  hash: number;
-  compactRevision: bigint;
   leader: bigint;
   revision: number;
   /** Whether its last record contradicts itself. */
@@ -25,8 +22,6 @@ export interface BackupSource {
   others: BackupSource[];
   /** Runs before its answer to HashKV. */
   beforeHashing: () => void;
-  /** Name of its first key. */
-  firstKey: string;
   /** Runs after the state for a backup is fixed, and before it is sent. */
   beforeSending: () => Promise<unknown>;
 }
@@ -38,15 +33,12 @@ export async function startBackupSource(
   const source = {
     clusterId: 7n,
     memberId: 1n,
-    hash: 1,
-    compactRevision: 0n,
     leader: 1n,
     revision: 5,
     isDamaged: false,
     isCorrupt: false,
     others: [] as BackupSource[],
     beforeHashing: () => {},
-    firstKey: 'a',
     beforeSending: async () => {},
     ...over,
   };
@@ -58,7 +50,7 @@ export async function startBackupSource(
   const { server, endpoint } = await startSnapshotServer(
     async (stream) => {
       const { revision, isDamaged } = source;
-      const records = [put(2, source.firstKey), put(3, 'b', { modRevision: isDamaged ? 4 : 3 })];
+      const records = [put(2, 'a'), put(3, 'b', { modRevision: isDamaged ? 4 : 3 })];
       for (let main = 4; main <= revision; main++) records.push(put(main, `k${main}`));
       const backup = sealed(
         buildDatabase({
@@ -80,7 +72,7 @@ export async function startBackupSource(
         alarmResponse.encode({ alarms: [{ memberId: 1n, alarm: ALARM_TYPE.corrupt }] }),
       '/etcdserverpb.Maintenance/HashKV': () => {
         source.beforeHashing();
-        return hashKvResponse.encode({ hash: source.hash, compactRevision: source.compactRevision });
+        return hashKvResponse.encode({ hash: 1 });
       },
       '/etcdserverpb.Cluster/MemberList': () =>
         memberListResponse.encode({

@@ -22,19 +22,19 @@ const FLAGS = {
 
   ...HOST_FLAGS,
   ...CONNECTION_FLAGS,
-  endpoints: { kind: 'list', text: 'Use the first healthy one of these members (env ETCDCTL_ENDPOINTS)' },
+  endpoints: { kind: 'list', text: 'Use a healthy one of these members (env ETCDCTL_ENDPOINTS)' },
 } as const satisfies Flags;
 
 export const backup = defineCommand({
   name: 'backup',
   summary: 'Store a verified backup in a directory or a bucket, and prune older ones',
   detail:
-    'Without --endpoints, it uses the etcd of this host. Takes a backup from a healthy member, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back. Only then does --keep remove older backups: only files that this command has named, and only those of this cluster. If a stored backup has a higher revision than the new one, the cluster may have lost its data; then nothing is removed, and the exit code is 3. Two jobs at once are safe.',
+    'Without --endpoints, it uses the etcd of this host. Takes a backup from the healthy endpoint with the highest revision, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back. Only then does --keep remove older backups: only files that this command has named, and only those of this cluster. If the revision has fallen, or the key count by more than half, that run exits with 3, and the backups on both sides stay until you delete them. Two jobs at once are safe.',
   operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['backup /var/backups/etcd --keep 14', 'keep the last 14 backups of the etcd of this host'],
-    ['backup /var/backups/etcd --endpoints 10.0.0.1:2379,10.0.0.2:2379', 'use the first healthy member'],
+    ['backup /var/backups/etcd --endpoints 10.0.0.1:2379,10.0.0.2:2379', 'use a healthy member'],
     ['backup s3://backups/etcd/ --keep 14 --encrypt-to "$PUBLIC_KEY"', 'encrypt, and store in a bucket'],
     ['backup /var/backups/etcd -w prometheus -o etcdkit-job.prom', 'write metrics for the node exporter'],
   ],
@@ -136,7 +136,7 @@ function jobGauges(report: BackupReport | undefined): Gauge[] {
     ],
     ['etcdkit_backup_job_size_bytes', 'Size of the stored backup.', report?.sizeBytes],
     ['etcdkit_backup_job_revision', 'Revision of the stored backup.', report?.revision],
-    ['etcdkit_backup_job_regressed', 'Whether an earlier backup has a higher revision.', hasRegressed],
+    ['etcdkit_backup_job_regressed', 'Whether the revision or the key count fell.', hasRegressed],
     ['etcdkit_backup_job_kept', 'Number of backups of the cluster that remain.', report?.keptCount],
     ['etcdkit_backup_job_pruned', 'Number of backups that the job removed.', report?.pruned.length],
   ];
