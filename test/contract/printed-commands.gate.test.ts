@@ -1,11 +1,13 @@
 /** Tests that no value from the data runs when the operator pastes a printed command. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { existsSync, lchownSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { buildDatabase, deletion, MEMBER, memberRow, put, sealed } from '../store/database-builder.ts';
+import { startBackupSource } from '../support/backup-source.ts';
 import { runCommand } from '../support/command.ts';
 import { unit } from '../support/doctor-facts.ts';
 import { hostTree } from '../support/host-trees.ts';
@@ -20,7 +22,7 @@ const PAYLOADS = {
   'the form of a hint': 'a: etcdkit $(mark)',
 };
 const PROGRAMS =
-  'etcdkit etcdctl etcd kubectl systemctl ssh scp tar mv cp mkdir ls chown chgrp chmod setfacl install sed flock timeout date xz test'.split(
+  'etcdkit etcdctl etcd kubectl systemctl ssh scp tar mv cp mkdir ls chown chgrp chmod setfacl install sed flock timeout date xz test k3s'.split(
     ' ',
   );
 const COMMAND_LINE = new RegExp(`^ +(?:# )?((?:${PROGRAMS.join('|')}) .*)`, 'gm');
@@ -28,6 +30,8 @@ const STUB = `#!/bin/sh
 for word; do case $word in --) break;; --mark*) mark;; esac; done
 case $0 in */ssh) shift; eval "$*";; */scp) eval ": $3";; esac
 `;
+const K3S_SERVER = 'k3s/var/lib/rancher/k3s/server';
+const SERVE_URLS = ['--listen-client-urls=http://127.0.0.1:0', '--advertise-client-urls=http://127.0.0.1:0'];
 const ETCD_UID = 54321;
 const PASSWD = { 'etc/passwd': `etcd:x:${ETCD_UID}:${ETCD_UID}::/:` };
 
@@ -63,6 +67,7 @@ function backupWith(name: string, url: string): Uint8Array {
     put(5, custom, object(name)),
     deletion(6, claim),
     deletion(7, custom),
+    put(8, `/bootstrap/${hash('sha256', 'token').slice(0, 12)}`),
   ];
   const members = [memberRow({ ...MEMBER, name, peerUrls: [url], clientUrls: [`http://${name}:2379`] })];
   return sealed(buildDatabase({ records, buckets: { members } }));
@@ -84,6 +89,8 @@ for (const [title, name] of Object.entries(PAYLOADS)) {
       ...unit('DAEMON_ARGS=--config-file=/etcd.yaml'),
       'etcd.yaml': `name: a\ndata-dir: ${JSON.stringify(join('/', dataDir))}\n`,
       'empty/etc/passwd': '',
+      [`${K3S_SERVER}/db/etcd/config`]: 'name: a',
+      [`${K3S_SERVER}/token`]: 'token',
       [file]: backup,
       [path('.gz')]: gzipSync(backup),
       // The comma makes restore propose a list of members.
@@ -92,6 +99,7 @@ for (const [title, name] of Object.entries(PAYLOADS)) {
       [join(path('.all'), file)]: backup,
     });
     const { server, endpoint } = await serveAt(join(root, 'served'));
+    const damaged = await startBackupSource(t, { isDamaged: true });
     const lines = [
       ['restore', file, '--root=empty', '--data-dir', dataDir],
       ['restore', file, '--root=empty', '--all-members', path('.1')],
@@ -107,6 +115,19 @@ for (const [title, name] of Object.entries(PAYLOADS)) {
       ['doctor', '--root=.'],
       ...['.db', '.gz', '.bad'].map((suffix) => ['verify', path(suffix)]),
       ...['.bad', '.all'].map((suffix) => ['snapshot', 'status', path(suffix)]),
+      ['restore', file, '--root=k3s', '--all-members', path('.9')],
+      ['restore', path('.bad'), '--root=empty', '--dry-run'],
+      ['backup', path('.backups'), `--endpoints=${damaged.endpoint}`],
+      ['save', path('.saved'), `--endpoints=${damaged.endpoint}`],
+      ['serve', '--data-dir', dataDir, '--backend=level', '--log-level=error', ...SERVE_URLS],
+      ['migrate', '--data-dir', dataDir, '--to=3.7'],
+      ['drill', path('.bad')],
+      ['hashkv', path('.bad')],
+      ['du', path('.bad')],
+      ['diff', file, path('.bad')],
+      ['compare', file, path('.bad')],
+      ['report', path('.bad'), '-o', path('.html')],
+      ['kv', 'ls', path('.bad')],
       ['db', 'check', path('.bad')],
       ['defrag', path('.bad'), '-o', path('.4')],
       ['recover', file],
@@ -127,7 +148,7 @@ for (const [title, name] of Object.entries(PAYLOADS)) {
         const output = await outputOf(line, root);
         // A key with a control character is not a Kubernetes object.
         const mayBeSilent = line[0] === 'k8s' && name.includes('\n');
-        if (!mayBeSilent && !output.match(COMMAND_LINE)) faults.push(`no command: ${output}`);
+        if (!mayBeSilent && !output.match(COMMAND_LINE)) faults.push(`no command from ${line[0]}: ${output}`);
         if (/(?![\n\t])\p{Cc}/u.test(output)) faults.push(`control character: ${output}`);
         faults.push(...paste(output).map((command) => `${line[0]} printed: ${command}`));
       }

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { Socket } from 'node:net';
 import { relative } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { describeMissingMount, findMissingMount } from '../../src/host/mounts.ts';
@@ -49,11 +48,6 @@ test('finds a bind mount that shows another directory than its source', needsLin
 });
 
 test('names the missing disk of k3s, and hands over no restore', needsLinux(), async (t) => {
-  // The default ports may be those of a real etcd.
-  t.mock.method(Socket.prototype, 'connect', function (this: Socket) {
-    process.nextTick(() => this.destroy(Object.assign(new Error('refused'), { code: 'ECONNREFUSED' })));
-    return this;
-  });
   const root = hostTree(t, {
     'etc/systemd/system/k3s.service': '[Service]\nExecStart=/usr/local/bin/k3s server\n',
     'etc/fstab': '/dev/a /var/lib/rancher ext4 nofail\n',

@@ -1,6 +1,7 @@
 /** The files of installations of etcd, for a directory that stands for a host. */
 import fs, { mkdirSync, writeFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import { Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { readProcessFile } from '../../src/host/processes.ts';
@@ -12,9 +13,11 @@ const MACHINE_PATH = /^\/(?:var\/lib\/(?:etcd|rancher|db)|srv\/etcd|proc\/net\/t
 const groupOf = (pid: string): string | undefined =>
   readProcessFile(`/proc/${pid}/stat`)?.split(') ').at(-1)!.split(' ')[2];
 
+const ETCD_PORTS = [2379, 2380, 2381];
+
 let isMachineHidden = false;
 
-/** Hides those paths and other process groups from now on, so that no test depends on the etcd of the machine. */
+/** Hides those paths, etcd's ports and other process groups from now on, so that no test finds the machine's etcd. */
 function hideMachine(): void {
   if (isMachineHidden) return;
   isMachineHidden = true;
@@ -32,9 +35,16 @@ function hideMachine(): void {
       : readdirSync(path, options);
   Object.assign(fs, { readdirSync: list });
   syncBuiltinESMExports();
+  // oxlint-disable-next-line typescript/unbound-method -- It is called with its own `this`.
+  const { connect } = Socket.prototype;
+  Socket.prototype.connect = function (this: Socket, ...args: unknown[]) {
+    const [options] = args.flat() as [{ port?: unknown }];
+    if (ETCD_PORTS.includes(Number(options.port))) options.port = 0;
+    return Reflect.apply(connect, this, args) as Socket;
+  };
 }
 
-/** Returns a new root with these files. `doctor` connects to the URLs in them, unless it has an `etc/machine-id`. */
+/** Returns a new root with these files. */
 export function hostTree(t: TestContext, files: Readonly<Record<string, string | Uint8Array>>): string {
   hideMachine();
   const root = scratch(t);

@@ -25,9 +25,10 @@ export function isTemporaryName(name: string): boolean {
 
 /** Replaces each temporary name in `text` with its final name, so that messages show the path that the user knows. */
 export function withFinalNames(text: string): string {
+  // A word must not come to begin with a dash, because the text can hold a command.
   return text
-    .replaceAll(/(?<=^|[/ ])\.\.([^/]+?)(?:\.etcdkit-\d+-[0-9a-f]{8}){2}/g, '$1')
-    .replaceAll(/(?<=^|[/ ])\.([^/]+?)\.etcdkit-\d+-[0-9a-f]{8}/g, '$1')
+    .replaceAll(/(?<=^|[/ ])\.\.(?!(?<!\/\.\.)-)([^/]+?)(?:\.etcdkit-\d+-[0-9a-f]{8}){2}/g, '$1')
+    .replaceAll(/(?<=^|[/ ])\.(?!(?<!\/\.)-)([^/]+?)\.etcdkit-\d+-[0-9a-f]{8}/g, '$1')
     .replaceAll(/\bdb\.tmp\.etcdkit-\d+-[0-9a-f]{8}(?:\.old)?/g, 'db')
     .replaceAll(/\/(?:tmp\.)?etcdkit-\d+-[0-9a-f]{8}(?:\.old)?(?:\.tmp)?/g, '');
 }
