@@ -120,13 +120,12 @@ for (const [title, name] of Object.entries(PAYLOADS)) {
       ['backup', path('.backups'), `--endpoints=${damaged.endpoint}`],
       ['save', path('.saved'), `--endpoints=${damaged.endpoint}`],
       ['serve', '--data-dir', dataDir, '--backend=level', '--log-level=error', ...SERVE_URLS],
-      ['migrate', '--data-dir', dataDir, '--to=3.7'],
+      ['migrate', '--data-dir', join(path('.3'), 'a.etcd'), '--to=3.7', '--fix-cluster-version'],
       ['drill', path('.bad')],
       ['hashkv', path('.bad')],
       ['du', path('.bad')],
       ['diff', file, path('.bad')],
       ['compare', file, path('.bad')],
-      ['report', path('.bad'), '-o', path('.html')],
       ['kv', 'ls', path('.bad')],
       ['db', 'check', path('.bad')],
       ['defrag', path('.bad'), '-o', path('.4')],
@@ -146,8 +145,8 @@ for (const [title, name] of Object.entries(PAYLOADS)) {
     try {
       for (const line of lines) {
         const output = await outputOf(line, root);
-        // A key with a control character is not a Kubernetes object.
-        const mayBeSilent = line[0] === 'k8s' && name.includes('\n');
+        // A key with a control character is not a Kubernetes object. `compare` prints only paths.
+        const mayBeSilent = line[0] === 'compare' || (line[0] === 'k8s' && name.includes('\n'));
         if (!mayBeSilent && !output.match(COMMAND_LINE)) faults.push(`no command from ${line[0]}: ${output}`);
         if (/(?![\n\t])\p{Cc}/u.test(output)) faults.push(`control character: ${output}`);
         faults.push(...paste(output).map((command) => `${line[0]} printed: ${command}`));

@@ -1,4 +1,5 @@
 /** Formats the report of `compare`: the member to keep, the comparison of the data, and each member. */
+import { escapeControls } from '../../bytes/text/go-text.ts';
 import type { CompareReport, MemberDivergence } from '../../ops/inspect/compare.ts';
 import type { Agreement } from '../../ops/inspect/compare/agreement.ts';
 import type { Conflict } from '../../ops/inspect/compare/conflicts.ts';
@@ -61,7 +62,7 @@ function completenessText({ isComplete, reason }: NonNullable<CompareReport['com
 function memberText(member: ComparedMember): string {
   const { path, kind, verdict, damage, damageCount, revision, compactRevision } = member;
   const { memberId, name, applied, last, commit = 0, schemaVersion } = member;
-  let text = `${path}: ${verdict === 'GOOD with notes' ? 'GOOD' : verdict}\n`;
+  let text = `${escapeControls(path)}: ${verdict === 'GOOD with notes' ? 'GOOD' : verdict}\n`;
   if (damage)
     text += line('damage', `${damage.message}${damageCount > 1 ? `, and ${damageCount - 1} more` : ''}`);
   if (!member.isRead) return text;
@@ -119,7 +120,7 @@ function divergenceText({ from, member, divergence }: MemberDivergence): string 
   );
   for (const { key, ours, theirs } of keys.slice(0, SHOWN_KEYS)) {
     text += `  ${keyText(key)}\n`;
-    text += `    ${from.path}: ${changeText(ours)}\n    ${member.path}: ${changeText(theirs)}\n`;
+    text += `    ${escapeControls(from.path)}: ${changeText(ours)}\n    ${escapeControls(member.path)}: ${changeText(theirs)}\n`;
   }
   if (hasMoreKeys || keys.length > SHOWN_KEYS) text += '  and other keys\n';
   return text;

@@ -1,4 +1,5 @@
 /** Formats the report of `du`: rows that add up to the file size, and the size after a defragmentation. */
+import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes, withCommas } from '../../bytes/text/humanize.ts';
 import type { SpaceReport } from '../../ops/inspect/du.ts';
 import type { SpacePart } from '../../ops/inspect/space/parts.ts';
@@ -22,7 +23,7 @@ interface SpaceTextOptions {
 
 export function spaceText(report: SpaceReport, { heading, width, isVerbose }: SpaceTextOptions): string {
   const { path, written, sizeBytes, beside } = report;
-  let text = `${path}: ${humanizeBytes(sizeBytes)}${historyText(report)}\n`;
+  let text = `${escapeControls(path)}: ${humanizeBytes(sizeBytes)}${historyText(report)}\n`;
   if (written) text += `Written in revisions ${written.from} to ${written.to}:\n`;
   text += printBars(barRows(report, heading), width);
   if (isVerbose) text += line('bytes', `${partsText(report.parts)} = ${withCommas(sizeBytes)}`);
