@@ -250,10 +250,6 @@ export class Pool {
   }
 }
 
-/** Returns whether the connection to an endpoint is encrypted. Throws `UsageError` if the endpoint is malformed. */
-export const usesTls = (endpoint: string, options: ConnectionOptions): boolean =>
-  parseEndpoint(addressOf(endpoint, options)).isSecure;
-
 /** Makes an endpoint without a scheme, and a `unix:` socket, use TLS if there are TLS settings. */
 function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: ConnectionOptions): string {
   const isSecure = caFile !== undefined || certFile !== undefined || skipsVerify === true;
