@@ -17,17 +17,17 @@ const ETCD_PORTS = [2379, 2380, 2381];
 
 let isMachineHidden = false;
 
-/** Hides those paths, etcd's ports and other process groups from now on, so that no test finds the machine's etcd. */
-function hideMachine(): void {
+/** Hides those paths, etcd's ports and other process groups until the test ends, so that it cannot find the machine's etcd. */
+function hideMachine(t: TestContext): void {
   if (isMachineHidden) return;
   isMachineHidden = true;
+  const { statSync, readFileSync, readdirSync } = fs;
   for (const name of ['statSync', 'readFileSync'] as const) {
     const read = fs[name] as (path: string, options: unknown) => unknown;
     const hiding: typeof read = (path, options) =>
       read(MACHINE_PATH.test(path) ? `/absent${path}` : path, options);
     Object.assign(fs, { [name]: hiding });
   }
-  const { readdirSync } = fs;
   const group = groupOf('self');
   const list = (path: string, options: never): unknown =>
     path === '/proc'
@@ -42,11 +42,17 @@ function hideMachine(): void {
     if (ETCD_PORTS.includes(Number(options.port))) options.port = 0;
     return Reflect.apply(connect, this, args) as Socket;
   };
+  t.after(() => {
+    Object.assign(fs, { statSync, readFileSync, readdirSync });
+    syncBuiltinESMExports();
+    Socket.prototype.connect = connect;
+    isMachineHidden = false;
+  });
 }
 
 /** Returns a new root with these files. */
 export function hostTree(t: TestContext, files: Readonly<Record<string, string | Uint8Array>>): string {
-  hideMachine();
+  hideMachine(t);
   const root = scratch(t);
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
