@@ -58,7 +58,7 @@ export async function readHostConnection(
     return { ...connection, source: host.source };
   const message = `cannot show that ${endpoint} leads to the etcd of ${host.source}`;
   throw new ToolError('host.unresolved', `${message}: ${describeObstacle(machine, pid)}`, {
-    hint: `pass ${flagText('endpoints')} with an address of that etcd`,
+    hint: `pass ${flagText('endpoints')} with an address of that etcd; if it is down, run: etcdkit doctor`,
   });
 }
 

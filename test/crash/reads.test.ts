@@ -8,6 +8,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { after, describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import { O_PATH } from '../../src/bytes/disk/resolution.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
@@ -46,7 +47,9 @@ const tally = new Tally('failed reads, by what was left', ['old', 'new']);
 const WRITING = fs.constants.O_WRONLY | fs.constants.O_RDWR;
 
 function isReading(flags: fs.OpenMode | undefined): boolean {
-  return typeof flags === 'number' ? (flags & WRITING) === 0 : flags === undefined || flags === 'r';
+  return typeof flags === 'number'
+    ? (flags & (WRITING | O_PATH)) === 0
+    : flags === undefined || flags === 'r';
 }
 
 interface Reads {
@@ -67,11 +70,13 @@ async function withReads(fault: Fault, root: string, run: () => Promise<unknown>
     return isIt;
   };
   const failure = (): Error => Object.assign(new Error('EIO: injected'), { code: 'EIO' });
-  fs.openSync = (path, flags, mode) => {
-    const isOurs = String(path).startsWith(root) && isReading(flags);
-    if (isOurs && isHit('open', String(path))) throw failure();
-    const fd = openSync(path, flags, mode);
-    if (isOurs) paths.set(fd, String(path));
+  fs.openSync = (address, flags, mode) => {
+    // Root opens the files of another user through descriptors.
+    const path = String(address).replace(/^\/proc\/self\/fd\/\d+/, (link) => fs.readlinkSync(link));
+    const isOurs = path.startsWith(root) && isReading(flags);
+    if (isOurs && isHit('open', path)) throw failure();
+    const fd = openSync(address, flags, mode);
+    if (isOurs) paths.set(fd, path);
     else paths.delete(fd);
     return fd;
   };

@@ -15,7 +15,7 @@ import { ioError } from './io-error.ts';
 import { type FileIdentity, identityIfVisible } from './open-file-holders.ts';
 
 /** Flag of `open` on Linux for a descriptor that only names a file. Node passes it on. */
-const O_PATH = 0o10000000;
+export const O_PATH = 0o10000000;
 const WRITABLE_BY_OTHERS = 0o022;
 const STICKY = 0o1000;
 /** Linux follows as many links in one path. */
@@ -174,6 +174,6 @@ function readSameLink(link: Entry): string {
 function refusal({ name }: Entry, reason: string): RefusedError {
   return new RefusedError('io.link', `root does not follow the link ${name}: ${reason}`, {
     where: { file: name },
-    hint: 'if the link is intended, pass the path of its target',
+    hint: 'only if you know who made the link and why, create it again as root, with an absolute target',
   });
 }
