@@ -2,8 +2,8 @@
 import type { Readable } from 'node:stream';
 import type { Context } from '../input/context.ts';
 import type { ExitStatus } from './exit.ts';
-import type { Flag, Flags, FlagValues } from './flags.ts';
-import type { GLOBAL_FLAGS } from './shared-flags.ts';
+import type { Flag, Flags, FlagValues } from '../library/flags.ts';
+import type { GLOBAL_FLAGS } from '../library/shared-flags.ts';
 import type { Style } from './style.ts';
 
 export interface Invocation {

@@ -3,10 +3,10 @@ import { assertExactLogin, userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNoLogin } from '../format/urls.ts';
 import type { EndpointOptions } from '../ops/snapshot/fetch.ts';
-import { flagText, type FlagValues } from './flags.ts';
+import { flagText, type FlagValues } from '../library/flags.ts';
 import { environmentForHost, type HostCall, readHostConnection } from './host-flags.ts';
 import { writeNotice } from './output.ts';
-import type { CONNECTION_FLAGS } from './shared-flags.ts';
+import type { CONNECTION_FLAGS } from '../library/shared-flags.ts';
 
 /** Like `askedCluster`, for commands that need one particular member. */
 export function askedServer(

@@ -13,7 +13,7 @@ import {
   UnsupportedError,
   UsageError,
 } from '../errors.ts';
-import { flagText } from './flags.ts';
+import { flagText } from '../library/flags.ts';
 import { errorStepLines, hintLines, wrapped } from './print/text.ts';
 import type { Style } from './style.ts';
 

@@ -4,8 +4,8 @@ import { ToolError, UsageError } from '../errors.ts';
 import type { hostConnectionOf } from '../host/certificates.ts';
 import type { MachineFacts } from '../host/doctor/machine.ts';
 import type { HostOptions } from '../host/find.ts';
-import { flagText, type FlagValues } from './flags.ts';
-import type { HOST_FLAGS } from './shared-flags.ts';
+import { flagText, type FlagValues } from '../library/flags.ts';
+import type { HOST_FLAGS } from '../library/shared-flags.ts';
 
 export interface HostCall {
   flags: FlagValues<typeof HOST_FLAGS>;

@@ -5,7 +5,7 @@
 import { prefixEnd } from '../bytes/memory/order.ts';
 import { UsageError } from '../errors.ts';
 import type { RangeRequest } from '../format/proto/rpcpb.ts';
-import { flagText } from './flags.ts';
+import { flagText } from '../library/flags.ts';
 
 const FIRST_KEY = Uint8Array.of(0);
 /** Range end that means no upper bound. */

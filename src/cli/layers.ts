@@ -1,7 +1,7 @@
 /** Parses the flag `--layers`. */
 import { LAYERS, type Layer } from '../check/report.ts';
 import { UsageError } from '../errors.ts';
-import { flagText } from './flags.ts';
+import { flagText } from '../library/flags.ts';
 
 /** Returns the selected layers, or undefined for all. Throws `usage` for an unknown name. */
 export function readLayers(names: readonly string[]): Layer[] | undefined {

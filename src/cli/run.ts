@@ -9,11 +9,11 @@ import { localPathOf, streamSourceOf } from '../input/sources.ts';
 import { type CommandLine, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { Command, CommandCall, Invocation } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
-import { flagText, flagValues } from './flags.ts';
+import { flagText, flagValues } from '../library/flags.ts';
 import type { NamedOutput } from './output-names.ts';
 import { endOutput, writeError, writeOut } from './output.ts';
 import { setInputFlags } from './print/text.ts';
-import { GLOBAL_FLAGS } from './shared-flags.ts';
+import { GLOBAL_FLAGS } from '../library/shared-flags.ts';
 import { withOneSpelling } from './spellings.ts';
 import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, styleOf } from './style.ts';
 

@@ -1,7 +1,7 @@
 /** Rewrites the other spellings of a command line, so that a command reads each value from one place. */
 import { UsageError } from '../errors.ts';
 import type { CommandLine } from './argv.ts';
-import { flagText, type GivenFlag } from './flags.ts';
+import { flagText, type GivenFlag } from '../library/flags.ts';
 
 function withFlags(line: CommandLine, flags: readonly GivenFlag[]): CommandLine {
   return { ...line, flags, given: new Map(flags.map(({ name, value }) => [name, value])) };

@@ -4,7 +4,7 @@
  */
 import { UsageError } from '../errors.ts';
 import { SUPPORTED_VERSIONS, type SupportedVersion } from '../store/versions.ts';
-import { flagText } from './flags.ts';
+import { flagText } from '../library/flags.ts';
 
 export interface Style {
   /** etcdutl version whose output, messages and exit codes are matched. */

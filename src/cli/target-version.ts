@@ -1,7 +1,7 @@
 /** Parses the flag `--target-version`. */
 import { UsageError } from '../errors.ts';
 import { type Version, VERSIONS } from '../store/versions.ts';
-import { flagText } from './flags.ts';
+import { flagText } from '../library/flags.ts';
 
 /** Throws `UsageError` for a version that this build does not know. */
 export function parseTargetVersion(text: string | undefined): Version | undefined {

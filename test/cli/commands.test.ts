@@ -6,8 +6,8 @@ import { readCommandLine } from '../../src/cli/argv.ts';
 import { COMMAND_NAMES, commandsOf, FIRST_WORDS, loadCommands, NOUNS } from '../../src/cli/commands.ts';
 import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
 import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
-import { type Flags, flagValues } from '../../src/cli/flags.ts';
-import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/cli/shared-flags.ts';
+import { type Flags, flagValues } from '../../src/library/flags.ts';
+import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/library/shared-flags.ts';
 import { withOneSpelling } from '../../src/cli/spellings.ts';
 import { ROOT } from './program.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { askedCluster } from '../../src/cli/connection-flags.ts';
-import { flagValues } from '../../src/cli/flags.ts';
-import { CONNECTION_FLAGS } from '../../src/cli/shared-flags.ts';
+import { flagValues } from '../../src/library/flags.ts';
+import { CONNECTION_FLAGS } from '../../src/library/shared-flags.ts';
 
 test('refuses a login whose bytes Node has replaced', () => {
   const loginOf = (user: string): unknown =>

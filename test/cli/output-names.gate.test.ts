@@ -7,7 +7,7 @@ import { after, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
-import { CONNECTION_FLAGS } from '../../src/cli/shared-flags.ts';
+import { CONNECTION_FLAGS } from '../../src/library/shared-flags.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { openChannel } from '../support/channel.ts';

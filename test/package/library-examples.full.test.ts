@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadCommand } from '../../src/cli/commands.ts';
-import { GLOBAL_FLAGS } from '../../src/cli/shared-flags.ts';
+import { GLOBAL_FLAGS } from '../../src/library/shared-flags.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { projectRoot } from '../support/project.ts';

@@ -7,13 +7,13 @@ import { locationOf } from '../../input/operand.ts';
 import type { BackupOptions, BackupReport } from '../../ops/backup.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { askedOrHostCluster } from '../connection-flags.ts';
-import { type Flags, flagText } from '../flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
 import { writeNotice, writeReport } from '../output.ts';
 import { formatOrMetrics, type Gauge, METRICS_FLAGS, metricsText } from '../print/metrics.ts';
 import { choosePrinter } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
 import { labeledLine } from '../print/text.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS } from '../shared-flags.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
   keep: { kind: 'integer', min: 1, text: 'Keep this many backups of the cluster (default: all)' },

@@ -1,12 +1,12 @@
 /** The `convert` command. */
 import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { convertText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { Report } from '../print/report.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
   to: { kind: 'choice', words: ['bolt', 'level'], text: 'Convert to this storage engine' },

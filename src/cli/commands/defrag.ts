@@ -4,12 +4,12 @@ import { ToolError, UsageError } from '../../errors.ts';
 import { defragTargetOf } from '../../ops/maintenance/defrag-target.ts';
 import type { DefragReport, DefragTarget } from '../../ops/maintenance/defrag.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { defragText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { Report } from '../print/report.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
   'data-dir': SHARED_FLAGS['data-dir'],

@@ -2,11 +2,11 @@
 import { UsageError } from '../../errors.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import { type Flags, flagText } from '../flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
 import { writeError } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
 import { formatOf } from '../print/printer.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import { readUntil } from '../until.ts';
 import { DiffPrinter, type Listing } from './diff-printer.ts';
 

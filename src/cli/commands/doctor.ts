@@ -3,11 +3,11 @@ import { ToolError, UsageError } from '../../errors.ts';
 import { parseUrls } from '../../format/urls.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import { type Flags, flagText } from '../flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
 import { hostOptionsOf } from '../host-flags.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
-import { HOST_FLAGS } from '../shared-flags.ts';
+import { HOST_FLAGS } from '../../library/shared-flags.ts';
 import { doctorEntry, doctorText, noHostEntry } from './doctor-printer.ts';
 
 const FLAGS = {

@@ -5,12 +5,12 @@ import { UsageError } from '../../errors.ts';
 import type { DrillReport } from '../../ops/drill.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
 import { labeledLine } from '../print/text.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import { parseTargetVersion } from '../target-version.ts';
 import { readUntil } from '../until.ts';
 

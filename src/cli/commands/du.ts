@@ -3,11 +3,11 @@ import { UsageError } from '../../errors.ts';
 import type { DuOptions, TopOptions } from '../../ops/inspect/du.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import { type Flags, flagText } from '../flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import { terminalOf } from '../terminal.ts';
 import { spaceDocument, spaceRows, spaceText } from './du-printer.ts';
 

@@ -4,7 +4,7 @@ import { plainContext } from '../../input/context.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
 import type { EditChanges } from '../../ops/maintenance/edit/changes.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { writeData, writeReport } from '../output.ts';
 import { readPassword } from '../password.ts';
 import { entryValue } from '../print/json.ts';
@@ -12,7 +12,7 @@ import { keyItems } from '../print/key-items.ts';
 import { editText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const CHANGE_FLAGS = {
   compact: {

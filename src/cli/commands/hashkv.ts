@@ -1,7 +1,7 @@
 /** The `hashkv` command. */
 import type { HashKVReport } from '../../ops/inspect/hashkv.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { choosePrinter } from '../print/printer.ts';
 import type { Report } from '../print/report.ts';
 

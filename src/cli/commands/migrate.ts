@@ -2,12 +2,12 @@
 import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { migrateText } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { Item, Report } from '../print/report.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
   'data-dir': SHARED_FLAGS['data-dir'],

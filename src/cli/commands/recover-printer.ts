@@ -14,7 +14,7 @@ import { affectedJson } from '../../ops/recover.ts';
 import { freeName } from '../../ops/verdict.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import { flagText } from '../flags.ts';
+import { flagText } from '../../library/flags.ts';
 import type { ReportEntry } from '../print/report.ts';
 import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../print/text.ts';
 

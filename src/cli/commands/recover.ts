@@ -1,11 +1,11 @@
 /** The `recover` command. */
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
 import { repeatCommand } from '../repeat.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import { readUntil } from '../until.ts';
 
 const FLAGS = {

@@ -5,10 +5,10 @@ import { worstOutcome } from '../../check/outcome.ts';
 import { describeVerifyVerdict } from '../../check/verdict-text.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
   output: {

@@ -6,9 +6,9 @@
 import { homedir } from 'node:os';
 import { type CompletionRequest, readCommandLine } from '../argv.ts';
 import { listSubcommands } from '../commands.ts';
-import { type Flags, flagText } from '../flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
 import { writeOut } from '../output.ts';
-import { GLOBAL_FLAGS } from '../shared-flags.ts';
+import { GLOBAL_FLAGS } from '../../library/shared-flags.ts';
 
 type Candidate = readonly [word: string, description?: string];
 

@@ -4,7 +4,7 @@ import type { Client } from '../../client/client.ts';
 import type { Context } from '../../input/context.ts';
 import type { RequestOf, ResponseOf, UnaryMethod } from '../../rpc/api.ts';
 import type { Command } from '../command.ts';
-import type { Flags, FlagValues } from '../flags.ts';
+import type { Flags, FlagValues } from '../../library/flags.ts';
 import type { Display } from './display.ts';
 import type { CTL_FLAGS } from './global-flags.ts';
 import type { CtlInput } from './stdin.ts';

@@ -5,7 +5,7 @@ import type { Client, ClientOptions } from '../../client/client.ts';
 import { isInaccessible, ToolError } from '../../errors.ts';
 import { withoutBrokenBlocks } from '../../format/tls/pem.ts';
 import { assertNoLogin } from '../../format/urls.ts';
-import { type FlagValues, flagText } from '../flags.ts';
+import { type FlagValues, flagText } from '../../library/flags.ts';
 import { writeError } from '../output.ts';
 import { CtlError, ctlErrorText } from './exit.ts';
 import type { CTL_FLAGS } from './global-flags.ts';

@@ -4,7 +4,7 @@ import type { Message } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
 import { type ShownKey, shownKeyParts } from '../../ops/inspect/kv/shown-key.ts';
-import type { FlagValues } from '../flags.ts';
+import type { FlagValues } from '../../library/flags.ts';
 import { endOutput, writeBuffered } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
 import { headerFields } from '../print/key-answer.ts';

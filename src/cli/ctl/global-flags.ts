@@ -1,6 +1,11 @@
 /** The global flags of etcdctl 3.6, and their `ETCDCTL_*` variables. */
-import { type Flags, flagText } from '../flags.ts';
-import { CONNECTION_FLAGS, GLOBAL_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
+import {
+  CONNECTION_FLAGS,
+  GLOBAL_FLAGS,
+  OPTIONAL_HOST_FLAGS,
+  SHARED_FLAGS,
+} from '../../library/shared-flags.ts';
 import { CtlError } from './exit.ts';
 
 export const CTL_FLAGS = {

@@ -11,9 +11,9 @@ import {
   SORT_ORDER,
   SORT_TARGET,
 } from '../../format/proto/rpcpb.ts';
-import { type Flags, flagText } from '../flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
 import { writeError } from '../output.ts';
-import { SHARED_FLAGS } from '../shared-flags.ts';
+import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import type { CtlArguments, CtlOperands } from './command.ts';
 import { CtlError } from './exit.ts';
 import type { CtlInput } from './stdin.ts';

@@ -4,7 +4,7 @@ import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import { authChangeResponse } from '../../format/proto/auth-service.ts';
 import { type Permission, PERMISSION_TYPE } from '../../format/proto/authpb.ts';
 import { API, type RequestOf, type ResponseOf, type UnaryMethod } from '../../rpc/api.ts';
-import type { FlagValues } from '../flags.ts';
+import type { FlagValues } from '../../library/flags.ts';
 import { EVERYTHING, rangeText, TYPE_NAMES } from '../print/access.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import type { Display } from './display.ts';

@@ -7,7 +7,7 @@ import { RpcError, STATUS } from '../../rpc/status.ts';
 import { readCompletionRequest } from '../argv.ts';
 import type { Invocation } from '../command.ts';
 import { describeError, exitStatusOf, EXIT_CODES } from '../exit.ts';
-import { flagText } from '../flags.ts';
+import { flagText } from '../../library/flags.ts';
 import {
   assertHostFlag,
   environmentForHost,

@@ -4,7 +4,7 @@ import { UsageError } from '../../errors.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { txnResponse } from '../../format/proto/kvpb.ts';
 import { type Compare, COMPARE_RESULT, COMPARE_TARGET, type RequestOp } from '../../format/proto/rpcpb.ts';
-import type { Flags } from '../flags.ts';
+import type { Flags } from '../../library/flags.ts';
 import { writeOut } from '../output.ts';
 import { type CtlArguments, type CtlOperands, defineCtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';

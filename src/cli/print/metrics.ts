@@ -2,8 +2,8 @@
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { UsageError } from '../../errors.ts';
 import type { CommandCall } from '../command.ts';
-import { type Flags, flagText } from '../flags.ts';
-import { GLOBAL_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { type Flags, flagText } from '../../library/flags.ts';
+import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../library/shared-flags.ts';
 import { type Format, formatOf } from './printer.ts';
 
 export const METRICS_FLAGS = {

@@ -1,9 +1,9 @@
 /** Selects the printer for `--write-out`. Commands call it before they open their input. */
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import type { CommandCall } from '../command.ts';
-import { flagText } from '../flags.ts';
+import { flagText } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
-import { GLOBAL_FLAGS } from '../shared-flags.ts';
+import { GLOBAL_FLAGS } from '../../library/shared-flags.ts';
 import type { Style } from '../style.ts';
 import { terminalOf } from '../terminal.ts';
 import { printFields } from './fields.ts';

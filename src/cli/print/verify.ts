@@ -7,7 +7,7 @@ import { describeVerifyVerdict } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { describeOrigin, type Origin } from '../../store/schema/origin.ts';
 import { VERSIONS } from '../../store/versions.ts';
-import { flagText } from '../flags.ts';
+import { flagText } from '../../library/flags.ts';
 import { findingJson, findingLines, groupFindings } from './findings.ts';
 import type { ReportEntry } from './report.ts';
 import { headLine, hintStepLines, labeledLine, stepLines } from './text.ts';

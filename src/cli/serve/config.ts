@@ -14,7 +14,7 @@ import {
   type Target,
 } from '../../server/config.ts';
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
-import { flagText } from '../flags.ts';
+import { flagText } from '../../library/flags.ts';
 import { readUntil } from '../until.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
 import { limitsFromSettings } from './limits.ts';

@@ -2,7 +2,7 @@
  * Warnings about deprecated flags. Scripts search logs for them, so the texts are those of etcd v3.6
  * (server/etcdmain/config.go), including their irregularities.
  */
-import { flagText } from '../flags.ts';
+import { flagText } from '../../library/flags.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
 
 /** Returns the warning for a flag that is set to `text`, or undefined if the flag is not deprecated. */

@@ -5,7 +5,7 @@
  */
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { DEFAULT_VERSION, SUPPORTED_VERSIONS } from '../../store/versions.ts';
-import { flagText, flagValues } from '../flags.ts';
+import { flagText, flagValues } from '../../library/flags.ts';
 import { readConfigFile, type Setting } from '../../host/settings/config-file.ts';
 import { deprecationOf } from './deprecations.ts';
 import {

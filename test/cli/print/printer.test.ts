@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { flagValues } from '../../../src/cli/flags.ts';
+import { flagValues } from '../../../src/library/flags.ts';
 import { printFields } from '../../../src/cli/print/fields.ts';
 import { choosePrinter } from '../../../src/cli/print/printer.ts';
 import type { Report } from '../../../src/cli/print/report.ts';
 import { printSimple } from '../../../src/cli/print/simple.ts';
-import { GLOBAL_FLAGS } from '../../../src/cli/shared-flags.ts';
+import { GLOBAL_FLAGS } from '../../../src/library/shared-flags.ts';
 import { styleOf } from '../../../src/cli/style.ts';
 import { UnsupportedError, UsageError } from '../../../src/errors.ts';
 

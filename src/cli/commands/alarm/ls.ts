@@ -3,9 +3,9 @@ import { formatId } from '../../../format/ids.ts';
 import { ALARM_NAMES } from '../../../format/proto/rpcpb.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { printSchemaList } from '../../schema-list.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],

@@ -1,12 +1,12 @@
 /** The `auth ls` command. */
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { writeOut } from '../../output.ts';
 import { accessText, accessDocument, accessTable } from '../../print/access.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   'show-secrets': { kind: 'boolean', text: 'Include password hashes' },

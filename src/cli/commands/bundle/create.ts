@@ -7,10 +7,10 @@ import { formOf } from '../../../ops/output-name.ts';
 import { VERSION } from '../../../ops/version.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedServer } from '../../connection-flags.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeData, writeError, writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { bundleEntry, bundleText } from './create-printer.ts';
 
 const FLAGS = {

@@ -2,10 +2,10 @@
 import { ToolError } from '../../../errors.ts';
 import type { V2StoreReport } from '../../../ops/maintenance/v2store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { writeOut } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   'data-dir': SHARED_FLAGS['data-dir'],

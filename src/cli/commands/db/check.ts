@@ -5,7 +5,7 @@ import { countsAsDamage } from '../../../check/outcome.ts';
 import { describeCode, type ErrorCode, type Finding, labelWhere } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags } from '../../flags.ts';
+import { type Flags } from '../../../library/flags.ts';
 import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { formatOf } from '../../print/printer.ts';

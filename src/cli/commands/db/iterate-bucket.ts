@@ -2,12 +2,12 @@
 import type { DecodedRow } from '../../../ops/inspect/db/decoded-row.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { formatText, quotedParts } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { openRows } from '../../print/rows.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   limit: SHARED_FLAGS.limit,

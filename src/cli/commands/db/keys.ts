@@ -2,11 +2,11 @@
 import type { KeyRow } from '../../../ops/inspect/db/keys.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { formatBytes, formatText } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openRows } from '../../print/rows.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   format: SHARED_FLAGS.format,

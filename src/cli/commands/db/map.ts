@@ -1,7 +1,7 @@
 /** The `db map` command. */
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { writeOut, writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';

@@ -3,11 +3,11 @@ import { UsageError } from '../../../errors.ts';
 import type { RawElement } from '../../../format/bolt/raw-pages.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { formatBytes, formatText } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { chooseRowPrinter } from '../../print/rows.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { readNumber } from './page-ids.ts';
 
 const FLAGS = {

@@ -6,7 +6,7 @@ import type { ExplainedPage } from '../../../ops/inspect/db/explain.ts';
 import type { ShownPage } from '../../../ops/inspect/db/page.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeError, writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { noteEntry, noteText } from '../../print/explained.ts';

@@ -1,7 +1,7 @@
 /** Messages that tell the user about deleted objects and unknown fields, because the output contains neither. */
 import { argument, option, sh } from '../../../bytes/text/shell.ts';
 import type { Deletions, ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
-import { flagText } from '../../flags.ts';
+import { flagText } from '../../../library/flags.ts';
 import { stepLines, wrapped } from '../../print/text.ts';
 
 interface Nothing {

@@ -4,7 +4,7 @@ import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { sh } from '../../../bytes/text/shell.ts';
 import { formatTime } from '../../../bytes/text/time.ts';
 import type { DeletedObject, DeletedReport, Incident } from '../../../ops/inspect/k8s/deleted.ts';
-import { flagText } from '../../flags.ts';
+import { flagText } from '../../../library/flags.ts';
 import { Columns } from '../../print/columns.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { headLine, stepLines, wrapped } from '../../print/text.ts';

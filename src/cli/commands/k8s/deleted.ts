@@ -2,11 +2,11 @@
 import { parseSince } from '../../../state/until-text.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { writeError, writeNotice, writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { compactionLines, deletedEntries, deletedText } from './deleted-printer.ts';
 import { objectsOptions } from './input.ts';
 

@@ -2,11 +2,11 @@
 import type { DumpedObject } from '../../../ops/inspect/k8s/dump.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import type { ReportEntry, Item } from '../../print/report.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { objectsOptions } from './input.ts';
 
 const FLAGS = {

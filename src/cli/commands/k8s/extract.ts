@@ -6,14 +6,14 @@ import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract
 import type { ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { Report } from '../../print/report.ts';
 import { hintLines, labeledLine, stepLines } from '../../print/text.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent.ts';
 import { objectsOptions } from './input.ts';
 

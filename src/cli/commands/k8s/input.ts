@@ -2,7 +2,7 @@
 import type { FindingSink } from '../../../errors.ts';
 import type { ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
 import type { CommandCall } from '../../command.ts';
-import type { SHARED_FLAGS } from '../../shared-flags.ts';
+import type { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { readUntil } from '../../until.ts';
 
 type ObjectFlags = Pick<

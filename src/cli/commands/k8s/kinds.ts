@@ -3,11 +3,11 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { KindRow } from '../../../ops/inspect/k8s/kinds.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import type { ReportEntry } from '../../print/report.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { objectsOptions } from './input.ts';
 
 const FLAGS = {

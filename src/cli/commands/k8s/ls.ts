@@ -4,12 +4,12 @@ import type { KubeHead } from '../../../format/kube/value.ts';
 import type { ObjectRow } from '../../../ops/inspect/k8s/ls.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import type { ReportEntry } from '../../print/report.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { describeNothing } from './absent.ts';
 import { objectsOptions } from './input.ts';
 

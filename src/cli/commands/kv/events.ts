@@ -3,11 +3,11 @@ import { UsageError } from '../../../errors.ts';
 import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { formatOf } from '../../print/printer.ts';
-import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { EVENT_PRINTERS } from './events-printer.ts';
 
 const FLAGS = {

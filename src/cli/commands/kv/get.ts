@@ -3,12 +3,12 @@ import { UsageError } from '../../../errors.ts';
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../../../format/proto/rpcpb.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { contradiction, keyRangeOf } from '../../key-range.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { ANSWER_PRINTERS } from '../../print/key-answer.ts';
 import { formatOf } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { readUntil } from '../../until.ts';
 
 const FLAGS = {

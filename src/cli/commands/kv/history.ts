@@ -2,11 +2,11 @@
 import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { readUntil } from '../../until.ts';
 import { openHistory } from './history-printer.ts';
 

@@ -3,14 +3,14 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { TreeNode } from '../../../ops/inspect/kv/tree.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { visibleText, shownText } from '../../print/go-text.ts';
 import { openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
 import type { ReportEntry } from '../../print/report.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { readUntil } from '../../until.ts';
 
 const FLAGS = {

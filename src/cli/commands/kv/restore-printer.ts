@@ -4,7 +4,7 @@ import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../../ops/cluster/restore-keys.ts';
 import type { KeyAction, KeysPreview } from '../../../ops/cluster/restore-plan.ts';
-import { flagText } from '../../flags.ts';
+import { flagText } from '../../../library/flags.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { dataLine, labeledLine as line, stepLines, wrapped } from '../../print/text.ts';
 

@@ -14,12 +14,12 @@ import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedCluster, askedOrHostCluster } from '../../connection-flags.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { assertHostFlag } from '../../host-flags.ts';
 import { keyRangeOf } from '../../key-range.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { readUntil } from '../../until.ts';
 import {
   dryRunText,

@@ -2,12 +2,12 @@
 import type { ListedLease } from '../../../ops/inspect/kv/leases.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { shownText } from '../../print/go-text.ts';
 import { openLabeledList } from '../../print/list.ts';
 import type { ReportEntry, Item } from '../../print/report.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   keys: { kind: 'boolean', text: 'List the keys of each lease' },

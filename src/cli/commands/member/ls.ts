@@ -3,10 +3,10 @@ import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { printSchemaList } from '../../schema-list.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],

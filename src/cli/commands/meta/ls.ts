@@ -3,11 +3,11 @@ import { formatId } from '../../../format/ids.ts';
 import type { StoredField } from '../../../ops/inspect/kv/meta.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { hexText } from '../../print/go-text.ts';
 import type { ReportEntry, Item } from '../../print/report.ts';
 import { printSchemaList } from '../../schema-list.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],

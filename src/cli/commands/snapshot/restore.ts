@@ -4,13 +4,13 @@ import type { RestoreOptions, RestoreTarget } from '../../../ops/snapshot/restor
 import { parseOwner } from '../../../ops/snapshot/restore/owner.ts';
 import { targetOf } from '../../../ops/snapshot/restore/target-flags.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { type Flags, flagText, invalidValue } from '../../flags.ts';
+import { type Flags, flagText, invalidValue } from '../../../library/flags.ts';
 import { hostOptionsOf } from '../../host-flags.ts';
 import { writeReport } from '../../output.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { repeatCommand } from '../../repeat.ts';
-import { HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { HOST_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { ETCDUTL_TRAITS } from '../../style.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { readUntil } from '../../until.ts';

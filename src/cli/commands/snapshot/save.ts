@@ -2,11 +2,11 @@
 import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedOrHostCluster, onlyMember } from '../../connection-flags.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { parseTargetVersion } from '../../target-version.ts';
 import { saveEntry, saveText } from './save-printer.ts';
 import { fetchEntry, fetchText } from './save-server-printer.ts';

@@ -4,10 +4,10 @@ import { argument, sh } from '../../../bytes/text/shell.ts';
 import { CorruptError } from '../../../errors.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { Item, Report } from '../../print/report.ts';
-import { CONNECTION_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS } from '../../../library/shared-flags.ts';
 import { ETCDUTL_TRAITS, type Style } from '../../style.ts';
 
 /** People reuse their command line of etcdctl, which has these flags for every command. */

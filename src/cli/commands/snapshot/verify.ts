@@ -11,14 +11,14 @@ import type { verifySnapshot, VerifySnapshotOptions } from '../../../ops/snapsho
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { askedCluster } from '../../connection-flags.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { readLayers } from '../../layers.ts';
 import { writeNotice, writeReport } from '../../output.ts';
 import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../print/metrics.ts';
 import { choosePrinter, type Format } from '../../print/printer.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { summaryGauges } from './verify-metrics-printer.ts';
 import {
   backupCountLine,

@@ -4,13 +4,13 @@ import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
 import { SUPPORTED_VERSIONS } from '../../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { hostOptionsOf } from '../../host-flags.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { ConfigVerdict } from '../../../host/settings/version-check.ts';
 import { describeLostFlags } from '../../../host/settings/known-flags.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
-import { HOST_FLAGS, SHARED_FLAGS } from '../../shared-flags.ts';
+import { HOST_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { upgradeEntry, upgradeText } from './check-printer.ts';
 
 const FLAGS = {

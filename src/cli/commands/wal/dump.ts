@@ -6,13 +6,13 @@ import type { EntryType } from '../../../ops/inspect/wal/entry.ts';
 import type { StreamDecoder } from '../../../ops/inspect/wal/stream-decoder.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../flags.ts';
+import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeBuffered } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import { type Format, formatOf } from '../../print/printer.ts';
 import { writeJsonRecord, writeRawRecord } from '../../print/wal-records.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { logEntryRow, logFootText, logHeadText, writeLogEntry } from './dump-printer.ts';
 
 const FLAGS = {

@@ -1,12 +1,12 @@
 /** The `wal ls` command. */
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import type { Flags } from '../../flags.ts';
+import type { Flags } from '../../../library/flags.ts';
 import { writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { logJson, logText, segmentEntry } from './ls-printer.ts';
 
 const FLAGS = {

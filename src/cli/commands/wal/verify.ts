@@ -1,7 +1,7 @@
 /** The `wal verify` command: a spelling of `verify` that checks only the WAL. */
 import { defineCommand } from '../../command.ts';
-import type { Flags } from '../../flags.ts';
-import { SHARED_FLAGS } from '../../shared-flags.ts';
+import type { Flags } from '../../../library/flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { runVerify } from '../snapshot/verify.ts';
 
 const FLAGS = {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { flagText, flagValues } from '../../src/cli/flags.ts';
-import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/cli/shared-flags.ts';
+import { flagText, flagValues } from '../../src/library/flags.ts';
+import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/library/shared-flags.ts';
 import { UsageError } from '../../src/errors.ts';
 
 const FLAGS = { ...GLOBAL_FLAGS, rev: SHARED_FLAGS.rev };
