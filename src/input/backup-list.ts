@@ -36,7 +36,7 @@ import { isS3Url } from './s3/url.ts';
 export interface ListOptions {
   /** Globs of the entries to skip. Each is matched with the name, and with the path below the operand. */
   exclude?: readonly string[] | undefined;
-  /** Number of backups to keep from each folder, by the times in their names or else of their files. Defaults to all. */
+  /** Number of backups to keep from each folder, in the order of {@link inOrderOfTime}. Defaults to all. */
   newest?: number | undefined;
   /** The point that the caller will stop at. For a time, the full backups of gardener are one backup even without deltas. */
   until?: object | undefined;
@@ -79,8 +79,6 @@ const DEPTH_MAX = 3;
 export const CLOCK_SKEW_MS = 5 * 60_000;
 /** A temporary file that has not changed for this time belongs to a job that has failed. */
 const WRITING_MS_MAX = 3_600_000;
-/** An archive can set the times of all files to 1970 or 1980. */
-const REAL_TIME_MS_MIN = Date.UTC(2014, 0);
 const LISTINGS_AT_ONCE = 8;
 /** The reason for skipping a file that a glob of `exclude` matches. */
 export const EXCLUDED = 'excluded';
@@ -330,47 +328,27 @@ function gardenerBackups(
   ];
 }
 
-/**
- * Orders files from oldest to newest by their modification times; an unknown time comes last. A copy or an upload gives
- * new times in any order, so the name from a layout replaces a time that it rules out. Files with a time in their names
- * are then ordered by it, those with a zone apart from those without one.
- */
+/** Returns the time in a name from a layout, unless it is in the future. A copy or an upload gives the file a new time. */
+function namedTimeOf(path: string, nowMs: number): number | undefined {
+  const timeMs = isNamedAsBackup(path) ? timeInName(path) : NaN;
+  return timeMs <= nowMs + CLOCK_SKEW_MS + zoneErrorOf(path) ? timeMs : undefined;
+}
+
+/** Orders files from oldest to newest: by the name for a layout, and otherwise by the modification time. An unknown time comes last. */
 export function inOrderOfTime<T extends Pick<ListedBackup, 'path' | 'modifiedMs'>>(
   backups: readonly T[],
   nowMs: number,
 ): T[] {
-  const dated = backups.map((backup) => {
-    const { path, modifiedMs = nowMs + CLOCK_SKEW_MS } = backup;
-    const namedMs = timeInName(path, backup.modifiedMs);
-    const errorMs = isNamedByTime(backup, nowMs) ? zoneErrorOf(path) : undefined;
-    const isCopy = errorMs !== undefined && isNamedAsBackup(path) && modifiedMs >= namedMs + errorMs;
-    return { backup, namedMs, errorMs, timeMs: isCopy ? namedMs : modifiedMs };
-  });
-  const ordered = dated.sort((a, b) => a.timeMs - b.timeMs);
-  const byName = ordered.filter(({ errorMs }) => errorMs !== undefined).sort((a, b) => a.namedMs - b.namedMs);
-  const [zoned, local] = [true, false].map((hasZone) =>
-    byName.filter(({ errorMs }) => (errorMs === 0) === hasZone).toReversed(),
-  );
-  return ordered.map(
-    (one) => (one.errorMs === undefined ? one : (one.errorMs === 0 ? zoned : local)!.pop()!).backup,
-  );
-}
-
-/** A name with a time after the last change of its file comes from a wrong clock. */
-function isNamedByTime(
-  { path, modifiedMs = 0 }: Pick<ListedBackup, 'path' | 'modifiedMs'>,
-  nowMs: number,
-): boolean {
-  const changedMs = modifiedMs > REAL_TIME_MS_MIN ? Math.min(nowMs, modifiedMs) : nowMs;
-  return timeInName(path) <= changedMs + CLOCK_SKEW_MS + zoneErrorOf(path);
+  const timeOf = ({ path, modifiedMs }: T): number =>
+    namedTimeOf(path, nowMs) ?? modifiedMs ?? nowMs + CLOCK_SKEW_MS;
+  return backups.toSorted((a, b) => timeOf(a) - timeOf(b));
 }
 
 /** Orders backups from oldest to newest. `postdated` are those with a time in the future, which can be the newest or not. */
 function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
   const nowMs = Date.now();
-  const areNamed = backups.every((one) => isNamedByTime(one, nowMs));
-  const isPostdated = ({ modifiedMs = 0 }: ListedBackup): boolean =>
-    !areNamed && modifiedMs > nowMs + CLOCK_SKEW_MS;
+  const isPostdated = ({ path, modifiedMs = 0 }: ListedBackup): boolean =>
+    modifiedMs > nowMs + CLOCK_SKEW_MS && namedTimeOf(path, nowMs) === undefined;
   const dated = backups.filter((one) => !isPostdated(one));
   return {
     ordered: inOrderOfTime(dated, nowMs).sort((a, b) => Number(!a.isSuperseded) - Number(!b.isSuperseded)),

@@ -25,12 +25,9 @@ export interface BackupLayout {
 }
 
 const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
-/**
- * A date, with or without a time of day. An IPv4 address is not a time. The pattern is a lookahead, so that the digits of
- * a host name hide no later date.
- */
+/** A date, with or without a time of day and a zone. It is a lookahead, so that the digits of a host name hide no later date. */
 const DATE_AND_TIME =
-  /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ .-]?(?!\d+(?:\.\d{1,3}){3}(?!\d))([0-2]\d)(?:[:_.h-]?([0-5]\d)(?:[:_.m-]?([0-5]\d)(?:\.\d+)?)?(?:[ _-]?([AaPp])[Mm](?![a-z]))?(?:([+-][01]\d)[:-]?(00|30|45))?|(?<=[01]\d|2[0-3])(?=h?\.[a-z])))?)(?!\d))/g;
+  /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ -]?([0-2]\d)[:_-]?([0-5]\d)(?:[:_-]?([0-5]\d)(?:\.\d+)?)?(?:([+-][01]\d)[:-]?(00|30|45))?)?)(?!\d))/g;
 /** A time before etcd's release in 2014 is another number, such as a bumped revision. */
 const SECONDS_IN_NAME = /[-_](1[4-9]\d{8})(?:\d{3})?(?:\.[^/]*)?$/;
 const DAY_MS = 86_400_000;
@@ -131,13 +128,9 @@ export function timeInName(path: string, modifiedMs = 0): number {
   if (seconds !== undefined) return Number(seconds) * 1000;
   // The date of a folder without a time of day does not order the files in it.
   const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true }) ?? [];
-  const [, , year, month, day, hour = '00', minute = '00', second = '00', half, ...zone] = match;
+  const [, , year, month, day, hour = '00', minute = '00', second = '00', ...zone] = match;
   const [zoneHours = '+00', zoneMinutes = '00'] = zone;
-  const hours =
-    half === undefined ? hour : String((Number(hour) % 12) + (/p/i.test(half) ? 12 : 0)).padStart(2, '0');
-  const timeMs = Date.parse(
-    `${year}-${month}-${day}T${hours}:${minute}:${second}${zoneHours}:${zoneMinutes}`,
-  );
+  const timeMs = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}${zoneHours}:${zoneMinutes}`);
   return match[5] ? timeMs : Math.min(Math.max(timeMs, modifiedMs), timeMs + DAY_MS - 1);
 }
 
@@ -145,7 +138,7 @@ export function timeInName(path: string, modifiedMs = 0): number {
 export function zoneErrorOf(path: string): number {
   const [name = '', folder = ''] = path.split('/').toReversed();
   const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true });
-  const hasZone = match && (match[9] !== undefined || match.input[match.index + match[1]!.length] === 'Z');
+  const hasZone = match && (match[8] !== undefined || match.input[match.index + match[1]!.length] === 'Z');
   return SECONDS_IN_NAME.test(name) || hasZone ? 0 : ZONE_OFFSET_MS_MAX;
 }
 

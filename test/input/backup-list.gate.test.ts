@@ -55,15 +55,6 @@ test('finds the newest backup among all files that verify checks', async (t) => 
   assert.equal(newestBackupOf(await listOf(folder))?.path, join(folder, 'new.tar.gz'));
 });
 
-test('orders dated names among themselves beside an undated one', async (t) => {
-  const folder = scratch(t);
-  for (const [at, name] of ['manual.db', 'snap-2026-03-02.db', 'snap-2026-01-01.db'].entries()) {
-    copyFileSync(fixture('snap/snap-3.6.db'), join(folder, name));
-    utimesSync(join(folder, name), 1_775_000_000, 1_775_000_000 + at);
-  }
-  assert.equal(basename(newestBackupOf(await listOf(folder))!.path), 'snap-2026-03-02.db');
-});
-
 test('lists the dated files beside a stray member for the nightly check', async (t) => {
   const folder = scratch(t);
   mkdirSync(join(folder, 'member/snap'), { recursive: true });

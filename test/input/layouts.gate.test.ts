@@ -127,10 +127,10 @@ for (const writer of Object.keys(LAYOUTS).filter((one) => one !== 'plain'))
 
 test('orders names of different time zones', async (t) => {
   const names = [
-    '2026-03-02T10:00:00+02:00.db',
-    'c_2026-03-02T10-30-00+02-00',
-    '2026-03-02T09:00:00Z.db',
-    '2026-03-02T10:40:00+0200.db',
+    '2026-03-02T10:00:00+02:00_etcd.zip',
+    'c_2026-03-02T10-30-00+02-00.zip',
+    '2026-03-02T09:00:00Z_etcd.zip',
+    '2026-03-02T10:40:00+0200_etcd.zip',
   ];
   const folder = writeFiles(scratch(t), Object.fromEntries(names.map((name) => [name, BACKUP])));
   assert.equal(basename((await verifyAll([folder], { newest: 1 })).backups[0]!.path), names[2]);
@@ -235,21 +235,12 @@ test('does not repeat a presigned URL', async () => {
   });
 });
 
-test('reads a time of day with AM and PM in a name', () => {
-  const times = ['12-05-00AM', '09-00-00am', '12-00-00PM', '01-00-00_PM'].map((time) =>
-    timeInName(`etcd-2026-03-02_${time}.db`),
-  );
-  assert.deepEqual(
-    times.map((timeMs) => new Date(timeMs).getUTCHours()),
-    [0, 9, 12, 13],
-  );
-});
-
 test('reads the usual formats of date in a name', () => {
   const known = {
     'etcd-2026-03-02.db': '2026-03-02T00:00:00',
     'etcd-20260302.db.gz': '2026-03-02T00:00:00',
     'etcd-2026-03-02-0915.db': '2026-03-02T09:15:00',
+    'etcd-1772442000000.db': '2026-03-02T09:00:00',
     'etcd-2026030229.db': undefined,
     'etcd-20260302091507.db': '2026-03-02T09:15:07',
     'etcd 2026-03-02 09:15:07.db': '2026-03-02T09:15:07',
@@ -353,14 +344,6 @@ test('does not quote a secret from a text file', async (t) => {
   assert.doesNotMatch(JSON.stringify(await verifyAll([folder])), /hunter|KEY-1/);
 });
 
-test('reads a time with only the hour, and one in milliseconds', () => {
-  const names = ['etcd-2026-03-02-09.db', 'etcd-2026030209.db', 'etcd-1772442000000.db'];
-  assert.deepEqual(
-    new Set(names.map((name) => timeInName(name))),
-    new Set([Date.parse('2026-03-02T09:00Z')]),
-  );
-});
-
 for (const [place, store] of Object.entries(PLACES))
   test(`takes only a subfolder with binary files for a missed input of recover, in a ${place}`, async (t) => {
     const files = { 'a.db': BACKUP, 'logs/2026/job': Buffer.from('done\n'), 'old/b/c': BACKUP };
@@ -390,7 +373,6 @@ test('takes no IP address for a time of day', () => {
   const modifiedMs = Date.parse('2026-03-02T13:00Z');
   for (const name of ['etcd-2026-03-02-10.20.0.9.db', '20260302_10.20.30.9'])
     assert.equal(timeInName(name, modifiedMs), modifiedMs);
-  assert.equal(timeInName('etcd-2026-03-02-10.20.30.db'), Date.parse('2026-03-02T10:20:30Z'));
 });
 
 test('dates a new copy of a backup of k3s by its name', async (t) => {
@@ -405,14 +387,16 @@ test('warns if the newest file is not named like the backups of the layout', asy
   assert.match((await verifyAll([folder])).doubts.join(), /copy\.db, is not named like the other backups/);
 });
 
-test('orders a local time, a time in UTC and no time by the best evidence for each', () => {
+test('orders by the name for a layout, and otherwise by the modification time', () => {
   const nowMs = Date.parse('2026-03-12T07:00Z');
   const at = (path: string, ageHours: number) => ({ path, modifiedMs: nowMs - ageHours * 3_600_000 });
   const files = [
     at('etcd-snapshot-copied-1772442000', 0),
-    at('snapshot_2026-03-12_130000.db', 3),
+    at('etcd-2026-03-11.db', 3),
     at('manual.db', 2),
-    at('etcd-20260312T060000Z.db', 1),
+    at('etcd-2026-01-01.db', 1),
+    at('snapshot_2026-03-12_120000.db', 0),
+    at('snapshot_2026-03-12_130000.db', 5),
   ];
   assert.deepEqual(inOrderOfTime(files.toReversed(), nowMs), files);
 });

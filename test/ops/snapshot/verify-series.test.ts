@@ -147,18 +147,16 @@ test('warns if a backup that `newest` leaves out has a higher revision', async (
   assert.match(doubts.join(), /the revision fell.*-r9-/);
 });
 
-test('takes no name from a wrong clock for the newest', async (t) => {
+test('does not take a name from the future for the newest', async (t) => {
   const nameAt = (host: string, hours: number): string =>
     `etcd-snapshot-${host}-${Math.floor((Date.now() + hours * HOUR_MS) / 1000)}`;
   const real = nameAt('n1', -2);
-  for (const hours of [6, -1]) {
-    const folder = folderOf(t, [nameAt('n2', hours), 3, 3], [real, 5, 2]);
-    const [list] = await listInputs([folder], { newest: 1 }, context);
-    assert.deepEqual(
-      list!.backups.map(({ path }) => basename(path)),
-      [real],
-    );
-  }
+  const folder = folderOf(t, [nameAt('n2', 6), 3, 3], [real, 5, 2]);
+  const [list] = await listInputs([folder], { newest: 1 }, context);
+  assert.deepEqual(
+    list!.backups.map(({ path }) => basename(path)),
+    [real],
+  );
 });
 
 test('a temporary file of OpenShift stands for its backup only while it may be written', async (t) => {
