@@ -71,6 +71,8 @@ for (const line of [
   'ctl --usr root:hunter2 get a',
   'save x.db --endpoints ftp://root:a/hunter2@h:0',
   'save x.db -password=hunter2',
+  'backup b --keep --password=hunter2',
+  'ctl get a --endpoints --user=root:hunter2',
   'doctor --peer http://root:hunter2@h',
   'verify https://root:hunter2@h/b.db',
 ]) {
