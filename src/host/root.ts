@@ -18,6 +18,13 @@ export interface Account {
   gids: number[];
 }
 
+/** A link that root does not own. */
+export interface UntrustedLink {
+  path: string;
+  target: string;
+  uid: number;
+}
+
 /** Returns the root of a caller that names none. */
 export const defaultRootPath = (): string => process.env['ETCDKIT_ROOT'] || '/';
 
@@ -25,6 +32,8 @@ export class Root {
   /** Absolute path of the directory on this machine. */
   readonly path: string;
   readonly #isCopy: boolean;
+  /** The results of {@link follow} that another user has chosen, which the paths themselves no longer show. */
+  readonly #redirected = new Map<string, UntrustedLink>();
 
   /** `isCopy` makes it foreign, whatever its machine id. Throws `io.not-a-directory`. */
   constructor(path = '/', { isCopy = false } = {}) {
@@ -52,19 +61,31 @@ export class Root {
   follow(path: string): string {
     const pending = this.#partsOf(path);
     const parts: string[] = [];
+    let untrusted: UntrustedLink | undefined;
     for (let linkCount = 0; pending.length > 0;) {
       const part = pending.shift()!;
-      const target =
-        part === '..' || linkCount === LINKS_MAX ? undefined : linkAt(join(this.path, ...parts, part));
+      const local = join(this.path, ...parts, part);
+      const target = part === '..' || linkCount === LINKS_MAX ? undefined : linkAt(local);
       if (part === '..') parts.pop();
       else if (target === undefined) parts.push(part);
       else {
         linkCount++;
+        const { uid } = lstatSync(local);
+        if (uid !== 0) untrusted ??= { path: local, target, uid };
         if (target.startsWith('/')) parts.length = 0;
         pending.unshift(...this.#partsOf(target));
       }
     }
-    return join(this.path, ...parts);
+    const result = join(this.path, ...parts);
+    if (untrusted) this.#redirected.set(result, untrusted);
+    return result;
+  }
+
+  /** Returns a link of another user through which {@link follow} has reached this path, or one above or below it. */
+  untrustedLinkTo(path: string): UntrustedLink | undefined {
+    const isRelated = (one: string): boolean =>
+      `${one}/`.startsWith(`${path}/`) || path.startsWith(`${one}/`);
+    return [...this.#redirected].find(([one]) => isRelated(one))?.[1];
   }
 
   #partsOf(path: string): string[] {

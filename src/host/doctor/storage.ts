@@ -25,7 +25,7 @@ import {
 import { logFilesOf, logPathsOf } from '../log.ts';
 import { findMissingMount, type MissingMount } from '../mounts.ts';
 import { readProcessFile } from '../processes.ts';
-import { type Account, linkAt } from '../root.ts';
+import { type Account, linkAt, type UntrustedLink } from '../root.ts';
 import { isSwitchedOn, settingList, settingText } from '../settings/launch.ts';
 
 /** At its start, etcd allocates its next WAL segment in this file, or reuses the file. */
@@ -55,12 +55,6 @@ export interface Denial {
   linkedTree?: string;
   /** A link that leads to the path or through it, and that root does not own. */
   untrustedLink?: UntrustedLink;
-}
-
-interface UntrustedLink {
-  path: string;
-  target: string;
-  uid: number;
 }
 
 /** Returns the first link on the way to `path` that root does not own, also behind links of root. */
@@ -138,7 +132,10 @@ export function findDenials(host: Host, pairs: readonly PairFile[]): Denial[] {
         permissions.find((one) => !isGranted(stat, account, one) && !isGrantedByAcl(path, account, one));
       const ways =
         part === 'parent' ? used.filter((one) => view.root.follow(one).startsWith(`${path}/`)) : [];
-      const untrustedLink = permission && [path, ...ways].map((one) => findUntrustedLink(one)).find(Boolean);
+      const untrustedLink =
+        permission &&
+        ([path, ...ways].map((one) => findUntrustedLink(one)).find(Boolean) ??
+          view.root.untrustedLinkTo(path));
       return permission
         ? {
             path,
@@ -161,6 +158,7 @@ export function findUncreatable(host: Host): string[] {
   if (!account || account.uid === 0 || view.mounts.length > 0) return [];
   return [dataDirOf(host), settingPath(host, 'wal-dir')].flatMap((path) => {
     if (path === undefined || accessError(path, constants.F_OK) !== 'ENOENT') return [];
+    if (view.root.untrustedLinkTo(path)) return [];
     if (stateDirectory !== undefined && `${path}/`.startsWith(`${stateDirectory}/`)) return [];
     const parent = nearestExisting(path);
     return isGranted(statSync(parent), account, 'w') || isGrantedByAcl(parent, account, 'w') ? [] : path;
