@@ -240,7 +240,7 @@ export const CODES = {
 
   'bundle.manifest': ['archive', 'the manifest of a bundle is malformed, or was changed'],
   'bundle.member': ['call', 'the contacted server runs on another directory'],
-  'bundle.command': ['access', 'an external command that reads or writes a bundle failed'],
+  'bundle.command': ['access', 'an external command that receives a bundle failed'],
   'bundle.log': ['call', 'the database lacks acknowledged writes without its WAL'],
 
   'recover.nothing': ['call', 'the inputs hold no record and no complete WAL'],

@@ -48,7 +48,6 @@ const PLAIN_STEPS = {
   'other-input': 'use another backup or another member',
   'save-running': 'etcd is writing to it; take a backup, and verify that: etcdkit save backup.db',
   'check-path': 'the path does not exist: check it',
-  'check-command': 'nothing was checked: see the output of the command',
 };
 
 /** The words between the step and the `recover` command. */

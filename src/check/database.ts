@@ -1,5 +1,5 @@
 /**
- * Walks a database once for the pages, content and schema layers. Visits every page in key order, passes the records of
+ * Walks a database once for the pages, history and schema layers. Visits every page in key order, passes the records of
  * bucket `key` to the history check, and collects the rows of the small buckets for the schema check.
  */
 import type { Source } from '../bytes/disk/source.ts';
@@ -23,7 +23,7 @@ import { compareWithPreviousCommit } from './previous-commit.ts';
 /** Sinks of the requested layers. */
 export interface DatabaseSinks {
   pages: FindingSink;
-  content: FindingSink | undefined;
+  history: FindingSink | undefined;
   schema: FindingSink | undefined;
 }
 
@@ -36,7 +36,7 @@ export interface DatabaseWalk {
   leases: LeaseIdSet;
   recordCount: number;
   /** Layers that could not be fully checked because of damaged pages. */
-  incomplete: Set<'content' | 'schema'>;
+  incomplete: Set<'history' | 'schema'>;
   /** The buckets that have lost a page. */
   lostBuckets: Set<string>;
 }
@@ -68,7 +68,7 @@ export function splitByLayer(sinks: DatabaseSinks): FindingSink {
   return (finding) => {
     const affected = affectedBy(finding);
     if (affected === 'schema') sinks.schema?.(finding);
-    else if (affected === 'records') sinks.content?.(finding);
+    else if (affected === 'records') sinks.history?.(finding);
     else sinks.pages(finding);
   };
 }
@@ -81,7 +81,7 @@ export async function walkDatabase(
   { skipsRecords = false, rowHash, follower }: DatabaseWalkOptions = {},
 ): Promise<DatabaseWalk> {
   const marks = marksOf(bolt, sinks);
-  const history = sinks.content ? new HistoryCheck(bolt, marks) : undefined;
+  const history = sinks.history ? new HistoryCheck(bolt, marks) : undefined;
   const leases = new LeaseIdSet();
   const incomplete: DatabaseWalk['incomplete'] = new Set();
   const walk: DatabaseWalk = {
@@ -118,19 +118,19 @@ export async function walkDatabase(
     }
     if (leaves.lostPageCount > lost) handler.lost?.();
     if (leaves.lostPageCount === 0) continue;
-    incomplete.add(bucket.label === 'key' ? 'content' : 'schema');
+    incomplete.add(bucket.label === 'key' ? 'history' : 'schema');
     walk.lostBuckets.add(bucket.label);
   }
-  if (bolt.isRootLost) incomplete.add('content').add('schema');
+  if (bolt.isRootLost) incomplete.add('history').add('schema');
   if (skipsRecords) return walk;
-  if (sinks.content && !bolt.checker.hasDamage) {
-    const strict = { pages: throwDamage, content: throwDamage, schema: throwDamage };
+  if (sinks.history && !bolt.checker.hasDamage) {
+    const strict = { pages: throwDamage, history: throwDamage, schema: throwDamage };
     const finding = await compareWithPreviousCommit(
       bolt,
       (older) => walkDatabase(older, strict, pacer),
       pacer,
     );
-    if (finding) sinks.content(finding);
+    if (finding) sinks.history(finding);
   }
   checkFreelist(bolt);
   return walk;
@@ -145,7 +145,7 @@ function marksOf(bolt: BoltFile, sinks: DatabaseSinks): CompactionMarks {
   } catch (error) {
     if (!(error instanceof CorruptError)) throw error;
     // Only a malformed compaction mark is reported here. Damaged pages are reported later, by the walk.
-    if (error.code === 'mvcc.compaction') sinks.content?.(findingOf(error));
+    if (error.code === 'mvcc.compaction') sinks.history?.(findingOf(error));
     return UNREAD_MARKS;
   }
 }

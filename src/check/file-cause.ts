@@ -141,7 +141,7 @@ export function assertEtcdBuckets(bolt: BoltFile): void {
   const message = `${file} is a bbolt database of another program, with bucket ${JSON.stringify(foreign[0])}`;
   throw new ToolError('kind.unknown', message, {
     where: { file },
-    hint: `to check its pages: ${sh`etcdkit db check ${argument(file)}`}`,
+    hint: 'pass a backup of etcd, or its database member/snap/db',
   });
 }
 

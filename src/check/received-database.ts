@@ -37,7 +37,7 @@ export async function checkReceived(received: ReceivedDatabase): Promise<SchemaS
     const { bolt, source } = database;
     checkMetas(source, bolt.metas, sink);
     checkSize(database, sink);
-    const walk = await walkDatabase(bolt, { pages: sink, content: sink, schema: sink }, pacer);
+    const walk = await walkDatabase(bolt, { pages: sink, history: sink, schema: sink }, pacer);
     const schema = checkSchema(walk, sink);
     const { consistentIndex = 0 } = schema;
     if (!damage && consistentIndex < index)

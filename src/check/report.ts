@@ -9,8 +9,8 @@ import type { Version } from '../store/versions.ts';
 import type { Advice } from './advice.ts';
 
 /** Layers in the order in which they are checked. */
-export const LAYERS = ['file', 'pages', 'content', 'schema', 'log'] as const;
-/** A part of the check. `log` is the WAL with the raft snapshots. */
+export const LAYERS = ['SHA-256', 'pages', 'history', 'schema', 'WAL'] as const;
+/** A part of the check. `SHA-256` includes the file's type and size, and `WAL` includes the raft snapshots. */
 export type Layer = (typeof LAYERS)[number];
 
 /**
@@ -202,7 +202,7 @@ export class Findings {
   }
 }
 
-/** Returns whether `log` is the only layer to check. The input may then be a directory of segments. */
+/** Returns whether `WAL` is the only layer to check. The input may then be a directory of segments. */
 export function isWalOnly({
   layers,
   isQuick,
@@ -210,5 +210,5 @@ export function isWalOnly({
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
 }): boolean {
-  return !isQuick && layers?.length === 1 && layers[0] === 'log';
+  return !isQuick && layers?.length === 1 && layers[0] === 'WAL';
 }

@@ -31,7 +31,7 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
   const hasPages = findings.layers().some(({ layer, status }) => layer === 'pages' && status !== 'skipped');
   const isDatabaseIntact = findings
     .layers()
-    .every(({ layer, fatal, lossy }) => layer === 'log' || fatal + lossy === 0);
+    .every(({ layer, fatal, lossy }) => layer === 'WAL' || fatal + lossy === 0);
   const alarms = [...new Set(rest.alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     ...rest,
@@ -116,7 +116,7 @@ export function unreadable(
   if (isDeclined && !leavesUnchecked(cause)) cause.affects = 'format';
   // An archive whose entries were all skipped is intact.
   if (error.code === 'bundle.entry') cause.affects = 'access';
-  for (const finding of [...known, cause]) findings.layer('file')(finding);
+  for (const finding of [...known, cause]) findings.layer('SHA-256')(finding);
   return {
     path,
     kind,
@@ -136,8 +136,7 @@ export function unreadable(
 /** Returns the next step for an input that could not be checked. */
 export function stepAfter({ code, hint }: ToolError): AdvisedStep {
   if (hint !== undefined) return { kind: 'hint', hint };
-  if (code === 'io.not-found') return { kind: 'check-path' };
-  return { kind: code === 'bundle.command' ? 'check-command' : 'other-input' };
+  return { kind: code === 'io.not-found' ? 'check-path' : 'other-input' };
 }
 
 function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedStep {
@@ -166,7 +165,7 @@ function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, finding
 function stepForFile(path: string, kind: VerifyReport['kind'], findings: Findings): AdvisedStep {
   const isFullyChecked = findings
     .layers()
-    .every(({ layer, status }) => layer === 'log' || status === 'checked');
+    .every(({ layer, status }) => layer === 'WAL' || status === 'checked');
   const memberDir = kind === 'database' ? memberAround(path) : undefined;
   if (findings.damageCount === 0 && memberDir !== undefined) return { kind: 'check-member', path: memberDir };
   if (findings.damageCount === 0)

@@ -53,7 +53,7 @@ async function verifyInput(path: string, options: LogOptions): Promise<VerifyRep
 
 async function checkOnce(path: string, input: WalPaths, options: LogOptions): Promise<VerifyReport> {
   const findings = new Findings();
-  const sink = findings.layer('log');
+  const sink = findings.layer('WAL');
   options.damage?.forEach(sink);
   const { memberDir, database } = input;
   const { state, facts = {} } =

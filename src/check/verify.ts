@@ -158,18 +158,18 @@ class Pass {
     this.#input = input;
     this.#options = options;
     this.#findings = findings;
-    this.#layers = new Set(options.isQuick ? ['file'] : (options.layers ?? LAYERS));
+    this.#layers = new Set(options.isQuick ? ['SHA-256'] : (options.layers ?? LAYERS));
   }
 
   async run(): Promise<VerifyReport | typeof CHANGED> {
     const pacer = new Pacer({ signal: this.#options.signal, progress: this.#options.progress });
     const sinks: DatabaseSinks = {
       pages: this.#sink('pages') ?? ((finding) => this.#reportObstacle(finding)),
-      content: this.#sink('content'),
+      history: this.#sink('history'),
       schema: this.#sink('schema'),
     };
     using database = openDatabase(this.#input.database, splitByLayer(sinks));
-    using digest = this.#layers.has('file') ? startDigest(database) : undefined;
+    using digest = this.#layers.has('SHA-256') ? startDigest(database) : undefined;
     this.#reportKnown();
     this.#checkSize(database);
     const state = await this.#walk(database, sinks, pacer);
@@ -183,7 +183,7 @@ class Pass {
     }
     const alarms = this.#start.alarms ?? state?.alarms ?? [];
     this.#reportAlarms(alarms);
-    await this.#options.checkFacts?.(this.#facts, (finding) => this.#findings.layer('file')(finding));
+    await this.#options.checkFacts?.(this.#facts, (finding) => this.#findings.layer('SHA-256')(finding));
     return this.#report(database, alarms);
   }
 
@@ -196,14 +196,14 @@ class Pass {
 
   /** Reports a damaged page although its layer was not requested, because it hides data from the requested ones. */
   #reportObstacle(finding: Finding): void {
-    const layer = LAYERS.find((one) => one !== 'file' && this.#layers.has(one));
+    const layer = LAYERS.find((one) => one !== 'SHA-256' && this.#layers.has(one));
     if (layer && damagesTree(finding)) this.#findings.layer(layer)(finding);
   }
 
   /** Returns whether the WAL is checked. The rules for the WAL of an unsupported version are unknown. */
   #hasWalCheck(): boolean {
     const isSupported = this.#findings.kept.every(({ code }) => code !== 'schema.unsupported');
-    return this.#input.memberDir !== undefined && this.#layers.has('log') && isSupported;
+    return this.#input.memberDir !== undefined && this.#layers.has('WAL') && isSupported;
   }
 
   #reportAlarms(alarms: readonly AlarmMember[]): void {
@@ -225,9 +225,9 @@ class Pass {
     // Loaded on demand, since a backup has no WAL.
     const { checkWal } = await import('./wal.ts');
     const input = { ...this.#input, walDir: this.#input.walDir! };
-    const isComparable = this.#layers.has('content') && this.#isTreeIntact;
+    const isComparable = this.#layers.has('history') && this.#isTreeIntact;
     const before = fingerprintOf(input);
-    const sink = this.#findings.layer('log');
+    const sink = this.#findings.layer('WAL');
     const lineCount = this.#bytes.length;
     try {
       this.#start = await checkWal({
@@ -252,7 +252,7 @@ class Pass {
 
   async #walk(database: Database, sinks: DatabaseSinks, pacer: Pacer): Promise<SchemaState | undefined> {
     const { bolt } = database;
-    const isWalked = (['pages', 'content', 'schema', 'log'] as const).some((layer) =>
+    const isWalked = (['pages', 'history', 'schema', 'WAL'] as const).some((layer) =>
       this.#layers.has(layer),
     );
     const { level, rowHash, follower } = this.#options;
@@ -298,7 +298,7 @@ class Pass {
   }
 
   #checkSize(database: Database): void {
-    const sink = this.#sink('file');
+    const sink = this.#sink('SHA-256');
     if (!sink) return;
     if (!this.#layers.has('pages')) checkMetas(database.source, database.bolt.metas, sink);
     checkSize(database, sink);
@@ -317,7 +317,7 @@ class Pass {
     { source, trailer, contentSize }: Database,
     digest: Promise<Uint8Array>,
   ): Promise<boolean> {
-    const sink = this.#sink('file');
+    const sink = this.#sink('SHA-256');
     if (!sink || !trailer) return false;
     this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'checked' });
     if (compareBytes(await digest, trailer) === 0) return true;
@@ -342,7 +342,7 @@ class Pass {
     if (restSize > 0) this.#bytes.push({ what: 'after the trailer', bytes: restSize, status: 'skipped' });
     if (this.#input.memberDir && !this.#hasWalCheck()) this.#bytes.push(...accountUnread(this.#input));
     if (this.#input.memberDir) this.#bytes.push(...accountOthers(this.#input));
-    if (!this.#layers.has('file') && kind === 'backup') {
+    if (!this.#layers.has('SHA-256') && kind === 'backup') {
       this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'skipped' });
     }
     const { starts, receivedIndex } = this.#start;
@@ -384,7 +384,7 @@ function factsOf(
   if (compactRevision >= 0) facts.compactRevision = compactRevision;
   // Counts of a part of the records would look like those of a smaller database.
   const hasUnreadRecord = findings.some(({ code }) => code === 'mvcc.value' || code === 'mvcc.revision-key');
-  if (history && bolt.bucket('key') && !walk.incomplete.has('content') && !hasUnreadRecord) {
+  if (history && bolt.bucket('key') && !walk.incomplete.has('history') && !hasUnreadRecord) {
     facts.revision = Math.max(history.revision, compactRevision, EMPTY_STORE_REVISION);
     facts.keys = history.liveKeyCount;
     facts.records = history.recordCount;

@@ -3,15 +3,16 @@ import { LAYERS, type Layer } from '../check/report.ts';
 import { UsageError } from '../errors.ts';
 import { flagText } from '../library/flags.ts';
 
-/** Returns the selected layers, or undefined for all. Throws `usage` for an unknown name. */
+/** Returns the selected layers, or undefined for all. Ignores letter case. Throws `usage` for an unknown name. */
 export function readLayers(names: readonly string[]): Layer[] | undefined {
-  if (names.length === 0) return undefined;
-  for (const name of names) {
-    if ((LAYERS as readonly string[]).includes(name)) continue;
-    throw new UsageError(
-      'usage',
-      `${flagText('layers')} takes ${LAYERS.join(', ')}, not ${JSON.stringify(name)}`,
-    );
-  }
-  return names as Layer[];
+  return names.length === 0 ? undefined : names.map(readLayer);
+}
+
+function readLayer(name: string): Layer {
+  const layer = LAYERS.find((one) => one.toLowerCase() === name.toLowerCase());
+  if (layer) return layer;
+  throw new UsageError(
+    'usage',
+    `${flagText('layers')} takes ${LAYERS.join(', ')}, not ${JSON.stringify(name)}`,
+  );
 }

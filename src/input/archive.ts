@@ -3,7 +3,7 @@ import { type Stats, statSync } from 'node:fs';
 import { dirname, relative, sep } from 'node:path';
 import { containerOf } from '../format/archive/container.ts';
 import type { Context } from './context.ts';
-import { type SourceOptions, streamSourceOf } from './sources.ts';
+import { streamSourceOf } from './sources.ts';
 
 export interface PackedPath {
   /** Path of the archive, or the label of a stream. */
@@ -23,10 +23,10 @@ export interface PackedPath {
 /** Returns the stream or the archive that must be unpacked to read an operand, if there is one. */
 export function packedPathOf(
   operand: string,
-  options: SourceOptions & { sizeBytes?: number | undefined },
+  options: { sizeBytes?: number | undefined },
   context: Context,
 ): PackedPath | undefined {
-  const source = streamSourceOf(operand, options);
+  const source = streamSourceOf(operand);
   if (!source) return archiveOf(operand);
   const { label = operand } = source;
   return {

@@ -15,7 +15,7 @@ export async function openDamagedInput(
     return await openInput(path, options, context);
   } catch (error) {
     const cause = error instanceof ToolError ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
-    if (cause?.code !== 'EIO' || streamSourceOf(path, options) || !isFile(path)) throw error;
+    if (cause?.code !== 'EIO' || streamSourceOf(path) || !isFile(path)) throw error;
     return new OpenedInput(path, options, context);
   }
 }

@@ -29,9 +29,9 @@ import { locate, type Location } from './location.ts';
 import type { Manifest } from './manifest.ts';
 import { isS3Url } from './s3/url.ts';
 import type { Scratch, ScratchOrigin } from './scratch.ts';
-import { type SourceOptions, streamSourceOf } from './sources.ts';
+import { streamSourceOf } from './sources.ts';
 
-export interface InputOptions extends SourceOptions, MergeOptions {
+export interface InputOptions extends MergeOptions {
   /** Whether the caller changes the input. A folder of backups is then not read as the backup in it. */
   isInPlace?: boolean;
   /** Limits on archives that replace the defaults. */
@@ -74,7 +74,7 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
   const shared = context.unpacked as Map<string, Promise<Scratch>> | undefined;
   const known = await shared?.get(operand);
   if (known) return borrowed(known, options);
-  const { folder, object } = options.isCommand ? {} : await locate(operand, context);
+  const { folder, object } = await locate(operand, context);
   const only = folder && !options.isInPlace ? onlyBackupOf(folder) : undefined;
   if (only !== undefined) {
     context.notice?.(`${operand}: reading ${only}, the backup of ${folder!.layout!.writer}`);
@@ -82,13 +82,13 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
   }
   const origin = folder
     ? await originOfFolder(folder, options, context)
-    : originOfFile(operand, object, options, context);
+    : originOfFile(operand, object, context);
   const walInner = walInnerOf(options, origin?.archive);
   if (!origin && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
     return new OpenedInput(operand, options, context);
 
   const prepare = async (): Promise<Scratch> => {
-    const scratch = new (await import('./scratch.ts')).Scratch(displayNameOf(operand, options), context);
+    const scratch = new (await import('./scratch.ts')).Scratch(displayNameOf(operand), context);
     await scratch.prepare(
       { ...origin, archive: origin?.archive && { ...origin.archive, walInner } },
       options,
@@ -107,12 +107,11 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
 function originOfFile(
   operand: string,
   object: Location['object'],
-  options: InputOptions,
   context: Context,
 ): ScratchOrigin | undefined {
-  assertNotDelta(operand, options);
+  assertNotDelta(operand);
   noteLaterDeltas(operand, context);
-  const archive = packedPathOf(object?.url ?? operand, { ...options, sizeBytes: object?.sizeBytes }, context);
+  const archive = packedPathOf(object?.url ?? operand, { sizeBytes: object?.sizeBytes }, context);
   return (
     archive && {
       archive: { ...archive, ...(object && { inner: object.inner, modifiedMs: object.modifiedMs }) },
@@ -167,8 +166,8 @@ function noteUnread(path: string, { notice }: Context): void {
   notice?.(`${path} is not read: it is not a full backup or a delta of gardener`);
 }
 
-function assertNotDelta(operand: string, { isCommand }: InputOptions): void {
-  if (isCommand || parseGardenerName(basename(operand))?.isFull !== false) return;
+function assertNotDelta(operand: string): void {
+  if (parseGardenerName(basename(operand))?.isFull !== false) return;
   throw new ToolError('kind.unknown', `${operand} is a delta of gardener, which needs its full backup`, {
     where: { file: operand },
     hint: `pass the folder: ${argument(dirname(operand))}`,
@@ -236,8 +235,8 @@ export function sharingInputs(context: Context): Context & AsyncDisposable {
 }
 
 /** Returns the name by which a suggested command refers to the input. */
-export function displayNameOf(operand: string, options: SourceOptions): string {
-  return streamSourceOf(operand, options)?.label ? STREAM_NAME : operand;
+export function displayNameOf(operand: string): string {
+  return streamSourceOf(operand)?.label ? STREAM_NAME : operand;
 }
 
 export class OpenedInput implements Disposable {

@@ -33,7 +33,7 @@ export interface BundleCut {
   reason: string;
 }
 
-/** Damage in an input that was bundled with `--accept-damage`. */
+/** Damage in an input that was bundled with `--accept-loss`. */
 export interface BundleDamage {
   /** An error code of the etcdkit version that created the bundle. */
   code: string;

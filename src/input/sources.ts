@@ -5,27 +5,16 @@
 import type { Context } from './context.ts';
 import { isS3Url } from './s3/url.ts';
 
-export interface SourceOptions {
-  /** Whether the operand is a shell command whose output is the input. */
-  isCommand?: boolean | undefined;
-}
-
 export interface StreamSource {
   /** Name of the stream in messages. It is absent if the operand is a name, by which it can be read again. */
   label?: string;
-  matches(operand: string, options: SourceOptions): boolean;
+  matches(operand: string): boolean;
   /** Returns the bytes of the input. `sizeBytes` is its listed size. Ending the iteration releases the source. */
   open(operand: string, context: Context, sizeBytes?: number): Promise<AsyncIterable<Uint8Array>>;
 }
 
 /** The first matching row applies. Each row loads its code on demand. */
 const STREAM_SOURCES: readonly StreamSource[] = [
-  {
-    label: 'the output of the command',
-    matches: (_operand, { isCommand }) => isCommand === true,
-    open: async (command, { signal }) =>
-      (await import('../bytes/work/shell-command.ts')).commandOutput(command, { signal }),
-  },
   {
     label: 'standard input',
     matches: (operand) => operand === '-',
@@ -39,11 +28,11 @@ const STREAM_SOURCES: readonly StreamSource[] = [
 ];
 
 /** Returns the source of a stream, or undefined if the operand is a local path. */
-export function streamSourceOf(operand: string, options: SourceOptions = {}): StreamSource | undefined {
-  return STREAM_SOURCES.find((source) => source.matches(operand, options));
+export function streamSourceOf(operand: string): StreamSource | undefined {
+  return STREAM_SOURCES.find((source) => source.matches(operand));
 }
 
 /** Returns the local path that an operand names, or undefined for a stream. */
-export function localPathOf(operand: string, options: SourceOptions = {}): string | undefined {
-  return streamSourceOf(operand, options) ? undefined : operand;
+export function localPathOf(operand: string): string | undefined {
+  return streamSourceOf(operand) ? undefined : operand;
 }

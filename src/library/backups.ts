@@ -260,17 +260,17 @@ export interface BundleOptions extends MemberOptions, ConnectOptions {
   /** Path of the new bundle, which ends in `.tar.gz`, `.tgz`, `.tar` or `.db.gz`. */
   output: string;
   /** Bundles a damaged input, and records the damage in the manifest. */
-  acceptDamage?: boolean | undefined;
+  acceptLoss?: boolean | undefined;
 }
 
-/** Puts a member or a backup into one file with a manifest. Throws `restore.target-exists`, and `CorruptError` unless `acceptDamage` is set. */
+/** Puts a member or a backup into one file with a manifest. Throws `restore.target-exists`, and `CorruptError` unless `acceptLoss` is set. */
 export async function createBundle(
   inputs: string | readonly string[],
   options: BundleOptions,
   context: CallContext = {},
 ): Promise<bundle.CreateReport> {
   assertCall('createBundle', operandsOf(inputs), options, context);
-  const { walDir, acceptDamage: acceptsDamage = false } = options;
+  const { walDir, acceptLoss: acceptsLoss = false } = options;
   const file = required('output', options.output);
   const own = {
     paths: listOf(inputs),
@@ -279,5 +279,5 @@ export async function createBundle(
     server: serverOf(options),
     madeWith: `etcdkit ${VERSION}`,
   };
-  return await bundle.createBundle({ ...own, walDir, acceptsDamage }, contextOf(options, context));
+  return await bundle.createBundle({ ...own, walDir, acceptsLoss }, contextOf(options, context));
 }

@@ -134,7 +134,7 @@ export const SCHEMAS = {
     output: PLAIN_OUTPUT,
     startTimeout: DURATION,
   },
-  createBundle: { ...MEMBER, ...CONNECTION, output: TEXT, acceptDamage: SWITCH },
+  createBundle: { ...MEMBER, ...CONNECTION, output: TEXT, acceptLoss: SWITCH },
   defragment: { ...COMMON, output: PLAIN_OUTPUT, inPlace: SWITCH, dryRun: SWITCH },
   editDatabase: {
     ...MEMBER,

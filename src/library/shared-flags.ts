@@ -92,11 +92,6 @@ export const SHARED_FLAGS = {
     text: "Decrypt objects with the API server's EncryptionConfiguration file",
   },
   quick: { kind: 'boolean', text: 'Check only the SHA-256 and the meta pages' },
-  layers: {
-    kind: 'list',
-    words: ['file', 'pages', 'content', 'schema', 'log'],
-    text: 'Check only these layers, separated by commas (default: all)',
-  },
   verbose: { kind: 'boolean', text: 'Also print the details, such as codes and sums of bytes' },
   'wal-dir': { kind: 'text', text: 'Use this WAL directory instead of the one in the data directory' },
   'data-dir': { kind: 'text', text: 'Use this data directory (the one that contains member/)' },
@@ -135,11 +130,4 @@ export const SHARED_FLAGS = {
   hex: { kind: 'boolean', text: 'Print bytes and ids in hex, as etcdctl does' },
   'from-rev': { kind: 'integer', min: 0, text: 'Start at this revision (default: the oldest retained)' },
   'to-rev': { kind: 'integer', min: 0, text: 'End at this revision (default: the latest)' },
-  format: {
-    kind: 'choice',
-    short: 'f',
-    words: ['auto', 'ascii-encoded', 'hex', 'bytes', 'redacted'],
-    default: 'auto',
-    text: 'Print keys and values in this format',
-  },
 } as const satisfies Flags;

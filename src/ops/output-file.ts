@@ -16,8 +16,6 @@ import { assertAbsent, assertOutside } from './output-path.ts';
 const PRIVATE_MODE = 0o600;
 
 interface OutputFileOptions {
-  /** Mode of the committed file. Defaults to 0600. */
-  mode?: number;
   /** Replaces an existing file atomically. */
   canReplace?: boolean | undefined;
   /** Inputs, which must not contain the output. */
@@ -26,14 +24,12 @@ interface OutputFileOptions {
 
 export class OutputFile {
   readonly #name: string;
-  readonly #mode: number;
   readonly #canReplace: boolean;
   readonly #context: Context;
 
   /** Checks the name and creates nothing. Throws `UsageError` or `restore.target-exists`. */
   constructor(name: string, options: OutputFileOptions, context: Context) {
     this.#name = name;
-    this.#mode = options.mode ?? PRIVATE_MODE;
     this.#canReplace = options.canReplace ?? false;
     this.#context = context;
     assertOutputName(name, 'stream', 'this operation');
@@ -49,9 +45,7 @@ export class OutputFile {
   async write<T>(fill: (staged: StagedFile) => T | Promise<T>): Promise<T> {
     const form = formOf(this.#name);
     const path = form === 'stdout' ? join(tmpdir(), 'etcdkit-stdout') : this.#name;
-    using staged = stageFile(this.#context.disk, path, {
-      mode: form === 'plain' ? this.#mode : PRIVATE_MODE,
-    });
+    using staged = stageFile(this.#context.disk, path, { mode: PRIVATE_MODE });
     const result = await fill(staged);
     staged.seal();
     if (form !== 'plain') await this.#send(staged.temporary);
@@ -91,7 +85,7 @@ export class OutputFile {
       }
     }
     await deliver(
-      { file: name, mode: this.#mode, canReplace: this.#canReplace },
+      { file: name, mode: PRIVATE_MODE, canReplace: this.#canReplace },
       {
         unpackedBytes: sizeBytes,
         send: (write) => writeArchive([{ name, sizeBytes, chunks }], 'db.gz', write),

@@ -196,7 +196,7 @@ export async function assertUndamaged(source: Source, pacer: Pacer): Promise<Sch
   const report: FindingSink = (finding) => {
     if (!isFreelistDamage(finding)) throwDamage(finding);
   };
-  const sinks = { pages: report, content: report, schema: report };
+  const sinks = { pages: report, history: report, schema: report };
   return checkSchema(await walkDatabase(new BoltFile(source, { report }), sinks, pacer), report);
 }
 

@@ -105,7 +105,7 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
   };
   const bundle = (name: string, ...flags: string[]): Job => ({
     name: `${name} (theirs: gzip -t, then our snapshot verify)`,
-    ours: fresh(ours('bundle verify', 'bundle', 'verify', packed, ...flags), withPacked, packed),
+    ours: fresh(ours('verify', 'verify', packed, ...flags), withPacked, packed),
     theirs: fresh(
       {
         label: 'gzip -t, snapshot verify',
@@ -296,8 +296,8 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
     },
     replay('recover, plan only,'),
     replay('recover -o', '-o', rescued),
-    bundle('bundle verify'),
-    bundle('bundle verify without content and schema', '--layers', 'file,pages,log'),
+    bundle('verify of an archive'),
+    bundle('verify of an archive without history and schema', '--layers', 'SHA-256,pages,WAL'),
     {
       name: 'version (theirs: node -e 0)',
       ours: ours('version', 'version'),

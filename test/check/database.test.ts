@@ -29,15 +29,15 @@ import { Random } from '../support/mutate.ts';
 interface Walked {
   walk: DatabaseWalk;
   pages: Finding[];
-  content: Finding[];
+  history: Finding[];
   schema: Finding[];
 }
 
 async function walk(bytes: Uint8Array, over: Partial<DatabaseSinks> = {}): Promise<Walked> {
-  const found = { pages: [] as Finding[], content: [] as Finding[], schema: [] as Finding[] };
+  const found = { pages: [] as Finding[], history: [] as Finding[], schema: [] as Finding[] };
   const sinks: DatabaseSinks = {
     pages: (finding) => found.pages.push(finding),
-    content: (finding) => found.content.push(finding),
+    history: (finding) => found.history.push(finding),
     schema: (finding) => found.schema.push(finding),
     ...over,
   };
@@ -49,8 +49,8 @@ const RECORDS: Pair[] = [put(2, 'a'), put(3, 'b'), deletion(4, 'a'), put(5, 'c')
 
 describe('walkDatabase', () => {
   test('passes records to the history check, and collects leases and other rows', async () => {
-    const { walk: found, pages, content, schema } = await walk(buildDatabase({ records: RECORDS }));
-    assert.deepEqual([pages, content, schema], [[], [], []]);
+    const { walk: found, pages, history, schema } = await walk(buildDatabase({ records: RECORDS }));
+    assert.deepEqual([pages, history, schema], [[], [], []]);
     assert.equal(found.history!.recordCount, 4);
     assert.equal(found.recordCount, 4 + 4 + 1 + 1);
     assert.equal(found.rows.get('meta')!.length, 4);
@@ -67,25 +67,25 @@ describe('walkDatabase', () => {
     ]);
   });
 
-  test('skips the records if the content layer is not requested', async () => {
-    const { walk: found, content } = await walk(buildDatabase({ records: [[text('nonsense'), text('x')]] }), {
-      content: undefined,
+  test('skips the records if the history layer is not requested', async () => {
+    const { walk: found, history } = await walk(buildDatabase({ records: [[text('nonsense'), text('x')]] }), {
+      history: undefined,
     });
     assert.equal(found.history, undefined);
-    assert.deepEqual(content, []);
+    assert.deepEqual(history, []);
   });
 
   const layers: Array<
-    [layer: 'pages' | 'content' | 'schema', code: string, spec: Parameters<typeof buildDatabase>[0]]
+    [layer: 'pages' | 'history' | 'schema', code: string, spec: Parameters<typeof buildDatabase>[0]]
   > = [
-    ['content', 'mvcc.revision-key', { records: [[text('nonsense'), text('x')]] }],
-    ['content', 'mvcc.compaction', { buckets: { meta: metaRows({ scheduledCompactRev: text('7') }) } }],
+    ['history', 'mvcc.revision-key', { records: [[text('nonsense'), text('x')]] }],
+    ['history', 'mvcc.compaction', { buckets: { meta: metaRows({ scheduledCompactRev: text('7') }) } }],
     ['schema', 'schema.lease', { buckets: { lease: [[text('short'), text('')]] } }],
   ];
   for (const [layer, code, spec] of layers) {
     test(`reports ${code} in the layer ${layer}`, async () => {
       const found = await walk(buildDatabase(spec));
-      const codes = { pages: found.pages, content: found.content, schema: found.schema };
+      const codes = { pages: found.pages, history: found.history, schema: found.schema };
       for (const [name, findings] of Object.entries(codes)) {
         assert.deepEqual(
           findings.map((finding) => finding.code),
@@ -98,11 +98,11 @@ describe('walkDatabase', () => {
 
   test('reports no history errors after a malformed compaction mark', async () => {
     const records = [put(90, 'a', { createRevision: 7, version: 3 })];
-    const { content } = await walk(
+    const { history } = await walk(
       buildDatabase({ records, buckets: { meta: metaRows({ finishedCompactRev: text('7') }) } }),
     );
     assert.deepEqual(
-      content.map(({ code }) => code),
+      history.map(({ code }) => code),
       ['mvcc.compaction'],
     );
   });
@@ -143,10 +143,10 @@ describe('walkDatabase', () => {
     assert.ok(ids.length > 5);
     for (const id of [ids[0]!, ids[3]!, ids.at(-1)!]) {
       const bytes = sound.slice().fill(0, id * 1024, (id + 1) * 1024);
-      const { walk: found, pages, content } = await walk(bytes);
+      const { walk: found, pages, history } = await walk(bytes);
       assert.equal(found.history!.isIncomplete, true);
       assert.ok(pages.some(({ where }) => where.page === id));
-      assert.deepEqual(content, [], 'gaps are no findings of their own');
+      assert.deepEqual(history, [], 'gaps are no findings of their own');
     }
   });
 });
@@ -216,8 +216,8 @@ test('marks a layer as incomplete if lost pages may belong to it', async () => {
     return [...(await walk(bytes)).walk.incomplete];
   };
   assert.deepEqual(await without(), []);
-  assert.deepEqual(await without(bolt.bucket('key')!.root), ['content']);
-  assert.deepEqual(await without(bolt.live.root), ['content', 'schema']);
+  assert.deepEqual(await without(bolt.bucket('key')!.root), ['history']);
+  assert.deepEqual(await without(bolt.live.root), ['history', 'schema']);
 });
 
 const sum = (lines: ReadonlyArray<{ bytes: number }>): number =>

@@ -118,13 +118,13 @@ export async function verifyDirectory(directory: string): Promise<VerifyReport> 
   return report;
 }
 
-/** Returns `severity code: message` for each finding of the layer `log`. */
+/** Returns `severity code: message` for each finding of the layer `WAL`. */
 export const logFindings = ({ findings }: VerifyReport): string[] =>
   findings
-    .filter(({ layer }) => layer === 'log')
+    .filter(({ layer }) => layer === 'WAL')
     .map(({ severity, code, message }) => `${severity} ${code}: ${message}`);
 
-/** Asserts that the layer `log` has exactly these findings. */
+/** Asserts that the layer `WAL` has exactly these findings. */
 export function assertLog(report: VerifyReport, expected: readonly RegExp[]): void {
   const found = logFindings(report);
   assert.equal(found.length, expected.length, found.join('\n'));

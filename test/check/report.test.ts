@@ -28,37 +28,37 @@ for (const [severities, verdict, damageCount] of cases) {
 
 test('marks a layer as checked when its sink is requested, and lists layers in order', () => {
   const findings = new Findings();
-  findings.layer('content')(finding('lossy'));
-  findings.layer('content')(finding('note'));
-  findings.layer('file');
+  findings.layer('history')(finding('lossy'));
+  findings.layer('history')(finding('note'));
+  findings.layer('SHA-256');
   assert.deepEqual(
     findings.layers().map(({ layer }) => layer),
     [...LAYERS],
   );
   const checked = findings.layers().filter(({ status }) => status === 'checked');
   assert.deepEqual(checked, [
-    { layer: 'file', status: 'checked', fatal: 0, lossy: 0, notes: 0 },
-    { layer: 'content', status: 'checked', fatal: 0, lossy: 1, notes: 1 },
+    { layer: 'SHA-256', status: 'checked', fatal: 0, lossy: 0, notes: 0 },
+    { layer: 'history', status: 'checked', fatal: 0, lossy: 1, notes: 1 },
   ]);
 });
 
 test('marks only a checked layer as incomplete', () => {
   const findings = new Findings();
-  findings.layer('content');
-  findings.noteIncomplete('content');
+  findings.layer('history');
+  findings.noteIncomplete('history');
   findings.noteIncomplete('schema');
   const statuses = Object.fromEntries(findings.layers().map(({ layer, status }) => [layer, status]));
-  assert.deepEqual([statuses['content'], statuses['schema']], ['incomplete', 'skipped']);
+  assert.deepEqual([statuses['history'], statuses['schema']], ['incomplete', 'skipped']);
 });
 
 test('streams findings with their layer', () => {
   const streamed: Array<[Layer, string]> = [];
   const findings = new Findings(({ layer, message }) => streamed.push([layer, message]));
   findings.layer('pages')(finding('lossy', 'one'));
-  findings.layer('log')(finding('note', 'two'));
+  findings.layer('WAL')(finding('note', 'two'));
   assert.deepEqual(streamed, [
     ['pages', 'one'],
-    ['log', 'two'],
+    ['WAL', 'two'],
   ]);
 });
 

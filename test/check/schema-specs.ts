@@ -19,7 +19,7 @@ import {
 export async function findingsOf(bolt: BoltFile): Promise<Finding[]> {
   const findings: Finding[] = [];
   const ignore = (): void => {};
-  const walk = await walkDatabase(bolt, { pages: ignore, content: ignore, schema: ignore }, new Pacer());
+  const walk = await walkDatabase(bolt, { pages: ignore, history: ignore, schema: ignore }, new Pacer());
   checkSchema(walk, (finding) => findings.push(finding));
   return findings;
 }

@@ -337,7 +337,7 @@ test('reports the offset of a compaction mark', async () => {
 test('returns the decoded state despite findings', async () => {
   const walk = await walkDatabase(
     openBytes(buildDatabase({ buckets: { lease: undefined } })),
-    { pages() {}, content: undefined, schema: undefined },
+    { pages() {}, history: undefined, schema: undefined },
     new Pacer(),
   );
   const state = checkSchema(walk, () => {});

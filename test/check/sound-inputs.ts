@@ -35,7 +35,7 @@ export const SOUND_INPUTS: readonly SoundInput[] = [
   directory('tail/tail-before-3.5'),
   directory('tail/tail-before-3.6'),
   directory('tail/tail-before-3.7'),
-  directory('restore/restored-3node-by-3.4', [...OF_3_4, 'log schema.membership']),
+  directory('restore/restored-3node-by-3.4', [...OF_3_4, 'WAL schema.membership']),
   directory('restore/restored-3node-by-3.5', RESTORED),
   directory('restore/restored-3node-by-3.6', RESTORED),
   directory('restore/restored-3node-by-3.7', RESTORED),

@@ -21,7 +21,7 @@ test('reports the same WAL findings as a full check', async (t) => {
   assert.equal(alone.facts['consistentIndex'], 20);
   assert.deepEqual(
     alone.layers.filter(({ status }) => status !== 'skipped').map(({ layer }) => layer),
-    ['log'],
+    ['WAL'],
   );
 });
 

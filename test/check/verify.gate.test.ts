@@ -57,7 +57,7 @@ describe('files and directories that real etcd wrote', () => {
       const layers = report.layers.filter(({ status }) => status === 'checked').map(({ layer }) => layer);
       assert.deepEqual(
         layers,
-        LAYERS.filter((layer) => layer !== 'log' || kind === 'data directory'),
+        LAYERS.filter((layer) => layer !== 'WAL' || kind === 'data directory'),
       );
     });
   }
@@ -82,32 +82,32 @@ describe('files and directories that real etcd wrote', () => {
   });
 });
 
-describe('the file layer', () => {
+describe('the SHA-256 layer', () => {
   const database = buildDatabase({ records: [put(2, 'a'), deletion(3, 'a')] });
   const page = 4096;
   const cases: Array<[what: string, bytes: () => Uint8Array, found: string[], message: RegExp]> = [
     [
       'a byte of the trailer',
       () => flip(sealed(database), database.length),
-      ['file backup.digest'],
+      ['SHA-256 backup.digest'],
       /does not match the SHA-256/,
     ],
     [
       'a byte between pages',
       () => flip(sealed(database), 2 * page - 1),
-      ['file backup.digest'],
+      ['SHA-256 backup.digest'],
       /does not match/,
     ],
     [
       'bytes inserted between database and trailer',
       () => Buffer.concat([database, Buffer.alloc(512), sealed(database).subarray(-32)]),
-      ['file backup.digest'],
+      ['SHA-256 backup.digest'],
       /does not match/,
     ],
     [
       'a trailer cut in half',
       () => sealed(database).subarray(0, -16),
-      ['file backup.size'],
+      ['SHA-256 backup.size'],
       /ends 16 bytes into a page/,
     ],
   ];
@@ -151,37 +151,37 @@ describe('layers', () => {
   const bytes = sealed(flip(buildDatabase(spec), 4096 + 16));
   bytes[bytes.length - 1]! ^= 1;
   const expected: Record<Layer, string[]> = {
-    file: ['file backup.digest'],
+    'SHA-256': ['SHA-256 backup.digest'],
     pages: ['pages bolt.meta.invalid'],
-    content: ['content mvcc.mod-revision'],
+    history: ['history mvcc.mod-revision'],
     schema: ['schema schema.bucket'],
-    log: [],
+    WAL: [],
   };
   const combinations: Layer[][] = [
     ...LAYERS.map((layer) => [layer]),
     ['pages', 'schema'],
-    ['content', 'file'],
+    ['history', 'SHA-256'],
     [...LAYERS],
   ];
   for (const layers of combinations) {
     test(layers.join(', '), async (t) => {
       const report = await verify(fileOf(t, bytes), { layers });
       const wanted = LAYERS.filter((layer) => layers.includes(layer)).flatMap((layer) => expected[layer]);
-      // The file layer checks the meta pages if the pages layer is skipped.
-      const found = codes(report).filter((code) => code !== 'file bolt.meta.invalid');
+      // The SHA-256 layer checks the meta pages if the pages layer is skipped.
+      const found = codes(report).filter((code) => code !== 'SHA-256 bolt.meta.invalid');
       assert.deepEqual([...found].sort(), [...wanted].sort());
       assertSums(report, bytes.length);
       const checked = report.layers.filter(({ status }) => status === 'checked').map(({ layer }) => layer);
       assert.deepEqual(
         checked,
-        LAYERS.filter((layer) => layers.includes(layer) && layer !== 'log'),
+        LAYERS.filter((layer) => layers.includes(layer) && layer !== 'WAL'),
       );
     });
   }
 
   test('quick checks the digest and the meta pages', async (t) => {
     const report = await verify(fileOf(t, bytes), { isQuick: true });
-    assert.deepEqual(codes(report).sort(), ['file backup.digest', 'file bolt.meta.invalid']);
+    assert.deepEqual(codes(report).sort(), ['SHA-256 backup.digest', 'SHA-256 bolt.meta.invalid']);
     assertSums(report, bytes.length);
     const good = await verify(fixture('snap/snap-3.6.db'), { isQuick: true });
     assert.equal(good.verdict, 'GOOD');
@@ -191,8 +191,8 @@ describe('layers', () => {
   for (const options of [
     { isQuick: true },
     { layers: ['pages'] },
-    { layers: ['log'] },
-    { layers: ['content', 'log'] },
+    { layers: ['WAL'] },
+    { layers: ['history', 'WAL'] },
   ] as VerifyOptions[]) {
     test(`accounts for all files of a directory: ${JSON.stringify(options)}`, async (t) => {
       const directory = scratch(t);
@@ -238,7 +238,7 @@ describe('unreadable inputs', () => {
         [report.verdict, report.kind, report.path, report.damageCount],
         [damaged.includes(what) ? 'DAMAGED' : 'UNCHECKED', kind, path, 1],
       );
-      assert.deepEqual(codes(report), [`file ${code}`]);
+      assert.deepEqual(codes(report), [`SHA-256 ${code}`]);
       assert.deepEqual([report.findings[0]!.severity, streamed], ['fatal', [code]]);
       assert.ok(adviceText(report.next).length > 0);
     });
@@ -279,7 +279,7 @@ describe('a file with a writer', () => {
       });
       assert.deepEqual(
         [report.verdict, report.damageCount, codes(report)],
-        ['CHANGED WHILE READ', 0, ['file backup.changing']],
+        ['CHANGED WHILE READ', 0, ['SHA-256 backup.changing']],
       );
       assert.match(report.findings[0]!.message, /3 times in a row/);
       assert.match(`${report.findings[0]!.hint} ${adviceText(report.next)}`, /snapshot save/);

@@ -135,7 +135,7 @@ describe('segments', () => {
     const report = await verifyDirectory(directory);
     assert.equal(report.verdict, 'UNCHECKED');
     const finding = report.findings.find(({ code }) => code === 'io.not-a-file')!;
-    assert.deepEqual([finding.layer, finding.severity, finding.where.file], ['log', 'fatal', path]);
+    assert.deepEqual([finding.layer, finding.severity, finding.where.file], ['WAL', 'fatal', path]);
     assert.equal(report.facts['revision'], 2);
   });
 });

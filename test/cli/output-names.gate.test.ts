@@ -28,7 +28,7 @@ const commands = (await loadCommands()).filter(({ name }) => name !== 'serve');
 const NOT_OUTPUTS = new Set([
   ...Object.keys(CONNECTION_FLAGS),
   ...`bump-revision compact config-file data-dir delete delete-prefix encrypt-to encryption-config etcd
-    exclude from-command initial-advertise-peer-urls initial-cluster initial-cluster-token learner name namespace old-data-dir owner
+    exclude initial-advertise-peer-urls initial-cluster initial-cluster-token learner name namespace old-data-dir owner
     installation peer root registry-prefix selector since source-wal-dir start-snap stream-decoder to-command under until wal-dir`.split(
     /\s+/,
   ),
@@ -112,7 +112,6 @@ test('every stream writes the same content to a file, to gzip and to stdout', as
     ['ctl', 'snapshot', 'save', '--endpoints', endpoint],
     ['edit', BACKUP_PATH, '--compact', '-o'],
     ['report', BACKUP_PATH, '-o'],
-    ['db', 'map', BACKUP_PATH, '-o'],
   ];
   for (const { name, flags } of commands) {
     if (Object.values(flags).some(({ writes }) => writes === 'stream'))
@@ -170,7 +169,7 @@ test('refuses to append to its input', () => {
 
 test('fails if the reader has closed stdout, or if stderr goes there too', () => {
   const cwd = scratch({ after });
-  for (const command of ['db map', 'bundle create']) {
+  for (const command of ['report', 'bundle create']) {
     const line = `${shellQuote(process.execPath)} ${shellQuote(BIN)} ${command} ${shellQuote(BACKUP_PATH)} -o -`;
     // Descriptor 4 writes to a pipe whose only reader is already closed.
     const closed = spawnSync('sh', ['-c', `rm -f p; mkfifo p; exec 3<>p 4>p 3<&-; ${line} >&4`], {

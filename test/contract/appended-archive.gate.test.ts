@@ -28,11 +28,10 @@ for (const [name, archive] of Object.entries({
     const read = await runCommand(['kv', 'get', path, 'day']);
     assert.deepEqual([read.exitCode, read.stdout], [0, 'day\ntuesday\n']);
     assert.match(read.stderr, /occurs again; the later entry is used/);
-    for (const noun of ['snapshot', 'bundle'])
-      assert.match(
-        (await runCommand([noun, 'verify', path, '--verbose'])).stdout,
-        /GOOD\n.*revision 3,[^]*occurs again/,
-      );
+    assert.match(
+      (await runCommand(['verify', path, '--verbose'])).stdout,
+      /GOOD\n.*revision 3,[^]*occurs again/,
+    );
     assert.match(
       (await runCommand(['snapshot', 'restore', path, '--data-dir', `${path}.etcd`])).stdout,
       /revision 3,/,
@@ -50,7 +49,6 @@ for (const [name, entry] of Object.entries<Entry>({
     writeFileSync(path, tar(first, entry));
     for (const args of [
       ['snapshot', 'verify'],
-      ['bundle', 'verify'],
       ['snapshot', 'restore', '--dry-run'],
     ]) {
       const { exitCode, stdout, stderr } = await runCommand([...args, path]);

@@ -110,8 +110,8 @@ test('does not treat the directory of a newer etcd as damage', async (t) => {
   await editRows(dataDir, 'meta', { storageVersion: '3.9.0' });
   assert.deepEqual(
     await exitCodesOf(
-      ['wal', 'verify', dataDir],
-      ['verify', dataDir, '--layers', 'pages,log'],
+      ['verify', dataDir, '--layers', 'WAL'],
+      ['verify', dataDir, '--layers', 'pages,WAL'],
       ['kv', 'get', dataDir, 'a'],
       ['save', '--data-dir', dataDir, '-o', join(scratch(t), 'saved.db')],
     ),
@@ -293,7 +293,7 @@ test('calls no layer GOOD that a damaged page has cut short', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(put('a'));
   const dataDir = await member.directory({ database: (await member.commit()).subarray(0, 8192) });
-  const layers = ['content', 'schema', 'log', 'file,log'];
+  const layers = ['history', 'schema', 'WAL', 'SHA-256,WAL'];
   assert.deepEqual(
     await exitCodesOf(...layers.map((layer) => ['verify', dataDir, '--layers', layer])),
     layers.map(() => 3),
@@ -492,7 +492,7 @@ test('does not judge a member whose last segment cannot be opened', async (t) =>
   assert.deepEqual(
     await exitCodesOf(
       ['verify', dataDir],
-      ['wal', 'verify', dataDir],
+      ['verify', dataDir, '--layers', 'WAL'],
       ['upgrade', 'check', dataDir, '--to', '3.6'],
       ['compare', dataDir, fixture('snap/snap-3.6.db')],
     ),

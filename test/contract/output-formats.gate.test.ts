@@ -34,7 +34,6 @@ const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
   ['log', 'snapshot save --data-dir PATH -o OUT'],
   ['state', 'snapshot restore PATH --data-dir OUT --dry-run'],
   ['state', 'bundle create PATH -o OUT'],
-  ['state', 'bundle verify PATH'],
   ['state', 'defrag PATH -o OUT'],
   ['log', 'migrate --data-dir PATH --target-version 3.7 --dry-run'],
   ['state', 'convert PATH --to level -o OUT'],

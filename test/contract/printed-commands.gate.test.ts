@@ -127,7 +127,7 @@ for (const [title, name] of Object.entries(PAYLOADS)) {
       ['diff', file, path('.bad')],
       ['compare', file, path('.bad')],
       ['kv', 'ls', path('.bad')],
-      ['db', 'check', path('.bad')],
+      ['db', 'pages', path('.bad')],
       ['defrag', path('.bad'), '-o', path('.4')],
       ['recover', file],
       ['recover', file, '-o', path('.5')],

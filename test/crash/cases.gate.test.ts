@@ -22,12 +22,9 @@ const ONLY_PLANS = 'imports recover only to plan a recovery, without an output';
 /** Commands that import the staging code but have no case, each with the reason. */
 const EXEMPT: Readonly<Record<string, string>> = {
   backup: 'is covered by backup-kills.test.ts and ops/backup.gate.test.ts; its names differ between worlds',
-  'bundle verify': ONLY_PLANS,
   compare: ONLY_PLANS,
-  'wal verify': ONLY_PLANS,
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore, which has cases',
-  report: 'writes one file with `OutputFile`, as `db map` does; its content differs between worlds',
   serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',
 };
 

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import type { Context } from '../../src/input/context.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
-import { mapPages } from '../../src/ops/inspect/db/map.ts';
 import { extractObjects } from '../../src/ops/inspect/k8s/extract.ts';
 import { convert } from '../../src/ops/maintenance/convert.ts';
 import { defragment } from '../../src/ops/maintenance/defrag.ts';
 import { editDatabase } from '../../src/ops/maintenance/edit.ts';
+import { OutputFile } from '../../src/ops/output-file.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { fetchSnapshot } from '../../src/ops/snapshot/fetch.ts';
 import { writeMetricsFile } from '../../src/ops/snapshot/metrics-file.ts';
@@ -310,12 +310,13 @@ const EXTRACT: Case = {
   isRefusedOnceDone: true,
 };
 
-const MAP: Case = {
-  name: 'map of the pages',
+/** Covers `OutputFile.writeText`, through which `report` writes. */
+const TEXT: Case = {
+  name: 'text of a report',
   isInGate: true,
   before: backup('3.6'),
-  run: (root, context) =>
-    mapPages(join(root, 'backup.db'), { output: join(root, 'here/map.svg'), report() {} }, context),
+  run: async (root, context) =>
+    await new OutputFile(join(root, 'here/report.html'), {}, context).writeText('<html></html>\n'),
   checked: [],
   isRefusedOnceDone: true,
 };
@@ -339,7 +340,7 @@ export const CASES_BY_COMMAND: Readonly<Record<string, readonly Case[]>> = {
   recover: RECOVERIES,
   edit: EDITS,
   'k8s extract': [EXTRACT],
-  'db map': [MAP],
+  report: [TEXT],
   'snapshot verify': [METRICS],
 };
 

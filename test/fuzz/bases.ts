@@ -19,7 +19,7 @@ export interface Base {
   rounds: number;
 }
 
-export const PAGES_ONLY: readonly Layer[] = ['file', 'pages'];
+export const PAGES_ONLY: readonly Layer[] = ['SHA-256', 'pages'];
 const TRAILER_SIZE = 32;
 
 /** Returns `bytes` with a backup's SHA-256 trailer. */

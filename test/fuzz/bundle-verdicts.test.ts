@@ -35,7 +35,7 @@ import { Histogram } from './histogram.ts';
 const ROUNDS = rounds(300);
 const DIRECTORY_ROUNDS = rounds(40);
 const SECTOR_SIZE = 512;
-const LAYERS: ReadonlyArray<readonly Layer[] | undefined> = [undefined, ['file', 'pages', 'log']];
+const LAYERS: ReadonlyArray<readonly Layer[] | undefined> = [undefined, ['SHA-256', 'pages', 'WAL']];
 const isGood = ({ verdict }: VerifyReport): boolean => verdict === 'GOOD' || verdict === 'GOOD with notes';
 const context = plainContext();
 

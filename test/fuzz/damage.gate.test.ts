@@ -51,7 +51,7 @@ function checkDefrag({ map }: Base, { report, isDefragmented }: Outcome): void {
   const unread = ['page 0', 'page 1', `page ${map.freelist}`];
   const damage = report.findings.find(
     ({ layer, severity, where, code, message }) =>
-      (layer === 'pages' || layer === 'content') &&
+      (layer === 'pages' || layer === 'history') &&
       severity !== 'note' &&
       !unread.includes(labelWhere(where).unit ?? '') &&
       !['bolt.freelist', 'bolt.page.freed', 'bolt.page.unreachable'].includes(code) &&

@@ -295,7 +295,7 @@ export function settle(
     return [isDamaged(report) ? 'found' : 'passed', isOwed ? 'cut' : 'cut of the tail'];
   }
   const { label, isStructural, pages } = judgement;
-  const findings = report.findings.filter(({ layer }) => layer !== 'file');
+  const findings = report.findings.filter(({ layer }) => layer !== 'SHA-256');
   if (report.totalBytes === 0 || findsIt(judgement, findings)) return ['found', label];
   if (!isStructural) return [isDamaged(report) ? 'found' : 'passed', label];
   assert.ok(

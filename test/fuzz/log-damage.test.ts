@@ -110,7 +110,7 @@ function settleLog(base: SegmentFile, edit: Edit, report: VerifyReport): [Column
   const kinds = new Set(regions.map(({ kind }) => kind));
   const label =
     edit.size !== undefined ? 'log: cut' : kinds.size === 1 ? `log: ${[...kinds][0]}` : `log: ${edit.what}`;
-  const findings = report.findings.filter(({ layer }) => layer === 'log');
+  const findings = report.findings.filter(({ layer }) => layer === 'WAL');
   // The base may already have a torn tail, which starts at the end of its WAL.
   const isTornHere = (offset = 0): boolean => offset < base.log.end;
   const damage = findings.filter(

@@ -16,7 +16,6 @@ import type { Finding } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { dumpEntries, dumpRecords } from '../../src/ops/inspect/wal/dump.ts';
 import { contentOf } from '../../src/ops/inspect/wal/entry.ts';
-import { explainOffset } from '../../src/ops/inspect/wal/explain.ts';
 import { listWal } from '../../src/ops/inspect/wal/ls.ts';
 import { dumpSnap } from '../../src/ops/inspect/wal/snap-dump.ts';
 import { memberOf, SEGMENT_0 } from '../check/directories.ts';
@@ -52,7 +51,7 @@ function editOf(random: Random, bytes: Uint8Array): Edit {
 }
 
 /** Runs every WAL command and returns the findings of each. */
-async function showLog(directory: string, random: Random): Promise<Finding[][]> {
+async function showLog(directory: string): Promise<Finding[][]> {
   const found: Finding[][] = [[], [], []];
   let text = '';
   const write = (part: string | Uint8Array): void => {
@@ -84,10 +83,6 @@ async function showLog(directory: string, random: Random): Promise<Finding[][]> 
   const options = { findings: (one: Finding) => found[2]!.push(one) };
   const { value } = await endOf('segments', () => listWal(directory, options, CONTEXT));
   if (value) text += logText(value);
-  await endOf('explain', async () => {
-    const explained = explainOffset(join(directory, SEGMENT_0), random.below(LOG_SIZE));
-    if (explained.kind === 'record') for (const note of explained.notes) text += note.meaning;
-  });
   assert.doesNotMatch(text, /undefined|NaN|\[object/);
   return found;
 }
@@ -108,7 +103,7 @@ describe('WAL and snapshot commands on seeded damage', () => {
       if (edit.size === undefined && changedOffsets(original, edit).length === 0) continue;
       const name = `ETCDKIT_SEED=${SEED} #${i} ${describeEdit(edit)}`;
       writeFileSync(join(walDir, SEGMENT_0), damage(original, edit));
-      const found = await showLog(walDir, random).catch((error: unknown) => {
+      const found = await showLog(walDir).catch((error: unknown) => {
         throw new assert.AssertionError({ message: `${name}: ${(error as Error).stack}` });
       });
       const report = await verifyWal(walDir);

@@ -10,21 +10,16 @@ import { pageEntry, pageText } from '../../src/cli/print/page-text.ts';
 import { type FindingSink, ToolError } from '../../src/errors.ts';
 import { type Context, plainContext } from '../../src/input/context.ts';
 import { listBuckets } from '../../src/ops/inspect/db/buckets.ts';
-import { checkPages } from '../../src/ops/inspect/db/check.ts';
-import { dumpPages } from '../../src/ops/inspect/db/dump.ts';
 import { explainPages } from '../../src/ops/inspect/db/explain.ts';
-import { getValue } from '../../src/ops/inspect/db/get.ts';
 import { databaseHash } from '../../src/ops/inspect/db/hash.ts';
 import { databaseInfo } from '../../src/ops/inspect/db/info.ts';
-import { inspectBuckets } from '../../src/ops/inspect/db/inspect.ts';
 import { iterateBucket } from '../../src/ops/inspect/db/iterate-bucket.ts';
-import { listKeys } from '../../src/ops/inspect/db/keys.ts';
-import { drawMap } from '../../src/ops/inspect/db/map-drawing.ts';
-import { mapPages } from '../../src/ops/inspect/db/map.ts';
-import { pageItem } from '../../src/ops/inspect/db/page-item.ts';
 import { showPages } from '../../src/ops/inspect/db/page.ts';
 import { listPages } from '../../src/ops/inspect/db/pages.ts';
-import { bucketStats } from '../../src/ops/inspect/db/stats.ts';
+import { readDatabase } from '../../src/ops/inspect/db/reading.ts';
+import { surveyPages } from '../../src/ops/inspect/db/survey.ts';
+import { mapOf } from '../../src/ops/report/page-map.ts';
+import { pagesSection } from '../../src/ops/report/pages-section.ts';
 import { damage, describeEdit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { cpuMs, isFull, rounds, SEED } from '../support/tier.ts';
@@ -38,14 +33,10 @@ const LIMIT_MS = 5000;
 type Run = (path: string, report: FindingSink, context: Context) => Promise<unknown>;
 
 const yes = (): boolean => true;
-const everyPage = Array.from({ length: 10 }, (_, id) => id);
 
 const RUNS: Readonly<Record<string, Run>> = {
   info: (path, report, context) => databaseInfo(path, { report }, context),
   buckets: (path, report, context) => listBuckets(path, { report, onBucket: yes }, context),
-  keys: (path, report, context) => listKeys(path, { report, bucketPath: ['key'], onKey: yes }, context),
-  get: (path, report, context) =>
-    getValue(path, { report, bucketPath: ['meta'], key: Buffer.from('consistent_index') }, context),
   pages: (path, report, context) => listPages(path, { report, onPage: yes }, context),
   page: (path, report, context) =>
     showPages(
@@ -60,14 +51,9 @@ const RUNS: Readonly<Record<string, Run>> = {
       context,
     ),
   explain: (path, report, context) =>
-    explainPages(path, { report, pageIds: everyPage.slice(0, 5), onPage: () => {}, onNote: yes }, context),
-  item: (path, report, context) => pageItem(path, { report, pageId: 4, index: 1 }, context),
-  dump: (path, report, context) => dumpPages(path, { report, pageIds: everyPage, onBlock: yes }, context),
-  inspect: (path, report, context) => inspectBuckets(path, { report, onBucket: yes }, context),
-  stats: (path, report, context) => bucketStats(path, { report, prefix: '' }, context),
-  check: (path, report, context) => checkPages(path, { report, fromPage: 0 }, context),
-  'check from a page': (path, report, context) => checkPages(path, { report, fromPage: 4 }, context),
-  map: async (path, report, context) => drawMap(await mapPages(path, { report }, context)),
+    explainPages(path, { report, pageIds: [0, 1, 2, 3, 4], onPage: () => {}, onNote: yes }, context),
+  map: async (path, report, context) =>
+    pagesSection(mapOf(await readDatabase(path, { report }, context, surveyPages))),
   rows: (path, report, context) =>
     iterateBucket(path, { report, bucketPath: ['key'], limit: 0, isDecoded: true, onRow: yes }, context),
   hash: (path, _report, context) => databaseHash(path, context),
@@ -85,8 +71,8 @@ test(`${ROUNDS} damaged databases`, async (t) => {
     const edit = editOf(random, base);
     const bytes = damage(base.bytes, edit);
     writeFileSync(path, bytes);
-    // Runs `check` in every round, and the other commands in rotation.
-    for (const name of new Set(['check', names[round % names.length]!])) {
+    // Runs `map` in every round, and the other commands in rotation.
+    for (const name of new Set(['map', names[round % names.length]!])) {
       const began = cpuMs();
       let problem = '';
       let findingCount = 0;

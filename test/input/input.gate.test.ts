@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -221,11 +221,12 @@ describe('an input', () => {
     });
   });
 
-  test('reads a stream once for an operation that opens it twice', async () => {
-    const command = `cat ${given('shared.db', backup)} && rm ${join(folder, 'shared.db')}`;
+  test('unpacks an archive once for an operation that opens it twice', async () => {
+    const path = given('shared.tar', tarOf({ 'b.db': backup }));
     await using sharing = sharingInputs(context);
     for (let count = 0; count < 2; count++) {
-      using input = await openInput(command, { isCommand: true }, sharing);
+      using input = await openInput(path, {}, sharing);
+      rmSync(path, { force: true });
       assert.equal(statSync(input.path).size, backup.length);
     }
   });

@@ -48,7 +48,7 @@ test('verify accounts for every byte of a LevelDB and modifies none', async () =
   assert.equal(whole.verdict, 'GOOD');
   assert.equal(whole.totalBytes, sizeOf(level));
   assert.deepEqual(bytesOf(whole), ['LevelDB tables', 'LevelDB manifest']);
-  for (const options of [{ isQuick: true }, { layers: ['content'] as const }]) {
+  for (const options of [{ isQuick: true }, { layers: ['history'] as const }]) {
     const part = await verify(level, options);
     assert.equal(part.totalBytes, sizeOf(level));
     assert.deepEqual(bytesOf(part), ['LevelDB']);
@@ -121,7 +121,7 @@ test('reports a flipped bit for every layer selection and computes no hash', asy
   const bytes = readFileSync(table);
   bytes[bytes.length >> 1]! ^= 1;
   writeFileSync(table, bytes);
-  for (const options of [{}, { isQuick: true }, { layers: ['content'] as const }]) {
+  for (const options of [{}, { isQuick: true }, { layers: ['history'] as const }]) {
     const { verdict, findings } = await verify(damaged, options);
     assert.equal(verdict, 'DAMAGED');
     const found = findings.filter(({ code }) => code === 'level.block.checksum');

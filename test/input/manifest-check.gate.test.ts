@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -7,7 +8,7 @@ import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { ioError } from '../../src/bytes/disk/io-error.ts';
 import { adviceText } from '../../src/check/advice.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
-import type { Layer } from '../../src/check/report.ts';
+import type { Layer, VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/input/context.ts';
 import {
@@ -20,7 +21,7 @@ import {
 import { inPlacePathOf } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
-import { runProgram } from '../cli/program.ts';
+import { BIN, runProgram } from '../cli/program.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';
 import { altered, bundledMember, type Entry, saying, tarGz, untarGz } from '../support/bundles.ts';
@@ -30,7 +31,7 @@ import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
 
 const context = plainContext();
-const SOME_LAYERS: Layer[] = ['file', 'pages', 'log'];
+const SOME_LAYERS: Layer[] = ['SHA-256', 'pages', 'WAL'];
 
 test('reports the same for an archive as for the directory in it', async () => {
   const archive = fixture('datadir/datadir-3.6.tar.gz');
@@ -114,10 +115,7 @@ test('bundle-two-verdicts: verify and restore reject a bundle with a flipped bit
   writeFileSync(at('member.tar'), bytes);
   const verified = await runCommand(['verify', at('member.tar'), '--verbose']);
   assert.match(verified.stdout, /DAMAGED[^]*bundle\.part/);
-  assert.equal(
-    (await runCommand(['bundle', 'verify', at('member.tar'), '--verbose'])).stdout,
-    verified.stdout,
-  );
+  assert.equal((await runCommand(['verify', at('member.tar'), '--verbose'])).stdout, verified.stdout);
   for (const args of [
     ['verify', at('member.tar')],
     ['verify', at('member.tar/member/snap/db')],
@@ -250,18 +248,6 @@ test('fails with a hint that names TMPDIR if the scratch disk is full or read-on
   }
 });
 
-test('verifies the output of a command', async () => {
-  const report = await verifySnapshot(
-    `cat ${JSON.stringify(fixture('kubernetes/k8s-small-3.6.db.gz'))}`,
-    { isCommand: true },
-    context,
-  );
-  assert.equal(report.verdict, 'GOOD');
-  const failed = await verifySnapshot('printf x; exit 3', { isCommand: true }, context);
-  assert.equal(failed.verdict, 'UNCHECKED');
-  assert.equal(failed.findings[0]?.code, 'bundle.command');
-});
-
 test('does not pass over a database or a WAL beside a good backup', async (t) => {
   const backup = readFileSync(fixture('snap/snap-3.6.db'));
   const cases: Array<[name: string, content: Uint8Array]> = [
@@ -311,7 +297,7 @@ test('compares the database with the WAL although a part is altered', async (t) 
   writeFileSync(path, await tarGz(altered(await bundledMember(scratch(t)))));
   const { findings } = await verifySnapshot(path, {}, context);
   assert.equal(findings[0]?.code, 'bundle.part');
-  assert.ok(findings.some(({ layer, code }) => layer === 'log' && code.startsWith('agreement.')));
+  assert.ok(findings.some(({ layer, code }) => layer === 'WAL' && code.startsWith('agreement.')));
 });
 
 test('counts the damage that a manifest lists, although the parts do not show it', async (t) => {
@@ -320,7 +306,7 @@ test('counts the damage that a manifest lists, although the parts do not show it
   const manifest = decodeManifest(first!.bytes);
   manifest.damage.push({ code: 'agreement.content', message: 'a value differs' });
   writeFileSync(path, await tarGz([{ name: MANIFEST_NAME, bytes: encodeManifest(manifest) }, ...rest]));
-  for (const command of [['db', 'check'], ['verify'], ['recover'], ['hashkv']])
+  for (const command of [['db', 'pages'], ['verify'], ['recover'], ['hashkv']])
     assert.equal((await runCommand([...command, path])).exitCode, 3, command.join(' '));
 });
 
@@ -338,18 +324,16 @@ test('does not bundle a bundle whose manifest contradicts its data', async (t) =
   );
 });
 
-test('applies the size limit to a stream that is not compressed', async (t) => {
-  const backup = fixture('snap/snap-3.6.db');
-  const archive = join(scratch(t), 'b.tar');
-  writeFileSync(archive, tarOf({ 'b.db': readFileSync(backup) }));
-  for (const path of [backup, archive]) {
-    const { length } = readFileSync(path);
-    const firstCodeOf = async (sizeBytesMax: number): Promise<string | undefined> => {
-      const options = { isCommand: true, limits: { sizeBytesMax } };
-      return (await verifySnapshot(`cat ${JSON.stringify(path)}`, options, context)).findings[0]?.code;
+test('applies the size limit to a stream that is not compressed', () => {
+  const backup = readFileSync(fixture('snap/snap-3.6.db'));
+  for (const input of [backup, tarOf({ 'b.db': backup })]) {
+    const firstCodeOf = (sizeBytesMax: number): string | undefined => {
+      const args = [BIN, 'verify', '-', '--json', `--max-size=${sizeBytesMax}`];
+      const { stdout } = spawnSync(process.execPath, args, { input, encoding: 'utf8' });
+      return (JSON.parse(stdout) as VerifyReport).findings[0]?.code;
     };
-    assert.equal(await firstCodeOf(length), undefined);
-    assert.equal(await firstCodeOf(length - 1), 'bundle.bomb');
+    assert.equal(firstCodeOf(input.length), undefined);
+    assert.equal(firstCodeOf(input.length - 1), 'bundle.bomb');
   }
 });
 
@@ -382,7 +366,7 @@ test('compares the WAL with the manifest if only the WAL is checked', async (t) 
   const manifest = decodeManifest(first!.bytes);
   manifest.log!.lastIndex++;
   writeFileSync(path, await tarGz([{ name: MANIFEST_NAME, bytes: encodeManifest(manifest) }, ...rest]));
-  const { verdict, findings } = await verifySnapshot(path, { layers: ['log'] }, context);
+  const { verdict, findings } = await verifySnapshot(path, { layers: ['WAL'] }, context);
   assert.deepEqual([verdict, findings.at(-1)?.where.field], ['DAMAGED', 'logLastIndex']);
 });
 

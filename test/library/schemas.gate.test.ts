@@ -27,8 +27,8 @@ SCHEMAS as Typed satisfies Checked;
 test('rejects the calls that only JavaScript can make', async () => {
   const calls: Array<[name: keyof typeof library, ...args: unknown[]]> = [
     ['verifySnapshot', BACKUP, { layers: [] }],
-    ['verifySnapshot', BACKUP, { layers: 'file,pages' }],
-    ['verifySnapshot', BACKUP, { layers: ['history'] }],
+    ['verifySnapshot', BACKUP, { layers: 'pages,WAL' }],
+    ['verifySnapshot', BACKUP, { layers: ['content'] }],
     ['verifySnapshot', BACKUP, { maxAge: '1h' }],
     ['verifySnapshot', { dataDir: BACKUP }],
     ['hashKV', BACKUP, { rev: '19' }],

@@ -77,16 +77,15 @@ test('names the damaged one of several backups in an archive', async (t) => {
   assert.ok(existsSync(join(folder, 'rescued.db')));
 });
 
-test('names a flag that verify and bundle verify have for an archive without a WAL', async (t) => {
+test('names a flag that verify has for an archive without a WAL', async (t) => {
   const files = { 'member/snap/db': BACKUP.subarray(0, -32), notes: Buffer.from('a') };
   const { path, folder } = fileOf(t, tarOf(files));
   const { hint } = (await verifySnapshot(path, {}, context)).findings.find(
     ({ code }) => code === 'log.start',
   )!;
   assert.match(hint!, /--wal-dir/);
-  for (const noun of ['snapshot', 'bundle'])
-    assert.match(
-      runPrinted(`run: etcdkit ${noun} verify '${path}' --wal-dir DIR`, folder, 1),
-      /there is no WAL at DIR/,
-    );
+  assert.match(
+    runPrinted(`run: etcdkit verify '${path}' --wal-dir DIR`, folder, 1),
+    /there is no WAL at DIR/,
+  );
 });

@@ -80,7 +80,7 @@ export function isFinding(line: string): boolean {
   return /^(page \d|key\[|the first key|unexpected page type|panic: assertion failed)/.test(line);
 }
 
-/** Removes the `panic: ` prefix from a line. Our check reports the same text and continues. */
+/** Removes the `panic: ` prefix from a line. */
 export function withoutPanic(line: string): string {
   return line.replace(/^panic: /, '');
 }

@@ -1,12 +1,11 @@
 /**
- * Runs a shell command that consumes or produces a bundle, such as age, gpg or a cloud client. The command inherits
+ * Runs a shell command that receives a bundle, such as age, gpg or a cloud client. The command inherits
  * stderr and the terminal, so it can ask for a passphrase. Its failure is thrown as `bundle.command`.
  */
-import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { onAsyncDispose } from '../closing.ts';
 import { ToolError } from '../../errors.ts';
 
 /** Time between SIGTERM and SIGKILL. */
@@ -14,21 +13,12 @@ const STOP_MS = 2000;
 /** Time to wait for the command's stdin to close after it exits. Its background processes may keep stdin open. */
 const CLOSE_MS = 1000;
 
-interface Connection {
-  stdio: StdioOptions;
-  /** Shell script in which `$0` is the command. */
-  script: string;
-}
-
 /**
- * How the command is connected to this process. Its stdin is a duplex socket instead of a pipe, because closing a
- * socket with unread data causes an error in this process. With a pipe, a small bundle would fit into the buffer and
- * appear delivered even if the command never read it.
+ * Shell script in which `$0` is the command. Its stdin is a duplex socket instead of a pipe, because closing a socket
+ * with unread data causes an error in this process. With a pipe, a small bundle would fit into the buffer and appear
+ * delivered even if the command never read it.
  */
-const CONNECTIONS: Record<'stdin' | 'stdout', Connection> = {
-  stdin: { stdio: ['ignore', 'inherit', 'inherit', 'pipe'], script: 'exec /bin/sh -c "$0" <&3 3<&-' },
-  stdout: { stdio: ['inherit', 'pipe', 'inherit'], script: 'exec /bin/sh -c "$0"' },
-};
+const SCRIPT = 'exec /bin/sh -c "$0" <&3 3<&-';
 
 interface CommandOptions {
   /** Aborting this signal stops the command. */
@@ -43,11 +33,12 @@ class RunningCommand {
   readonly #signal: AbortSignal | undefined;
   readonly #onAbort = (): void => void this.stop();
 
-  constructor(command: string, pipe: 'stdin' | 'stdout', { signal }: CommandOptions) {
+  constructor(command: string, { signal }: CommandOptions) {
     this.#command = command;
     this.#signal = signal;
-    const { stdio, script } = CONNECTIONS[pipe];
-    this.child = spawn('/bin/sh', ['-c', script, command], { stdio });
+    this.child = spawn('/bin/sh', ['-c', SCRIPT, command], {
+      stdio: ['ignore', 'inherit', 'inherit', 'pipe'],
+    });
     this.problem = new Promise((resolve) => {
       this.child.once('error', (error) => resolve(error.message));
       this.child.once('exit', (code, reason) => {
@@ -121,7 +112,7 @@ export class CommandInput {
   #isOver = false;
 
   constructor(command: string, options: CommandOptions = {}) {
-    this.#running = new RunningCommand(command, 'stdin', options);
+    this.#running = new RunningCommand(command, options);
     this.#stdin = this.#running.child.stdio[3] as Duplex;
     // The command closed its input or left data unread. The reason is reported when it exits.
     this.#stdin.on('error', () => {
@@ -156,19 +147,4 @@ export class CommandInput {
   discard(): Promise<void> {
     return this.#running.stop();
   }
-}
-
-/**
- * Yields the standard output of a command, then throws `bundle.command` if the command failed. Terminates the command
- * if the caller stops early.
- */
-export async function* commandOutput(
-  command: string,
-  options: CommandOptions = {},
-): AsyncGenerator<Uint8Array, void> {
-  const running = new RunningCommand(command, 'stdout', options);
-  await using _ = onAsyncDispose(() => running.stop());
-  yield* running.child.stdout! as AsyncIterable<Uint8Array>;
-  const problem = await running.problem;
-  if (problem !== undefined) throw running.failure(problem);
 }

@@ -1,10 +1,9 @@
 /** Formats keys and values as the bbolt CLI does (bbolt v1.5 cmd/bbolt/command/utils.go). */
 import { createHash } from 'node:crypto';
 import { escapeText, isPrintable, pieces } from '../../bytes/text/go-text.ts';
-import type { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import type { Parts } from './rows.ts';
 
-export type ByteFormat = (typeof SHARED_FLAGS)['format']['words'][number];
+export type ByteFormat = 'auto' | 'ascii-encoded' | 'hex' | 'bytes' | 'redacted';
 
 const FORMATS: Readonly<Record<ByteFormat, (bytes: Uint8Array) => Parts>> = {
   auto: (bytes) => (isPrintable(bytes) ? pieces(bytes) : hexParts(bytes)),

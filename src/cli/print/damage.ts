@@ -1,6 +1,6 @@
 /** Prints findings to stderr while a command prints the readable data. */
 import { withCommas } from '../../bytes/text/humanize.ts';
-import { argument, sh } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { affectedBy, describeWhere, type ErrorCode, type FindingSink } from '../../errors.ts';
 import type { ExitStatus } from '../exit.ts';
@@ -33,13 +33,13 @@ export class DamageReport {
    * Prints the closing hint and returns the command's outcome. The hint suggests running the command `check` on `path`.
    * If `check` is empty, no command is suggested.
    */
-  finish(path: string, check = 'verify'): ExitStatus {
+  finish(path: string, check: ShellText = sh`verify`): ExitStatus {
     for (const [code, count] of this.#hiddenCounts) writeError(`and ${withCommas(count)} more of ${code}\n`);
     if (this.#damageCount === 0) return 'good';
     const command =
       check === '' || !this.#hasDamagedFile
         ? ''
-        : `; to see all damage: ${sh`etcdkit ${check.split(' ').map(argument)} ${argument(path)}`}`;
+        : `; to see all damage: ${sh`etcdkit ${check} ${argument(path)}`}`;
     writeError(hintLines(`only the readable data was shown${command}`));
     return 'damage';
   }

@@ -1,5 +1,5 @@
 /** Prints annotated bytes (offset, bytes, field, value, meaning), eight per line, within the terminal width. */
-import type { Note } from '../../format/proto/annotate.ts';
+import type { Note } from '../../format/bolt/annotate.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ReportEntry } from './report.ts';
 import { displayWidth } from './table.ts';
@@ -7,7 +7,7 @@ import { displayWidth } from './table.ts';
 const BYTES_PER_LINE = 8;
 const BYTES_WIDTH = 3 * BYTES_PER_LINE;
 /** Column widths for field names and short values. */
-const WIDTHS = { field: 24, value: 10 };
+const WIDTHS = { field: 18, value: 5 };
 
 const hex = (bytes: Uint8Array): string =>
   Buffer.from(bytes)
@@ -15,12 +15,12 @@ const hex = (bytes: Uint8Array): string =>
     .replaceAll(/..(?!$)/g, '$& ');
 const offsetText = (offset: number): string => offset.toString(16).padStart(8, '0');
 
-export function noteText(note: Note, terminal: Terminal, widths = WIDTHS): string {
+export function noteText(note: Note, terminal: Terminal): string {
   const { offset, size, bytes, field, value, meaning } = note;
   const isPair = value !== '' && meaning !== '';
-  const shown = isPair ? `${value.padEnd(widths.value)}  ${meaning}` : value + meaning;
+  const shown = isPair ? `${value.padEnd(WIDTHS.value)}  ${meaning}` : value + meaning;
   const start = `${offsetText(offset)}  `;
-  const column = `${hex(bytes.subarray(0, BYTES_PER_LINE)).padEnd(BYTES_WIDTH)} ${field.padEnd(widths.field)}  `;
+  const column = `${hex(bytes.subarray(0, BYTES_PER_LINE)).padEnd(BYTES_WIDTH)} ${field.padEnd(WIDTHS.field)}  `;
   const room = (terminal.width ?? Infinity) - start.length - column.length;
   const dim = (part: string): string => terminal.paint('dim', part);
   let text = `${dim(start)}${column}${shortened(shown, room)}`.trimEnd();

@@ -15,13 +15,6 @@ import { headLine, hintStepLines, labeledLine, stepLines } from './text.ts';
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
 const NOTE_LENGTH_MAX = 68;
-const LAYER_NAMES: Readonly<Record<Layer, string>> = {
-  file: 'SHA-256',
-  pages: 'pages',
-  content: 'history',
-  schema: 'schema',
-  log: 'WAL',
-};
 
 const lineCount = (text: string): number => text.split('\n').length - 1;
 
@@ -82,11 +75,11 @@ function isPlainMatch({ cluster, damageCount }: VerifyReport): boolean {
 function checkedLines(report: VerifyReport): string {
   const { kind, layers, cluster } = report;
   const hasLayer = (layer: Layer): boolean =>
-    layer === 'file' ? kind === 'backup' : layer !== 'log' || (kind !== 'backup' && kind !== 'database');
+    layer === 'SHA-256' ? kind === 'backup' : layer !== 'WAL' || (kind !== 'backup' && kind !== 'database');
   const namesOf = (isChecked: boolean): string =>
     layers
       .filter(({ layer, status }) => hasLayer(layer) && (status === 'checked') === isChecked)
-      .map(({ layer }) => LAYER_NAMES[layer])
+      .map(({ layer }) => layer)
       .join(', ');
   const rest = namesOf(false) && `; not checked: ${namesOf(false)}`;
   const match = isPlainMatch(report)
@@ -216,7 +209,7 @@ function describeContent({ kind, facts, layers, findings }: VerifyReport): strin
       `${plural(facts.keys!, 'key')} in ${plural(facts.records!, 'record')}`,
     );
   } else if (
-    layers.some(({ layer, status, lossy }) => layer === 'content' && (status === 'incomplete' || lossy > 0))
+    layers.some(({ layer, status, lossy }) => layer === 'history' && (status === 'incomplete' || lossy > 0))
   )
     parts.push('revision and number of keys unknown');
   if (facts.consistentIndex !== undefined) parts.push(`consistent index ${facts.consistentIndex}`);

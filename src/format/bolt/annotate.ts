@@ -5,7 +5,6 @@
 import { fnv64 } from '../../bytes/hash/fnv64.ts';
 import { type LayoutField, type FieldAt, fieldsAt, type Layout } from '../../bytes/memory/layout.ts';
 import { isPrintable, readable, startOfText } from '../../bytes/text/go-text.ts';
-import type { Note } from '../proto/annotate.ts';
 import { inlinePage } from './file.ts';
 import {
   BRANCH_ELEMENT,
@@ -24,6 +23,19 @@ import {
 } from './layout.ts';
 import type { Page } from './page.ts';
 import { elementsOf, freelistOf, type RawElement } from './raw-pages.ts';
+
+/** Annotation of one byte range. */
+export interface Note {
+  /** File offset. */
+  offset: number;
+  size: number;
+  /** The bytes, truncated if the range is long. */
+  bytes: Uint8Array;
+  /** Field name, indented by nesting depth. */
+  field: string;
+  value: string;
+  meaning: string;
+}
 
 /** Describes the keys and values of a bucket. The functions return an empty string if they have no description. */
 export interface RowMeaning {

@@ -1,5 +1,5 @@
 /**
- * Walks a bucket recursively: first its own leaves, then those of each nested bucket. The leaves of a bucket with
+ * Walks all buckets recursively: first a bucket's own leaves, then those of each nested bucket. The leaves of a bucket with
  * nested buckets are read twice, so that only the buckets of one leaf per level are held in memory.
  */
 import { PageChecker } from './check.ts';
@@ -10,18 +10,11 @@ import type { Page } from './page.ts';
 /** A bucket and its position in the walk. */
 export interface BucketPlace {
   bucket: Bucket;
-  /** The enclosing bucket. Undefined for the bucket at which the walk started. */
+  /** The enclosing bucket. Undefined for the root bucket. */
   parent: BucketPlace | undefined;
-  /** Number of ancestors in the walk. */
-  depth: number;
 }
 
-export interface BucketWalkOptions extends Pick<LeavesOptions, 'checker' | 'onBranch'> {
-  /** Bucket to start at. Defaults to the root bucket. */
-  start?: Bucket;
-  /** Called for each bucket before its first leaf. */
-  onBucket?: (place: BucketPlace) => void;
-}
+export type BucketWalkOptions = Pick<LeavesOptions, 'onBranch'>;
 
 /** A bucket whose nested buckets are being walked. */
 interface Level {
@@ -47,18 +40,13 @@ export class BucketWalk {
     this.#file = file;
     this.#options = options;
     this.#finder = new PageChecker({ file: file.source.name, claims: undefined, report: () => {} });
-    this.place = { bucket: options.start ?? file.root, parent: undefined, depth: 0 };
+    this.place = { bucket: file.root, parent: undefined };
     this.#leaves = this.#enter(this.place);
   }
 
   /** Number of pages skipped so far because of damage. */
   get lostPageCount(): number {
     return this.#lostBefore + this.#leaves.lostPageCount;
-  }
-
-  /** Tree depth of the current bucket. */
-  get levelCount(): number {
-    return this.#leaves.depth;
   }
 
   /** Returns the next leaf, or undefined at the end. The leaf is valid until the next call. */
@@ -80,7 +68,6 @@ export class BucketWalk {
 
   #enter(place: BucketPlace): Leaves {
     this.#holdsBuckets = false;
-    this.#options.onBucket?.(place);
     return this.#file.leaves(place.bucket, this.#options);
   }
 
@@ -93,13 +80,13 @@ export class BucketWalk {
   #nextPlace(): BucketPlace | undefined {
     for (let level = this.#levels.at(-1); level; level = this.#levels.at(-1)) {
       const bucket = level.waiting.pop();
-      if (bucket) return { bucket, parent: level.place, depth: level.place.depth + 1 };
+      if (bucket) return { bucket, parent: level.place };
       const leaf = level.leaves.next();
       if (!leaf) {
         this.#levels.pop();
         continue;
       }
-      const checker = this.#options.checker ?? this.#file.checker;
+      const { checker } = this.#file;
       checker.bucket = level.place.bucket.label;
       level.waiting = bucketsIn(leaf, checker).reverse();
     }

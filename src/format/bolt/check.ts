@@ -30,8 +30,6 @@ import { CLAIM, type ReachablePages } from './reachable-pages.ts';
 export interface KeyBounds {
   low: Uint8Array | undefined;
   high: Uint8Array | undefined;
-  /** The branch element that points to the page; undefined for a root page. */
-  parent?: { branch: Page; index: number; range: KeyBounds } | undefined;
 }
 
 /** The bounds of child `index` of a branch. The keys are sliced on demand, because most leaves never need them. */
@@ -45,10 +43,6 @@ export class ChildBounds implements KeyBounds {
     this.branch = branch;
     this.index = index;
     this.range = range;
-  }
-
-  get parent(): this {
-    return this;
   }
 
   get low(): Uint8Array {
@@ -135,9 +129,9 @@ export class PageChecker {
 
   /** Checks and claims a branch or leaf. Returns whether its elements are readable. */
   checkNode(page: Page, range: KeyBounds): boolean {
-    page.isDamaged = !(this.checkHeader(page, range) && this.checkElements(page));
+    page.isDamaged = !(this.#checkHeader(page) && this.#checkElements(page));
     if (page.isDamaged) return false;
-    this.checkOrder(page, range);
+    this.#checkOrder(page, range);
     // bbolt frees empty pages and inlines empty buckets. Only a database without buckets has an empty page.
     if (page.count === 0 && (range.low || this.bucket)) {
       this.found(
@@ -152,7 +146,7 @@ export class PageChecker {
   }
 
   /** Returns whether the page is a branch or leaf that was not claimed before. */
-  protected checkHeader(page: Page, _range: KeyBounds): boolean {
+  #checkHeader(page: Page): boolean {
     const { flags, id } = page;
     if (page.selfId !== id) {
       this.found(
@@ -190,13 +184,13 @@ export class PageChecker {
       page.isDamaged = true;
       return false;
     }
-    page.isDamaged = !this.checkElements(page);
-    if (!page.isDamaged) this.checkOrder(page, { low: undefined, high: undefined });
+    page.isDamaged = !this.#checkElements(page);
+    if (!page.isDamaged) this.#checkOrder(page, { low: undefined, high: undefined });
     return !page.isDamaged;
   }
 
   /** Returns whether all keys and values are inside the page. */
-  protected checkElements(page: Page): boolean {
+  #checkElements(page: Page): boolean {
     if (page.isSparse) return true;
     const { count, isBranch } = page;
     let cursor = HEADER_SIZE + ELEMENT_SIZE * count;
@@ -272,7 +266,7 @@ export class PageChecker {
   }
 
   /** Checks the key order. The page's elements must be readable. */
-  protected checkOrder(page: Page, range: KeyBounds): void {
+  #checkOrder(page: Page, range: KeyBounds): void {
     const { bytes, count, isBranch } = page;
     const view = this.#views.of(bytes);
     let previousStart = 0;

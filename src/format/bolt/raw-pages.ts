@@ -56,7 +56,7 @@ export class RawPages {
   }
 
   /** Reads one page without its overflow. Throws `io.short-read`. */
-  block(id: number): Uint8Array {
+  #block(id: number): Uint8Array {
     return readAt(this.#source, id * this.#pageSize, this.#pageSize);
   }
 
@@ -67,7 +67,7 @@ export class RawPages {
   read(id: number): Page {
     if (id >= this.pagesInFile)
       throw this.#damage('bolt.page.bounds', id, `page ${id} lies beyond the end of the file`, 'EOF');
-    const { id: selfId, overflow } = PAGE_HEADER.decode(this.block(id));
+    const { id: selfId, overflow } = PAGE_HEADER.decode(this.#block(id));
     if (selfId !== BigInt(id)) {
       const upstream = `error: invalid value due to unexpected Page id: ${selfId} != ${id}`;
       throw this.#damage('bolt.page.id', id, `page ${id} has a header with id ${selfId}`, upstream);
@@ -131,7 +131,7 @@ export function* elementsOf(page: Page): Generator<RawElement> {
 }
 
 /** Decodes element `index`, whose header must be inside the page. */
-export function elementOf(page: Page, index: number): RawElement {
+function elementOf(page: Page, index: number): RawElement {
   const end = page.start + page.size;
   const at = page.start + HEADER_SIZE + ELEMENT_SIZE * index;
   const element = page.isBranch

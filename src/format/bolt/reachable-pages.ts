@@ -47,22 +47,3 @@ export class ReachablePages {
     for (let id = 0; id < this.#claims.length; id++) if (this.#claims[id] === claim) yield id;
   }
 }
-
-/** A bit set of page ids. */
-export class PageSet {
-  readonly #bits: Uint8Array;
-  readonly highWaterMark: number;
-
-  constructor(highWaterMark: number) {
-    this.highWaterMark = highWaterMark;
-    this.#bits = new Uint8Array(Math.ceil(highWaterMark / 8));
-  }
-
-  has(id: number): boolean {
-    return ((this.#bits[id >>> 3] ?? 0) & (1 << (id & 7))) !== 0;
-  }
-
-  add(id: number): void {
-    if (id < this.highWaterMark) this.#bits[id >>> 3]! |= 1 << (id & 7);
-  }
-}

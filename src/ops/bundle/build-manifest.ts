@@ -49,7 +49,7 @@ export interface ManifestOptions {
   /** For a copy of a running member, the end of each WAL segment that was not copied, by segment name. */
   cuts?: ReadonlyMap<string, BundleCut> | undefined;
   /** Whether to accept a damaged input and record the damage in the manifest. */
-  acceptsDamage: boolean;
+  acceptsLoss: boolean;
   /** The open input that `path` belongs to. It carries findings that checking the unpacked files may not reveal. */
   opened: OpenedInput | undefined;
   madeWith: string;
@@ -67,7 +67,7 @@ export interface BundleContents {
   input: InputPaths;
 }
 
-/** Verifies the input and builds the manifest. Throws `CorruptError` on damage, unless `acceptsDamage` is set. */
+/** Verifies the input and builds the manifest. Throws `CorruptError` on damage, unless `acceptsLoss` is set. */
 export async function buildManifest(options: ManifestOptions, context: Context): Promise<BundleContents> {
   const { path, walDir, cuts, opened } = options;
   const input = opened?.files ?? recognise(path, { walDir });
@@ -137,7 +137,7 @@ type ChosenFile = Pick<HashedPart, 'name' | 'path'>;
 /** Returns the files in bundle order: database, snapshots, WAL. */
 async function chooseFiles(
   { kind, database, memberDir, walDir }: InputPaths,
-  { consistentIndex, acceptsDamage }: { consistentIndex: number | undefined; acceptsDamage: boolean },
+  { consistentIndex, acceptsLoss }: { consistentIndex: number | undefined; acceptsLoss: boolean },
   pacer: Pacer,
 ): Promise<{ files: ChosenFile[]; log: WalSummary | undefined }> {
   const first = { name: kind === 'backup' ? 'snapshot.db' : 'member/snap/db', path: database };
@@ -147,11 +147,11 @@ async function chooseFiles(
   const all = await summarizeWal(segments, pacer);
   const needed = chooseMemberFiles({ snapDir, segments, log: all, consistentIndex });
   // An old segment may hold the only intact copy of a key.
-  const chosen = acceptsDamage ? { ...needed, segments } : needed;
+  const chosen = acceptsLoss ? { ...needed, segments } : needed;
   const log = chosen.segments.length < segments.length ? await summarizeWal(chosen.segments, pacer) : all;
   const later = listLaterSnaps(
     snapDir,
-    acceptsDamage ? {} : { consistentIndex, lastIndex: all.range?.lastIndex },
+    acceptsLoss ? {} : { consistentIndex, lastIndex: all.range?.lastIndex },
   );
   const files = [
     ...(existsSync(database) ? [first] : []),
@@ -226,17 +226,17 @@ async function check(
 
 function damageOf(
   { findings }: VerifyReport,
-  { path, walDir, cuts, name, acceptsDamage }: ManifestOptions,
+  { path, walDir, cuts, name, acceptsLoss }: ManifestOptions,
 ): BundleDamage[] {
   const damage = findings.filter(({ severity }) => severity !== 'note');
   const [first] = damage;
-  if (first && !acceptsDamage) {
+  if (first && !acceptsLoss) {
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
     const canVerify = (path === name || cuts !== undefined) && existsLocally(name);
     const all = canVerify ? `to see all damage: ${sh`etcdkit verify ${argument(name)}`}\n` : '';
     throw new CorruptError(first.code, `${name} is damaged: ${first.message}`, {
       where: first.where,
-      hint: `${all}with --accept-damage it is bundled as it is`,
+      hint: `${all}with --accept-loss it is bundled as it is`,
     });
   }
   // Uses the names within the bundle, so that the output does not depend on the input's location.

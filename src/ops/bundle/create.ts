@@ -56,7 +56,7 @@ export interface CreateOptions {
   to: Destination;
   container: Container;
   /** Whether to bundle a damaged input and record the damage in the manifest. */
-  acceptsDamage?: boolean;
+  acceptsLoss?: boolean;
   /** This program and its version, for the manifest. */
   madeWith: string;
   /** Creation time for the manifest. Setting it makes the output non-reproducible. */
@@ -88,7 +88,7 @@ export async function createBundle(options: CreateOptions, context: Context): Pr
   // Check the lock now, because opening the input copies the whole LevelDB.
   if (isLockedLevel(path)) throw inUse(path, path);
   using input = await openInput(path, options, context);
-  if (!options.acceptsDamage) input.assertSound();
+  if (!options.acceptsLoss) input.assertSound();
   const memberDir = input.withDisplayPaths(memberAround(input.path));
   if (memberDir !== undefined)
     context.notice?.(
@@ -112,9 +112,9 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
     const input = server
       ? await copyFrom(server, path, options.walDir, { scratch, context })
       : stopped(opened?.path ?? linked?.path ?? source, opened?.walDir ?? options.walDir, source);
-    const { acceptsDamage = false, madeWith, madeAt } = options;
+    const { acceptsLoss = false, madeWith, madeAt } = options;
     const contents = await buildManifest(
-      { ...input, name: source, acceptsDamage, opened, madeWith, madeAt },
+      { ...input, name: source, acceptsLoss, opened, madeWith, madeAt },
       context,
     );
     if (container === 'db.gz') await assertNothingLost(contents, source, context);

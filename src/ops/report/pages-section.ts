@@ -1,8 +1,7 @@
 /** The section of a report with the map of the pages. */
 import { plural, withCommas } from '../../bytes/text/humanize.ts';
-import { ALARMING, gridOf, type PageMap } from '../inspect/db/map-cells.ts';
-import { pathsOf } from '../inspect/db/map-drawing.ts';
 import { collapsed, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
+import { ALARMING, type Cell, gridOf, type PageMap } from './page-map.ts';
 
 const CELLS_MAX = 2048;
 /** Minimum ratio of the width of the map to its height. */
@@ -36,6 +35,21 @@ export function pagesSection(map: PageMap): Markup {
     <ul class="legend">${legend}</ul>
     ${listDamage(map)}
     ${collapsed('Table of the pages', htmlTable('page-kinds', ['kind', 'pages', 'size'], table))}`;
+}
+
+/** Returns one SVG path for each kind of cell. */
+function pathsOf(cells: readonly Cell[], columns: number): Map<Cell, string> {
+  const paths = new Map<Cell, string>();
+  for (let start = 0; start < cells.length;) {
+    const cell = cells[start]!;
+    const rowEnd = Math.min(cells.length, (Math.floor(start / columns) + 1) * columns);
+    let end = start + 1;
+    while (end < rowEnd && cells[end] === cell) end++;
+    const run = `M${start % columns} ${Math.floor(start / columns)}h${end - start}v1h${start - end}z`;
+    paths.set(cell, (paths.get(cell) ?? '') + run);
+    start = end;
+  }
+  return paths;
 }
 
 /** Lists the first runs of damaged, missing and lost pages. Unreached pages are only a consequence of those. */

@@ -1,4 +1,4 @@
-/** `report`: writes the results of `snapshot verify`, `du`, `db map` and `diff` as one HTML file. */
+/** `report`: writes the results of `verify`, `du` and `diff`, and a map of the pages, as one HTML file. */
 import { sh } from '../../bytes/text/shell.ts';
 import type { VerifyReport } from '../../check/report.ts';
 import type { Context } from '../../input/context.ts';

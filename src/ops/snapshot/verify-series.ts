@@ -24,13 +24,13 @@ interface SeriesOptions extends Pick<ListOptions, 'exclude' | 'isNightly' | 'new
   onReport?: ((report: VerifyReport) => void) | undefined;
 }
 
-/** Expands the operands, unless they are commands or WALs. */
+/** Expands the operands, unless they are WALs. */
 export async function listSeries(
   paths: readonly string[],
   options: VerifySnapshotOptions & ListOptions,
   context: Context,
 ): Promise<BackupList[]> {
-  if (!options.isCommand && !isWalOnly(options)) return await listInputs(paths, options, context);
+  if (!isWalOnly(options)) return await listInputs(paths, options, context);
   return paths.map((path) => ({ path, isFolder: false, backups: [{ path }], skipped: [] }));
 }
 

@@ -1,4 +1,4 @@
-/** `verify`: produces one report for each input. `bundle verify` and `wal verify` are spellings of it. */
+/** `verify`: produces one report for each input. */
 import { join, resolve } from 'node:path';
 import { listNames } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
@@ -74,7 +74,7 @@ export async function verifySnapshot(
   } catch (error) {
     if (error instanceof ToolError && error.code === 'rpc.status') throw error;
     const report = unreadableReport(path, error, onFinding);
-    return withRecoverCommand(report, { path: displayNameOf(path, options), walDir: options.walDir });
+    return withRecoverCommand(report, { path: displayNameOf(path), walDir: options.walDir });
   }
 }
 
@@ -137,7 +137,7 @@ async function loadFactCheck(
   const { manifest } = input;
   if (!manifest || isQuick || walDir !== undefined) return undefined;
   const { checkFacts, hashFacts } = await import('../../check/manifest-facts.ts');
-  const hasContent = layers?.includes('content') ?? true;
+  const hasContent = layers?.includes('history') ?? true;
   return async (facts, sink) =>
     checkFacts(manifest, { ...facts, ...(hasContent && (await hashFacts(input))) }, sink);
 }

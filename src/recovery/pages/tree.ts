@@ -45,7 +45,7 @@ export async function readStateTree(source: Source, pacer: Pacer): Promise<State
   const missing = BUCKETS.filter((name) => !bolt.bucket(name));
   if (missing.length === BUCKETS.length) return undefined;
   for (const name of missing) damaged.add(name);
-  const sinks = { pages: report, content: report, schema: report };
+  const sinks = { pages: report, history: report, schema: report };
   const walk = await walkDatabase(bolt, sinks, pacer, { skipsRecords: true });
   const schema = checkSchema(walk, report);
   const leases = readRows(new BoltFile(source, { report }), 'lease');

@@ -3,18 +3,12 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { CommandInput, commandOutput } from '../../../src/bytes/work/shell-command.ts';
+import { CommandInput } from '../../../src/bytes/work/shell-command.ts';
 import { needs, needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { until } from '../../support/wait.ts';
 
 const CHUNK = Buffer.alloc(256 << 10, 'x');
-
-async function read(command: string): Promise<string> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of commandOutput(command)) pieces.push(Uint8Array.from(piece));
-  return Buffer.concat(pieces).toString();
-}
 
 test('writes every byte to a command and waits for it', needs('cat', 'sleep', 'mv'), async (t) => {
   const path = join(scratch(t), 'out');
@@ -72,28 +66,12 @@ test(
   },
 );
 
-test('reads the output of a command and throws its failure after the last byte', async () => {
-  assert.equal(await read('printf abc'), 'abc');
-  const seen: string[] = [];
-  const reading = async (): Promise<void> => {
-    for await (const piece of commandOutput('printf abc; exit 2')) seen.push(Buffer.from(piece).toString());
-  };
-  await assert.rejects(reading(), { code: 'bundle.command', message: /exit status 2/ });
-  assert.deepEqual(seen, ['abc']);
-});
-
-test('throws if a stopped command exits with 0', needs('sleep'), async () => {
+test('throws if a stopped command exits with 0', needs('sleep'), async (t) => {
+  const path = join(scratch(t), 'begun');
   const controller = new AbortController();
-  const command = "trap 'exit 0' TERM; echo begun; sleep 9 & wait";
-  const reading = async (): Promise<void> => {
-    for await (const _ of commandOutput(command, { signal: controller.signal })) controller.abort();
-  };
-  await assert.rejects(reading(), { code: 'interrupted' });
-});
-
-test('stops a command when the reader returns early', needs('yes'), async () => {
-  for await (const piece of commandOutput('yes')) {
-    assert.equal(piece[0], 'y'.charCodeAt(0));
-    break;
-  }
+  const command = `trap 'exit 0' TERM; : > '${path}'; sleep 999 & wait`;
+  const input = new CommandInput(command, { signal: controller.signal });
+  await until(() => existsSync(path));
+  controller.abort();
+  await assert.rejects(input.finish(), { code: 'interrupted' });
 });

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { annotatePage } from '../../../src/format/bolt/annotate.ts';
+import { annotatePage, type Note } from '../../../src/format/bolt/annotate.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { Page } from '../../../src/format/bolt/page.ts';
 import { RawPages } from '../../../src/format/bolt/raw-pages.ts';
-import type { Note } from '../../../src/format/proto/annotate.ts';
 import * as fc from '../../support/fast-check.ts';
 import { readFixture, VERSIONS } from '../../support/fixtures.ts';
 

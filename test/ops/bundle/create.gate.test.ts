@@ -230,10 +230,10 @@ test('creates the same bundle from loose files as from their directory', async (
   const problem = 'there is no segment in member/wal: a server would start a new cluster on this database';
   await assert.rejects(bundle('', output, { paths: others }), {
     message: `${others[0]} is damaged: ${problem}`,
-    hint: 'with --accept-damage it is bundled as it is',
+    hint: 'with --accept-loss it is bundled as it is',
   });
   const accepted = join(folder, 'four.tar.gz');
-  const { manifest } = await bundle('', accepted, { paths: others, acceptsDamage: true });
+  const { manifest } = await bundle('', accepted, { paths: others, acceptsLoss: true });
   assert.deepEqual(manifest.damage, [{ code: 'log.start', message: problem }]);
   const backup = fixture('snap/snap-3.6.db');
   await assert.rejects(bundle('', output, { paths: [backup, segment] }), {
@@ -256,7 +256,7 @@ test('rejects a damaged input, or records the damage in the manifest', async (t)
   writeFileSync(path, backup);
   await assert.rejects(bundle(path, output), { name: 'CorruptError', message: /damaged.db is damaged: / });
   assert.deepEqual(readdirSync(folder), ['damaged.db']);
-  const { manifest } = await bundle(path, output, { acceptsDamage: true });
+  const { manifest } = await bundle(path, output, { acceptsLoss: true });
   assert.ok(manifest.damage.some(({ code }) => code === 'backup.digest'));
   assert.ok(unpack(output, folder).files.get('snapshot.db')!.equals(backup));
 

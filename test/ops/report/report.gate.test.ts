@@ -74,7 +74,7 @@ const INPUTS = {
 };
 
 for (const [name, path] of Object.entries(INPUTS)) {
-  test(`shows the figures of verify, du and db map for ${name}`, async () => {
+  test(`shows the figures of verify, du and db pages for ${name}`, async () => {
     const html = await htmlOf(path);
     const verified = await jsonOf<{
       verdict: string;
@@ -129,8 +129,15 @@ for (const [name, path] of Object.entries(INPUTS)) {
     assert.equal(sum(bins.map((bin) => bin[3])), written.bytes);
 
     const counts: Record<string, number> = {};
-    for (const { kind, count } of await jsonOf<Array<{ kind: string; count: number }>>('db', 'map', path))
-      counts[kind] = (counts[kind] ?? 0) + count;
+    const pages = await jsonOf<Array<{ id: number; kind: string }>>('db', 'pages', path);
+    const { pageCount } = await jsonOf<{ pageCount: number }>('db', 'info', path);
+    for (const [at, { id, kind }] of pages.entries()) {
+      counts[kind] = (counts[kind] ?? 0) + 1;
+      // The list has no rows for the pages that follow a long page.
+      const restCount = (pages[at + 1]?.id ?? pageCount) - id - 1;
+      const rest = ['lost', 'unreached'].includes(kind) ? kind : 'overflow';
+      if (restCount > 0) counts[rest] = (counts[rest] ?? 0) + restCount;
+    }
     assert.deepEqual(Object.fromEntries(tableOf(html, 'page-kinds')), counts);
   });
 }

@@ -26,7 +26,7 @@ const FLAGS = {
   },
   'wal-dir': SHARED_FLAGS['wal-dir'],
   ...CONNECTION_FLAGS,
-  'accept-damage': {
+  'accept-loss': {
     kind: 'boolean',
     text: 'Bundle a damaged input and record the findings in the manifest',
   },
@@ -80,7 +80,7 @@ async function run(call: CreateCall): Promise<void> {
       to,
       container,
       walDir: flags['wal-dir'],
-      acceptsDamage: flags['accept-damage'],
+      acceptsLoss: flags['accept-loss'],
       madeWith: `etcdkit ${VERSION}`,
       madeAt: flags['with-time'] ? timeOf(environment['SOURCE_DATE_EPOCH']) : undefined,
     },

@@ -38,5 +38,5 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const { listBuckets } = await import('../../../ops/inspect/db/buckets.ts');
   await listBuckets(path, { report: damage.sink, onBucket: (row) => rows.add(row) }, await call.context());
   rows.end();
-  return damage.finish(path, 'db check');
+  return damage.finish(path);
 }

@@ -27,7 +27,7 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const damage = new DamageReport();
   const { databaseInfo } = await import('../../../ops/inspect/db/info.ts');
   print(await databaseInfo(path, { report: damage.sink }, await call.context()));
-  return damage.finish(path, 'db check');
+  return damage.finish(path);
 }
 
 function entryOf({ live, fileSize, isSealed }: DatabaseInfo): ReportEntry {

@@ -1,7 +1,7 @@
 /** The `db page` command; the output matches `bbolt page`. */
 import { UsageError } from '../../../errors.ts';
 import type { Page } from '../../../format/bolt/page.ts';
-import type { Note } from '../../../format/proto/annotate.ts';
+import type { Note } from '../../../format/bolt/annotate.ts';
 import type { ExplainedPage } from '../../../ops/inspect/db/explain.ts';
 import type { ShownPage } from '../../../ops/inspect/db/page.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
@@ -13,7 +13,6 @@ import { noteEntry, noteText } from '../../print/explained.ts';
 import { PAGE_SEPARATOR, pageEntry, pageText } from '../../print/page-text.ts';
 import { openRows } from '../../print/rows.ts';
 import { terminalOf } from '../../terminal.ts';
-import { readNumber } from './page-ids.ts';
 
 const FLAGS = {
   all: { kind: 'boolean', text: 'Print all pages' },
@@ -45,14 +44,20 @@ export const page = defineCommand({
 
 async function run(call: PageCall): Promise<ExitStatus> {
   const path = call.operands[0]!;
-  const pageIds = call.operands.slice(1).map((text) => readNumber(text, 'page'));
+  const pageIds = call.operands.slice(1).map(readPageId);
   const { all, explain } = call.flags;
   if (all === pageIds.length > 0) throw new UsageError('usage', `give pages, or ${flagText('all')}`);
   if (all && explain)
     throw new UsageError('usage', `${flagText('explain')} goes with pages, not with ${flagText('all')}`);
   const damage = new DamageReport();
   await (explain ? explained : shown)(call, pageIds, damage);
-  return damage.finish(path, 'db check');
+  return damage.finish(path);
+}
+
+function readPageId(text: string): number {
+  const id = /^\d+$/.test(text) ? Number(text) : Number.NaN;
+  if (Number.isSafeInteger(id)) return id;
+  throw new UsageError('usage', `${JSON.stringify(text)} is not the number of a page`);
 }
 
 /** Returns the reason why a free, lost or overflow page has no contents to show. */
@@ -87,15 +92,12 @@ async function shown(call: PageCall, pageIds: readonly number[], damage: DamageR
   rows.end();
 }
 
-/** Column widths. Field names in a page are short. */
-const NOTE_WIDTHS = { field: 18, value: 5 };
-
 async function explained(call: PageCall, pageIds: readonly number[], damage: DamageReport): Promise<void> {
   const terminal = terminalOf(call.environment);
   const isText = call.flags['write-out'] === 'simple';
   let current: Page | undefined;
   const rows = openRows<Note>(call, {
-    text: (note) => [noteText(note, terminal, NOTE_WIDTHS)],
+    text: (note) => [noteText(note, terminal)],
     entry: (note) => [
       { json: 'page', field: 'Page', column: 'page', value: current!.id },
       ...noteEntry(note),

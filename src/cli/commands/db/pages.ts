@@ -42,7 +42,7 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   const { listPages } = await import('../../../ops/inspect/db/pages.ts');
   await listPages(path, { report: damage.sink, onPage: (page) => rows.add(page) }, await call.context());
   rows.end();
-  return damage.finish(path, 'db check');
+  return damage.finish(path);
 }
 
 function lineOf({ id, type, kind, count, overflow }: ListedPage): string {

@@ -8,11 +8,12 @@ import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeBuffered, writeError, writeOut } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
+import { openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { describeUnknownFields } from './absent.ts';
+import { describeNothing, describeUnknownFields } from './absent.ts';
+import { describeRow } from './get-printer.ts';
 import { objectsOptions } from './input.ts';
-import { ls } from './ls.ts';
 
 const FLAGS = {
   namespace: SHARED_FLAGS.namespace,
@@ -37,12 +38,13 @@ type GetCall = CommandCall<typeof FLAGS>;
 
 export const get = defineCommand({
   name: 'k8s get',
-  summary: 'Print Kubernetes objects, as kubectl does',
+  summary: 'List or print Kubernetes objects, as kubectl does',
   detail:
-    'Prints the object as the API server served it at that revision. An encrypted object needs --encryption-config. Without a name, lists the objects of that kind as k8s ls does, or with --output prints them as a List.',
-  operands: { usage: '<file|dir> <kind> [name]', min: 1, max: 3, isOneBackup: true, upstream: 'own' },
+    'KIND is written as for kubectl: pods, po, deploy, pods,svc, widgets.example.com, all. Without a name, lists the objects of that kind or of every kind, or with --output prints them as a List. With a name, prints the object as the API server served it at that revision. An encrypted object needs --encryption-config. For deleted objects, reports when they were deleted and the last revision that has them.',
+  operands: { usage: '<file|dir> [kind] [name]', min: 1, max: 3, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
+    ['k8s get backup.db', 'list all objects'],
     ['k8s get backup.db deploy web -n shop', 'print a deployment as YAML'],
     ['k8s get backup.db pods -A', 'list the pods of all namespaces'],
     ['k8s get backup.db pods -n shop -l app=web -o yaml', 'print the pods with a label'],
@@ -54,7 +56,8 @@ export const get = defineCommand({
 
 async function run(call: GetCall): Promise<ExitStatus | void> {
   const { path, kind, name } = readOperands(call.operands);
-  if (name === undefined) return await list(call);
+  if (kind === undefined || name === undefined)
+    return await (call.given.has('output') ? printList(call) : printRows(call));
   const print = choosePrint(call);
   const damage = new DamageReport();
   const options = {
@@ -86,15 +89,27 @@ const LISTS = {
   },
 };
 
-/** Prints a table as `k8s ls` does, or with `--output` the objects as a `List`. */
-async function list(call: GetCall): Promise<ExitStatus | void> {
-  const { flags, given, operands } = call;
-  if (!given.has('output') && flags['show-managed-fields'])
+/** Prints one row for each object. */
+async function printRows(call: GetCall): Promise<ExitStatus> {
+  if (call.flags['show-managed-fields'])
     throw new UsageError(
       'usage.arguments',
       `${flagText('show-managed-fields')} needs a name or ${flagText('output')}`,
     );
-  if (!given.has('output')) return await ls.run(call);
+  const list = openList(call, { hasColumns: true });
+  const [path = '', kind] = call.operands;
+  const damage = new DamageReport();
+  const options = { ...objectsOptions(call, damage.sink), kind };
+  const { listObjects } = await import('../../../ops/inspect/k8s/list.ts');
+  const seen = await listObjects(path, options, await call.context(), (row) => list.add(describeRow(row)));
+  list.end();
+  if (seen.count === 0) writeError(describeNothing(seen, path, options));
+  return damage.finish(path);
+}
+
+/** Prints the objects as a `List`. */
+async function printList(call: GetCall): Promise<ExitStatus> {
+  const { flags, operands } = call;
   choosePrint(call);
   const [path = '', kind] = operands;
   const { head, item, between, foot } = LISTS[flags.output];
@@ -136,14 +151,10 @@ function choosePrint(call: GetCall): (object: JsonObject) => string {
 /** Parses the operands. The object can be given as two words (`pod web`) or as one (`pod/web`). */
 function readOperands([path = '', kind, name]: readonly string[]): {
   path: string;
-  kind: string;
+  kind: string | undefined;
   name: string | undefined;
 } {
-  if (kind === undefined) {
-    throw new UsageError('usage.arguments', 'k8s get needs an input and a kind', {
-      hint: 'name the backup or data directory first: etcdkit k8s get backup.db pods',
-    });
-  }
+  if (kind === undefined) return { path, kind, name };
   const slash = kind.indexOf('/');
   if (name !== undefined && slash !== -1) {
     throw new UsageError('usage.arguments', 'give a kind and a name: pod web, or pod/web');

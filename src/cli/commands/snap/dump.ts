@@ -1,4 +1,5 @@
 /** The `snap dump` command. */
+import { sh } from '../../../bytes/text/shell.ts';
 import { isDirectory } from '../../../bytes/disk/directory.ts';
 import { UsageError } from '../../../errors.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
@@ -42,5 +43,5 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   if (format === 'simple') for (const line of snapLines(path, report)) writeBuffered(line);
   else if (format === 'json' || format === 'jsonl') writeBuffered(`${encodeJson(snapJson(path, report))}\n`);
   else print({ entries: [snapEntry(path, report)] });
-  return damage.finish(path, '');
+  return damage.finish(path, sh``);
 }

@@ -1,6 +1,7 @@
 /** The `snapshot verify` command. */
 import { isDirectory, isFile } from '../../../bytes/disk/directory.ts';
 import { option, sh } from '../../../bytes/text/shell.ts';
+import { LAYERS } from '../../../check/report.ts';
 import { ToolError } from '../../../errors.ts';
 import { plainContext } from '../../../input/context.ts';
 import { isOutsideLayout } from '../../../input/layouts.ts';
@@ -36,25 +37,35 @@ const FLAGS = {
   newest: SHARED_FLAGS.newest,
   ...METRICS_FLAGS,
   quick: SHARED_FLAGS.quick,
-  layers: SHARED_FLAGS.layers,
+  layers: {
+    kind: 'list',
+    words: LAYERS,
+    text: 'Check only these layers, separated by commas (default: all)',
+  },
   verbose: SHARED_FLAGS.verbose,
   'wal-dir': SHARED_FLAGS['wal-dir'],
+  'max-size': {
+    kind: 'integer',
+    min: 1,
+    text: 'Reject archives that unpack to more bytes (default: 256 GiB)',
+  },
+  'max-ratio': {
+    kind: 'integer',
+    min: 1,
+    text: 'Reject a higher compression ratio beyond the first GiB (default: 250)',
+  },
+  'max-entries': { kind: 'integer', min: 1, text: 'Reject archives with more entries (default: 20,000)' },
   ...CONNECTION_FLAGS,
   endpoints: { kind: 'list', text: 'Compare with the cluster of this running member, http://host:port' },
 } as const satisfies Flags;
 
-/** A call of any spelling of `verify`. Only `snapshot verify` has the flags of a summary. */
-type VerifyCall = CommandCall<Pick<typeof FLAGS, 'verbose'>> & {
-  flags: Partial<
-    Pick<CommandCall<typeof FLAGS>['flags'], 'summary' | 'max-age' | 'output' | 'exclude' | 'newest'>
-  >;
-};
+type VerifyCall = CommandCall<typeof FLAGS>;
 
 export const verify = defineCommand({
   name: 'snapshot verify',
   summary: 'Verify backups, databases and data directories',
   detail:
-    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. Any other directory, and a prefix in S3, stands for the backups in it; docs/layouts.md lists the known layouts. Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
+    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. An archive or a bundle is unpacked to TMPDIR first, and - reads standard input. Any other directory, and a prefix in S3, stands for the backups in it; docs/layouts.md lists the known layouts. Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
@@ -65,26 +76,26 @@ export const verify = defineCommand({
     ['snapshot verify /backups -w prometheus -o etcdkit.prom', 'write metrics for the node exporter'],
     ['snapshot verify /backups/*.db --quick', 'check only the SHA-256 and size of many backups'],
     ['snapshot verify /var/lib/etcd --json', 'verify a stopped member and its WAL, and print JSON'],
+    ['snapshot verify /wal --layers WAL', 'verify a WAL alone, such as one on a separate disk'],
     ['snapshot verify backup.db --endpoints 127.0.0.1:2379', 'show how far the backup is behind the cluster'],
   ],
   run,
 });
 
-function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const { flags } = call;
-  // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
-  const server = flags.endpoints.length > 0 ? askedCluster(flags, call.environment) : undefined;
-  const options = { layers: readLayers(flags.layers), isQuick: flags.quick, walDir: flags['wal-dir'] };
-  return runVerify(call, options, server);
+function optionsOf({ flags }: VerifyCall): VerifySnapshotOptions {
+  const limits = {
+    ...(flags['max-size'] !== undefined && { sizeBytesMax: flags['max-size'] }),
+    ...(flags['max-ratio'] !== undefined && { ratioMax: flags['max-ratio'] }),
+    ...(flags['max-entries'] !== undefined && { entriesMax: flags['max-entries'] }),
+  };
+  return { layers: readLayers(flags.layers), isQuick: flags.quick, walDir: flags['wal-dir'], limits };
 }
 
-/** Verifies the operands and prints the reports. `bundle verify` and `wal verify` call it with their own options. */
-export async function runVerify(
-  call: VerifyCall,
-  options: VerifySnapshotOptions,
-  server?: EndpointOptions,
-): Promise<ExitStatus> {
+async function run(call: VerifyCall): Promise<ExitStatus> {
   const { flags, operands } = call;
+  // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
+  const server = flags.endpoints.length > 0 ? askedCluster(flags, call.environment) : undefined;
+  const options = optionsOf(call);
   const format = formatOrMetrics(call);
   const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');
   const { listSeries, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
@@ -125,7 +136,7 @@ export async function runVerify(
         const walDir = options.walDir ?? (await walDirOfHost(path, call));
         const report = await verifyOne(path, { ...options, parts, walDir }, context);
         // Other commands read the whole folder of gardener.
-        const isSelection = parts !== undefined && (flags.exclude?.length || operands.length > 1);
+        const isSelection = parts !== undefined && (flags.exclude.length > 0 || operands.length > 1);
         const { revision } = report.facts;
         const until = isSelection && revision !== undefined ? sh` ${option('until', String(revision))}` : '';
         return { ...report, next: { ...report.next, inputFlags: sh`${inputFlags}${until}` } };

@@ -1,4 +1,5 @@
 /** The `wal dump` command. */
+import { sh } from '../../../bytes/text/shell.ts';
 import { onDispose } from '../../../bytes/closing.ts';
 import { UsageError } from '../../../errors.ts';
 import type { WalDumpOptions } from '../../../ops/inspect/wal/dump.ts';
@@ -93,7 +94,7 @@ async function run(call: DumpCall): Promise<ExitStatus> {
     findings: damage.sink,
   };
   await (flags.raw ? dumpRaw : DUMPS[format])(call, options);
-  return damage.finish(operands[0]!, 'wal verify');
+  return damage.finish(operands[0]!, sh`verify --layers WAL`);
 }
 
 function typesOf(names: readonly string[]): EntryType[] {

@@ -1,4 +1,5 @@
 /** The `wal ls` command. */
+import { sh } from '../../../bytes/text/shell.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
@@ -35,5 +36,5 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   if (call.flags['write-out'] === 'simple') writeReport(logText(report));
   else if (call.flags['write-out'] === 'json') writeReport(`${encodeJson(logJson(report))}\n`);
   else print({ entries: report.segments.map(segmentEntry) });
-  return damage.finish(path, 'wal verify');
+  return damage.finish(path, sh`verify --layers WAL`);
 }

@@ -1,9 +1,8 @@
 /** `db page --explain`: annotates every byte of a page, including the contents of rows in etcd's buckets. */
 import { CorruptError, type FindingSink, findingOf } from '../../../errors.ts';
-import { type AnnotatePageOptions, annotatePage } from '../../../format/bolt/annotate.ts';
+import { type AnnotatePageOptions, annotatePage, type Note } from '../../../format/bolt/annotate.ts';
 import type { Page } from '../../../format/bolt/page.ts';
 import { elementsOf, findOutside, RawPages } from '../../../format/bolt/raw-pages.ts';
-import type { Note } from '../../../format/proto/annotate.ts';
 import type { Context } from '../../../input/context.ts';
 import { pageOwnerOf, type PageOwner } from './owner.ts';
 import { assertPages, readDatabase, type Reading, type Sink } from './reading.ts';

@@ -35,7 +35,7 @@ export async function judgeData(
   const isWalReported = member instanceof ToolError;
   const [first, ...rest] = report.findings.filter(
     ({ severity, layer, code }) =>
-      severity !== 'note' && !JUDGED_BY_TARGET.includes(code) && !(isWalReported && layer === 'log'),
+      severity !== 'note' && !JUDGED_BY_TARGET.includes(code) && !(isWalReported && layer === 'WAL'),
   );
   const { verdict, starts } = report;
   const alarms = report.alarms.map(({ memberId, alarm }) => ({ memberId: parseId(memberId)!, alarm }));

@@ -173,6 +173,6 @@ export async function assertSchema({ source, bolt }: Database, pacer: Pacer): Pr
   const pages: FindingSink = (finding) => {
     if (finding.where.bucket !== undefined) throwDamage(finding);
   };
-  const sinks = { pages, content: undefined, schema: report };
+  const sinks = { pages, history: undefined, schema: report };
   checkSchema(await walkDatabase(new BoltFile(source), sinks, pacer, { skipsRecords: true }), report);
 }

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../../src/input/context.ts';
 import { findIncidents, type Incident } from '../../../../src/ops/inspect/k8s/deleted.ts';
 import { extractObjects } from '../../../../src/ops/inspect/k8s/extract.ts';
-import { listObjects } from '../../../../src/ops/inspect/k8s/ls.ts';
+import { listObjects } from '../../../../src/ops/inspect/k8s/list.ts';
 import {
   buildDatabase,
   compactedAt,

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import type { Finding } from '../../../../src/errors.ts';
 import { plainContext } from '../../../../src/input/context.ts';
-import type { PageMap } from '../../../../src/ops/inspect/db/map-cells.ts';
-import { mapPages } from '../../../../src/ops/inspect/db/map.ts';
+import { readDatabase } from '../../../../src/ops/inspect/db/reading.ts';
+import { surveyPages } from '../../../../src/ops/inspect/db/survey.ts';
+import { mapOf, type PageMap } from '../../../../src/ops/report/page-map.ts';
 import { boltFile } from '../../../support/bolt-spec.ts';
 import { u16At, u64At } from '../../../support/damage.ts';
 import { fixture, readFixture } from '../../../support/fixtures.ts';
@@ -15,12 +16,11 @@ import { scratch } from '../../../support/scratch.ts';
 
 async function map(path: string): Promise<{ map: PageMap; kinds: string; findings: Finding[] }> {
   const findings: Finding[] = [];
-  const found = await mapPages(path, { report: (finding) => findings.push(finding) }, plainContext());
+  const report = (finding: Finding): void => void findings.push(finding);
+  const found = mapOf(await readDatabase(path, { report }, plainContext(), surveyPages));
   const kinds = [...found.runs()].map(({ first, count, kind }) => `${first}+${count} ${kind}`).join(', ');
   return { map: found, kinds, findings };
 }
-
-const noDamage = ({ message }: Finding): void => assert.fail(message);
 
 test('classifies every page of an intact file', async () => {
   assert.equal((await map(fixture('snap/snap-3.4.db'))).findings.length, 0);
@@ -73,22 +73,4 @@ test('handles a huge high-water mark in bounded time and memory', async (t) => {
   const { kinds, findings } = await map(path);
   assert.equal(kinds, `0+2 meta, 2+1 leaf, 3+${2 ** 40 - 3} missing`);
   assert.equal(findings[0]!.code, 'backup.size');
-});
-
-test('writes the SVG atomically and never overwrites a file', async (t) => {
-  const directory = scratch(t);
-  const output = join(directory, 'map.svg');
-  const run = (): Promise<PageMap> =>
-    mapPages(fixture('snap/snap-3.6.db'), { report: noDamage, output }, plainContext());
-  await run();
-  const drawn = readFileSync(output, 'utf8');
-  assert.match(drawn, /^<svg [^]*<\/svg>\n$/);
-  await assert.rejects(run(), { code: 'restore.target-exists' });
-  assert.equal(readFileSync(output, 'utf8'), drawn);
-  assert.deepEqual(readdirSync(directory), ['map.svg']);
-  const options = { report: noDamage, output: join(directory, 'none.svg') };
-  await assert.rejects(mapPages(join(directory, 'absent'), options, plainContext()), {
-    code: 'io.not-found',
-  });
-  assert.equal(existsSync(options.output), false);
 });

@@ -1,4 +1,4 @@
-/** `k8s ls`: lists objects, one per row. */
+/** `k8s get` without a name: lists objects, one per row. */
 import type { KubeHead } from '../../../format/kube/value.ts';
 import type { Context } from '../../../input/context.ts';
 import { type Deletions, type ObjectsOptions, readObjects } from './objects.ts';

@@ -1,5 +1,5 @@
-/** Groups the pages of a page map into a bounded number of cells. */
-import type { PageKind, SurveyedRun } from './survey.ts';
+/** The map of the pages, and its grouping into a bounded number of cells. */
+import { PAGE_KINDS, type PageKind, type PageSurvey, type SurveyedRun } from '../inspect/db/survey.ts';
 
 export interface PageMap {
   pageSize: number;
@@ -8,6 +8,13 @@ export interface PageMap {
   /** Page count for each kind that occurs, in the order of {@link PAGE_KINDS}. */
   counts: ReadonlyMap<PageKind, number>;
   runs(): Iterable<SurveyedRun>;
+}
+
+export function mapOf(survey: PageSurvey): PageMap {
+  const found = new Map<PageKind, number>();
+  for (const { kind, count } of survey.runs()) found.set(kind, (found.get(kind) ?? 0) + count);
+  const counts = new Map(PAGE_KINDS.flatMap((kind) => (found.has(kind) ? [[kind, found.get(kind)!]] : [])));
+  return { pageSize: survey.pageSize, pageCount: survey.pageCount, counts, runs: () => survey.runs() };
 }
 
 /** Kind of a cell. A `mixed` cell has more free pages than used ones. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gridOf, type PageMap } from '../../../../src/ops/inspect/db/map-cells.ts';
-import type { SurveyedRun } from '../../../../src/ops/inspect/db/survey.ts';
+import { gridOf, type PageMap } from '../../../src/ops/report/page-map.ts';
+import type { SurveyedRun } from '../../../src/ops/inspect/db/survey.ts';
 
 function mapOf(...runs: readonly (readonly [SurveyedRun['kind'], number])[]): PageMap {
   const list: SurveyedRun[] = [];
