@@ -1,4 +1,4 @@
-/** Records the use of each page in one byte. Each page can be claimed once. `PageSet` needs only one bit per page. */
+/** Records the use of each page in one byte. Each page can be claimed once. */
 
 export const CLAIM = { none: 0, meta: 1, branch: 2, leaf: 3, freelist: 4, overflow: 5, free: 6 } as const;
 export type Claim = (typeof CLAIM)[keyof typeof CLAIM];
