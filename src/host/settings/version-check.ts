@@ -2,9 +2,10 @@
  * Checks settings against an etcd version. etcd exits at an unknown flag, ignores an unknown key or variable, and refuses
  * to start with a few values. Tested with etcd 3.5.35, 3.6.16 and 3.7.3.
  */
-import type { ErrorCode, Finding, Severity } from '../../errors.ts';
+import { type ErrorCode, type Finding, type Severity, UsageError } from '../../errors.ts';
 import { isSupportedVersion, type Version } from '../../store/versions.ts';
 import { ConfigFileError, readConfigFileLeniently, type Setting } from './config-file.ts';
+import { hasEffect } from './effect.ts';
 import { isServeFlag, SERVE_FLAGS, type ServeFlag, variableOf } from './flags.ts';
 import { FLAG_RULES, gateNamesIn, gatesOf, isKnownTo, settingIn } from './known-flags.ts';
 import { launchErrorsOf, parseGoInteger } from './launch-errors.ts';
@@ -24,6 +25,12 @@ const CODE: ErrorCode = 'upgrade.setting';
 /** Checks a configuration file against version `to`. Throws `usage` if that version could not read it. */
 export function judgeConfigFile(file: string, to: Version): ConfigVerdict {
   const { settings: values, unknown: unknownKeys, mistyped, valueless } = readConfigFileLeniently(file);
+  // The key `name` of a Compose file is also a setting of etcd.
+  if (unknownKeys.includes('services'))
+    throw new UsageError('usage', 'cannot read the settings of etcd from a Compose file', {
+      where: { file },
+      hint: 'pass a file with one line for each flag and variable of the service, such as quota-backend-bytes: 4294967296',
+    });
   for (const [name, error] of mistyped) if (isKnownTo(to, name)) throw error;
   // The file of another program says nothing about the settings of etcd.
   if (values.size + mistyped.size + valueless.length === 0)
@@ -54,7 +61,7 @@ export function judgeSettings(given: EtcdSettings, to: Version, file: string): C
     const name = given.file ? flag : variableOf(flag);
     const key = settingIn(to, flag, text);
     const other = given.file ? key : key && respelled(key, variableOf);
-    if (asksForNothing(flag, text))
+    if (!hasEffect(flag, settings))
       found('note', name, `${name} has no effect and is unknown to etcd ${to}: it can be removed`);
     else
       found(
@@ -89,16 +96,6 @@ function respelled(keys: string, spell: (name: ServeFlag) => string): string {
 export function unknownFlagsOf({ flags }: EtcdSettings, to: Version): string[] {
   if (!isSupportedVersion(to)) return [];
   return [...flags.keys()].filter((name) => !isServeFlag(name) || !isKnownTo(to, name));
-}
-
-/** Returns whether the key can be removed from the file without changing the server's behaviour. */
-function asksForNothing(name: ServeFlag, given: string): boolean {
-  const { treatment, kind } = SERVE_FLAGS[name];
-  const text = kind === 'boolean' ? String(parseGoBoolean(given) ?? given) : given;
-  if (treatment.kind === 'refused') return treatment.harmless.includes(text);
-  // TxnModeWriteWithSharedBuffer is the only legacy switch that is on by default.
-  if (treatment.kind === 'gate') return text === String(treatment.of === 'TxnModeWriteWithSharedBuffer');
-  return text === '' || (kind === 'boolean' && text === 'false');
 }
 
 interface Refusal {
