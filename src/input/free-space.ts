@@ -1,8 +1,7 @@
 /** Checks that the temporary directory has enough free space to unpack an archive. */
-import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { FileSource, readAt } from '../bytes/disk/source.ts';
-import { MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
+import { freeTemporaryBytes, MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
 import { humanizeBytes } from '../bytes/text/humanize.ts';
 import { ToolError } from '../errors.ts';
 import { containerOfStart } from '../format/archive/container.ts';
@@ -23,8 +22,7 @@ export function sizeAtLeast(path: string): number {
 
 /** Throws `io.no-space` if the temporary directory has less than `neededBytes` free. */
 export function assertFreeSpace(path: string, neededBytes: number): void {
-  const { bavail, bsize } = statfsSync(tmpdir());
-  const freeBytes = bavail * bsize;
+  const freeBytes = freeTemporaryBytes();
   if (neededBytes <= freeBytes) return;
   throw noRoom(
     path,

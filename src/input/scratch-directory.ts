@@ -1,28 +1,16 @@
-/** A temporary directory for one unpacked input. It is removed on every exit except SIGKILL. */
-import { rmSync } from 'node:fs';
+/** A temporary directory for one unpacked input. */
 import { tmpdir } from 'node:os';
-import { makeTemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
+import { TemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
 import { ToolError } from '../errors.ts';
 import { noRoom } from './free-space.ts';
 
-const existing = new Set<ScratchDirectory>();
-
-// Removes the directories at exit, because a second Ctrl-C ends the process without running `finally` blocks.
-process.on('exit', () => existing.forEach((directory) => directory.remove()));
-
-export class ScratchDirectory {
-  readonly path = makeTemporaryDirectory('unpacked');
+export class ScratchDirectory extends TemporaryDirectory {
   readonly #input: string;
 
   /** `input` is the name for messages. Throws `io.` errors with a hint that names TMPDIR. */
   constructor(input: string) {
+    super('unpacked');
     this.#input = input;
-    existing.add(this);
-  }
-
-  remove(): void {
-    existing.delete(this);
-    rmSync(this.path, { recursive: true, force: true });
   }
 
   /** Returns whether `error` concerns a file in this directory. */

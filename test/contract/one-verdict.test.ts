@@ -23,7 +23,7 @@ import { put } from '../store/apply/state-machine.ts';
 import { runCommand } from '../support/command.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
 import { appendTo, copyFixture, editRows } from '../support/member-copy.ts';
-import { NEEDS_LOCKS, needsLinux } from '../support/needs.ts';
+import { NEEDS_LEVELDB, NEEDS_LOCKS, needsLinux } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 
@@ -341,8 +341,10 @@ test('does not bundle a member with v2 keys as its database alone', async (t) =>
 test('does not rewrite a backup whose SHA-256 is hidden by other bytes', async (t) => {
   const [path, output] = [join(scratch(t), 'long.db'), join(scratch(t), 'new')];
   writeFileSync(path, Buffer.concat([readFixture('snap/snap-3.6.db'), Buffer.from('a line of a log')]));
-  const commands = [['verify'], ['defrag', '-o', output], ['convert', '--to', 'level', '-o', output]];
-  assert.deepEqual(await exitCodesOf(...commands.map((args) => [...args, path])), [3, 3, 3]);
+  assert.deepEqual(await exitCodesOf(['verify', path], ['defrag', path, '-o', output]), [3, 3]);
+  await t.test('nor converts it', NEEDS_LEVELDB, async () => {
+    assert.deepEqual(await exitCodesOf(['convert', path, '--to', 'level', '-o', output]), [3]);
+  });
 });
 
 test('does not migrate a member whose last segment is empty', NEEDS_LOCKS, async (t) => {

@@ -11,6 +11,7 @@ import { fixture } from '../support/fixtures.ts';
 import { INSPECT_CASES, type InspectCase } from '../support/inspect-commands.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { copyFixture } from '../support/member-copy.ts';
+import { NEEDS_LEVELDB } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 
 /** This name contains the escape sequence that clears a terminal. */
@@ -71,16 +72,20 @@ const PLAIN_CASES = new Map(
 );
 
 for (const [name, { on, args }] of PLAIN_CASES) {
-  test(`${name} prints content in every format, and escapes file names`, async () => {
-    const { exitCode: expected } = await run(args, INPUTS[on]);
-    for (const format of GLOBAL_FLAGS['write-out'].words.filter((word) => word !== 'simple')) {
-      const { exitCode, stdout } = await run([...args, '-w', format], INPUTS[on]);
-      // A command may refuse a format, but it must not print an empty report.
-      assert.ok([expected, 2].includes(exitCode), `${format}: exit ${exitCode}`);
-      assert.doesNotMatch(stdout, /^\[?\{\}[,\]]?$/m, format);
-    }
-    assert.notEqual((await run(args, join(folder, 'missing'))).exitCode, 0);
-  });
+  test(
+    `${name} prints content in every format, and escapes file names`,
+    args[0] === 'convert' ? NEEDS_LEVELDB : {},
+    async () => {
+      const { exitCode: expected } = await run(args, INPUTS[on]);
+      for (const format of GLOBAL_FLAGS['write-out'].words.filter((word) => word !== 'simple')) {
+        const { exitCode, stdout } = await run([...args, '-w', format], INPUTS[on]);
+        // A command may refuse a format, but it must not print an empty report.
+        assert.ok([expected, 2].includes(exitCode), `${format}: exit ${exitCode}`);
+        assert.doesNotMatch(stdout, /^\[?\{\}[,\]]?$/m, format);
+      }
+      assert.notEqual((await run(args, join(folder, 'missing'))).exitCode, 0);
+    },
+  );
 }
 
 test('every command has a case', () => {

@@ -17,6 +17,7 @@ import { type DiskCall, faultyDisk, hastyDisk, recordingDisk } from '../support/
 import { contentOfLevel } from '../support/level-content.ts';
 import { copyFixture } from '../support/member-copy.ts';
 import { randomFor } from '../support/mutate.ts';
+import { NEEDS_LEVELDB } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 import { SEED } from '../support/tier.ts';
 import { sameContent } from './backend-run.ts';
@@ -68,7 +69,7 @@ async function judge(root: string, states: readonly Content[]): Promise<number> 
   return state;
 }
 
-describe('rewriting a LevelDB', () => {
+describe('rewriting a LevelDB', NEEDS_LEVELDB, () => {
   for (const [name, run] of RUNS) {
     test(`${name}: survives a fault or power failure at any file operation`, async (t) => {
       const folder = scratch(t);

@@ -1,7 +1,7 @@
 /** Runs `etcdkit.cjs` on a host without any installed package, including the optional native ones. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { cpSync, existsSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -74,6 +74,20 @@ describe('the CLI without node_modules', () => {
     assert.equal(code, 5, stderr);
     assert.match(stderr, /npm install classic-level/);
     assert.ok(!existsSync(join(dataDir, 'member', 'snap', 'db')));
+  });
+
+  test('convert to the level engine reports the missing package and writes nothing', async (t) => {
+    const folder = scratch(t);
+    const { code, stderr } = await outcomeOf(bare, [
+      'convert',
+      snap,
+      '--to=level',
+      '-o',
+      join(folder, 'new'),
+    ]);
+    assert.equal(code, 5, stderr);
+    assert.match(stderr, /npm install classic-level/);
+    assert.deepEqual(readdirSync(folder), []);
   });
 
   test('reads a zip', async (t) => {

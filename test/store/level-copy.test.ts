@@ -1,19 +1,24 @@
 import assert from 'node:assert/strict';
+import fs, { readdirSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { onDispose } from '../../src/bytes/closing.ts';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
 import type { Finding } from '../../src/errors.ts';
 import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { LevelDirectory } from '../../src/format/level/directory.ts';
-import { encodeBucket, encodeRow } from '../../src/format/level/rows.ts';
+import { encodeBucket, encodeRow, type LevelRow } from '../../src/format/level/rows.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { bucketsOf, rowCountOf } from '../../src/store/backend/level-files.ts';
-import { copyLevelRows, LevelRowWriter } from '../../src/store/level-copy.ts';
-import { readBack, type RewriteResult } from '../../src/store/rewrite.ts';
+import { copyLevelRows, levelDryRun, LevelRowWriter, levelTarget } from '../../src/store/level-copy.ts';
+import { boltSource, readBack, rewrite, type RewriteResult } from '../../src/store/rewrite.ts';
+import { withVariables } from '../support/command.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { type RowSpec, tableOf, writeDatabase } from '../support/level-spec.ts';
+import { NEEDS_LEVELDB } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 
 const latin1 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
@@ -84,30 +89,50 @@ test('throws on or reports a missing row in a counted bucket', async (t) => {
   assert.deepEqual(codes, ['level.row.missing']);
 });
 
-test('stores the row counts of the large buckets in a new LevelDB', async (t) => {
+test('stores the row counts of the large buckets in a new LevelDB', NEEDS_LEVELDB, async (t) => {
   const path = scratch(t);
-  const writer = new LevelRowWriter(hastyDisk(), path);
-  for (const name of ['auth', 'key', 'lease', 'meta']) {
-    writer.beginBucket(Buffer.from(name), 0n);
-    if (name === 'key') for (const key of ['a', 'b']) writer.addPair(Buffer.from(key), Buffer.from(key));
-    writer.endBucket();
-  }
-  await writer.bulk.finishNew();
+  const { source } = await copy(join(scratch(t), 'db'), ROWS);
+  await rewrite(boltSource(new BoltFile(source)), undefined, levelTarget(hastyDisk(), path), new Pacer());
   const level = LevelDirectory.open(path);
-  assert.deepEqual(bucketsOf(level), ['auth', 'key', 'lease', 'meta']);
+  assert.deepEqual(bucketsOf(level), ['alarm', 'key', 'keys']);
   assert.deepEqual(
     bucketsOf(level).map((name) => rowCountOf(level, name)),
-    [undefined, 2, 0, undefined],
+    [undefined, 3, undefined],
   );
   level.close();
 });
 
-test('rejects buckets that LevelDB cannot represent', async (t) => {
-  const writer = new LevelRowWriter(hastyDisk(), scratch(t));
+test('stores a row count of zero for an empty large bucket', () => {
+  const rows: LevelRow[] = [];
+  const writer = new LevelRowWriter({ add: (row) => rows.push(row) });
+  writer.beginBucket(Buffer.from('lease'), 0n);
+  writer.endBucket();
+  assert.deepEqual(rows, [encodeBucket('lease', 0)]);
+});
+
+test('rejects buckets that LevelDB cannot represent', () => {
+  const writer = new LevelRowWriter({ add() {} });
   for (const [name, sequence] of [
     ['a\0b', 0n],
     ['a', 1n],
   ] as const)
     assert.throws(() => writer.beginBucket(Buffer.from(name), sequence), { code: 'bolt.bucket' });
-  await writer.bulk.abandon();
+});
+
+test('needs temporary space also for a dry run, and leaves no file there', NEEDS_LEVELDB, async (t) => {
+  const { source } = await copy(join(scratch(t), 'db'), ROWS);
+  const temporary = scratch(t);
+  using _ = withVariables({ TMPDIR: temporary });
+  const dryRun = () => rewrite(boltSource(new BoltFile(source)), undefined, levelDryRun(), new Pacer());
+  assert.ok((await dryRun()).sizeBytes > 0);
+  assert.deepEqual(readdirSync(temporary), []);
+
+  const statfs = t.mock.method(fs, 'statfsSync', () => ({ bavail: 1e6, bsize: 1 }));
+  syncBuiltinESMExports();
+  using _restore = onDispose(() => {
+    statfs.mock.restore();
+    syncBuiltinESMExports();
+  });
+  await assert.rejects(dryRun(), { code: 'io.no-space', message: /1(\.0)? MB are free/, hint: /TMPDIR/ });
+  assert.deepEqual(readdirSync(temporary), []);
 });

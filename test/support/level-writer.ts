@@ -1,14 +1,9 @@
 /** Writes databases with LevelDB itself, through the optional package classic-level. */
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Level, LevelPackage } from '../../src/server/backend/level-database.ts';
+import type { Level, LevelPackage } from '../../src/format/level/library.ts';
 
 const found: LevelPackage | undefined = await import('classic-level' as string).catch(() => undefined);
-
-/** Test options that skip the test, with a reason, if the package is missing. */
-export const NEEDS_LEVELDB = {
-  skip: found ? false : 'needs classic-level',
-};
 
 export type LevelWriter = Level<Buffer>;
 

@@ -27,3 +27,8 @@ export const NEEDS_ROOT: Need = { skip: process.getuid?.() !== 0 && 'needs root'
 
 /** For a test in which etcdkit locks a file. */
 export const NEEDS_LOCKS: Need = process.platform === 'darwin' ? needs() : needs('flock');
+
+const hasLevel = await import('classic-level' as string).then(Boolean, () => false);
+
+/** For a test that writes a LevelDB. The package is optional. */
+export const NEEDS_LEVELDB: Need = { skip: !hasLevel && 'needs classic-level' };

@@ -1,5 +1,5 @@
 /** Temporary directories under `TMPDIR`. Each is named after its process, so that a later run can remove it. */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -52,4 +52,31 @@ export function makeTemporaryDirectory(purpose: string): string {
       cause: error,
     });
   }
+}
+
+const existing = new Set<TemporaryDirectory>();
+
+// Removes the directories at exit, because a second Ctrl-C ends the process without running `finally` blocks.
+process.on('exit', () => existing.forEach((directory) => directory.remove()));
+
+/** A temporary directory that is removed on every exit except SIGKILL. */
+export class TemporaryDirectory {
+  readonly path: string;
+
+  /** Throws `io.` errors with a hint that names TMPDIR. */
+  constructor(purpose: string) {
+    this.path = makeTemporaryDirectory(purpose);
+    existing.add(this);
+  }
+
+  remove(): void {
+    existing.delete(this);
+    rmSync(this.path, { recursive: true, force: true });
+  }
+}
+
+/** Returns the free space of `TMPDIR` in bytes. */
+export function freeTemporaryBytes(): number {
+  const { bavail, bsize } = statfsSync(tmpdir());
+  return bavail * bsize;
 }

@@ -49,10 +49,10 @@ export const NO_VERSION: LevelVersion = {
   end: { verdict: 'end', offset: 0 },
 };
 
-export const COMPARATOR = 'leveldb.BytewiseComparator';
+const COMPARATOR = 'leveldb.BytewiseComparator';
 
 /** Field tags of an edit. */
-export const TAG = {
+const TAG = {
   comparator: 1,
   logNumber: 2,
   nextFileNumber: 3,

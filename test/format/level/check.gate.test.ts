@@ -7,7 +7,8 @@ import { type Finding, ToolError } from '../../../src/errors.ts';
 import type { LevelByteLine } from '../../../src/format/level/check.ts';
 import { LevelDirectory } from '../../../src/format/level/directory.ts';
 import { batchOf, tableOf, writeDatabase } from '../../support/level-spec.ts';
-import { copyOf, filesOf, NEEDS_LEVELDB, openWriter } from '../../support/level-writer.ts';
+import { copyOf, filesOf, openWriter } from '../../support/level-writer.ts';
+import { NEEDS_LEVELDB } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 interface Outcome {

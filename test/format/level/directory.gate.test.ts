@@ -7,7 +7,8 @@ import { CorruptError } from '../../../src/errors.ts';
 import { isLevelDirectory } from '../../../src/format/level-current.ts';
 import { LevelDirectory } from '../../../src/format/level/directory.ts';
 import * as fc from '../../support/fast-check.ts';
-import { filesOf, type LevelWriter, NEEDS_LEVELDB, openWriter } from '../../support/level-writer.ts';
+import { filesOf, type LevelWriter, openWriter } from '../../support/level-writer.ts';
+import { NEEDS_LEVELDB } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 /** Keys and values as `latin1` strings, which sort like the bytes. */

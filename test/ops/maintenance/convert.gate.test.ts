@@ -23,13 +23,13 @@ import { hastyDisk } from '../../support/faulty-disk.ts';
 import { fixture, readFixture, unpacked, VERSIONS } from '../../support/fixtures.ts';
 import { contentOfLevel } from '../../support/level-content.ts';
 import { copyFixture, treeOf } from '../../support/member-copy.ts';
-import { NEEDS_ROOT } from '../../support/needs.ts';
+import { NEEDS_LEVELDB, NEEDS_ROOT } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
 const context = plainContext({ disk: hastyDisk() });
 
-describe('a database', () => {
+describe('a database', NEEDS_LEVELDB, () => {
   const inputs = [
     ...VERSIONS.map((version) => fixture(`snap/snap-${version}.db`)),
     unpacked('kubernetes/k8s-small-after-3.6.db.gz', 'k8s-small-after-3.6.db'),
@@ -62,7 +62,7 @@ describe('a database', () => {
   });
 });
 
-test('converts a LevelDB in an archive to the requested engine', async (t) => {
+test('converts a LevelDB in an archive to the requested engine', NEEDS_LEVELDB, async (t) => {
   const folder = scratch(t);
   const [level, packed] = [join(folder, 'level'), join(folder, 'level.tar')];
   const there = await convert({ path: fixture('snap/snap-3.6.db'), output: level, to: 'level' }, context);
@@ -74,7 +74,7 @@ test('converts a LevelDB in an archive to the requested engine', async (t) => {
   }
 });
 
-describe('a stopped member', () => {
+describe('a stopped member', NEEDS_LEVELDB, () => {
   for (const version of VERSIONS) {
     test(`of ${version} keeps its WAL in both directions`, async (t) => {
       const folder = scratch(t);
@@ -97,7 +97,7 @@ describe('a stopped member', () => {
   }
 });
 
-test('keeps the owner of the member', NEEDS_ROOT, async (t) => {
+test('keeps the owner of the member', { skip: NEEDS_ROOT.skip || NEEDS_LEVELDB.skip }, async (t) => {
   const folder = scratch(t);
   const path = copyFixture(folder, '3.6');
   const [uid, gid] = [1234, 2345];
@@ -110,7 +110,7 @@ test('keeps the owner of the member', NEEDS_ROOT, async (t) => {
   }
 });
 
-describe('writes nothing', () => {
+describe('writes nothing', NEEDS_LEVELDB, () => {
   test('if the target exists', async (t) => {
     const output = scratch(t);
     writeFileSync(join(output, 'mine'), '');

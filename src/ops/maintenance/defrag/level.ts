@@ -1,4 +1,4 @@
-/** `defrag` of a LevelDB: rewrites it into one level, without deleted and overwritten rows. */
+/** `defrag` of a LevelDB: rewrites it without deleted and overwritten rows. */
 import { ownerOf } from '../../../bytes/disk/ownership.ts';
 import { commit, stageDirectory, stagedList } from '../../../bytes/disk/staging.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';

@@ -12,6 +12,7 @@ import { LevelBackend } from '../../../../src/server/backend/level.ts';
 import { failureOf, hastyDisk, watchedDisk } from '../../../support/faulty-disk.ts';
 import { contentOfLevel } from '../../../support/level-content.ts';
 import { copyFixture, treeOf } from '../../../support/member-copy.ts';
+import { NEEDS_LEVELDB } from '../../../support/needs.ts';
 import { scratch } from '../../../support/scratch.ts';
 
 const context = plainContext({ disk: hastyDisk() });
@@ -37,7 +38,7 @@ async function member(
   return { dataDir, database };
 }
 
-test('defrag keeps the rows and drops obsolete data', async (t) => {
+test('defrag keeps the rows and drops obsolete data', NEEDS_LEVELDB, async (t) => {
   const { dataDir, database } = await member(t, '3.6');
   const content = contentOfLevel(database);
   const before = treeOf(dataDir);
@@ -47,22 +48,15 @@ test('defrag keeps the rows and drops obsolete data', async (t) => {
   assert.deepEqual([dry.sizeAfterBytes, dry.hash], [report.sizeAfterBytes, report.hash]);
   assert.ok(report.sizeAfterBytes < report.sizeBeforeBytes / 10, JSON.stringify(report));
   assert.deepEqual(contentOfLevel(database), content);
-  // One table holds the rows, and each large bucket has a table for its row count.
   const kinds = readdirSync(database).filter((name) => /^\d+\.|MANIFEST/.test(name));
-  assert.deepEqual(kinds.map((name) => name.replaceAll(/\d/g, '')).sort(), [
-    '.ldb',
-    '.ldb',
-    '.ldb',
-    '.log',
-    'MANIFEST-',
-  ]);
+  assert.deepEqual(kinds.map((name) => name.replaceAll(/\d/g, '')).sort(), ['.ldb', '.log', 'MANIFEST-']);
   const backend = await LevelBackend.open(hastyDisk(), database);
   backend.put('meta', Buffer.from('k'), Buffer.from('v'));
   await backend.close();
   assert.equal(contentOfLevel(database).get('meta')!.get('k'), 'v');
 });
 
-test('defrag to a new directory does not change the input', async (t) => {
+test('defrag to a new directory does not change the input', NEEDS_LEVELDB, async (t) => {
   const { database } = await member(t, '3.6');
   const before = treeOf(database);
   const output = join(scratch(t), 'new');
@@ -71,7 +65,7 @@ test('defrag to a new directory does not change the input', async (t) => {
   assert.deepEqual(contentOfLevel(output), contentOfLevel(database));
 });
 
-test('migrate changes the storage version in both directions', async (t) => {
+test('migrate changes the storage version in both directions', NEEDS_LEVELDB, async (t) => {
   const { dataDir, database } = await member(t, '3.5');
   const before = contentOfLevel(database);
   const options = { dataDir, ...OPTIONS };
@@ -82,7 +76,7 @@ test('migrate changes the storage version in both directions', async (t) => {
   assert.deepEqual(contentOfLevel(database), before);
 });
 
-test('does not rewrite a directory that a server has open', async (t) => {
+test('does not rewrite a directory that a server has open', NEEDS_LEVELDB, async (t) => {
   const { dataDir, database } = await member(t, '3.6');
   const { lockExclusive } = await import('../../../../src/bytes/disk/lock.ts');
   const backend = await LevelBackend.open(hastyDisk(), database, {
@@ -100,7 +94,7 @@ test('does not rewrite a directory that a server has open', async (t) => {
   await withoutOurs.close();
 });
 
-test('reports a damaged LevelDB as damaged', async (t) => {
+test('reports a damaged LevelDB as damaged', NEEDS_LEVELDB, async (t) => {
   const { dataDir, database } = await member(t, '3.6');
   rmSync(join(database, 'CURRENT'));
   const damage = { name: 'CorruptError', code: 'level.current' };
@@ -109,22 +103,26 @@ test('reports a damaged LevelDB as damaged', async (t) => {
   await assert.rejects(convert({ path: dataDir, output: `${dataDir}.bolt`, to: 'bolt' }, context), damage);
 });
 
-test('keeps the files of a LevelDB that another process opened during the rewrite', async (t) => {
-  const { database } = await member(t, '3.6');
-  const intruder = {
-    ...hastyDisk(),
-    // This is the last operation before CURRENT is staged.
-    syncDirectory() {
-      renameSync(join(database, 'CURRENT'), join(database, 'old'));
-      writeFileSync(join(database, 'CURRENT'), 'MANIFEST-999999\n');
-      writeFileSync(join(database, '999999.ldb'), 'new');
-    },
-  };
-  await assert.rejects(rebuildLevel(intruder, database, { pacer: new Pacer() }), { code: 'lock.held' });
-  assert.ok(existsSync(join(database, '999999.ldb')));
-});
+test(
+  'keeps the files of a LevelDB that another process opened during the rewrite',
+  NEEDS_LEVELDB,
+  async (t) => {
+    const { database } = await member(t, '3.6');
+    const intruder = {
+      ...hastyDisk(),
+      // This is the last operation before CURRENT is staged.
+      syncDirectory() {
+        renameSync(join(database, 'CURRENT'), join(database, 'old'));
+        writeFileSync(join(database, 'CURRENT'), 'MANIFEST-999999\n');
+        writeFileSync(join(database, '999999.ldb'), 'new');
+      },
+    };
+    await assert.rejects(rebuildLevel(intruder, database, { pacer: new Pacer() }), { code: 'lock.held' });
+    assert.ok(existsSync(join(database, '999999.ldb')));
+  },
+);
 
-test('does not reuse the leftovers of a killed run', async (t) => {
+test('does not reuse the leftovers of a killed run', NEEDS_LEVELDB, async (t) => {
   const { dataDir, database } = await member(t, '3.6');
   let isDead = false;
   const dying = watchedDisk(
@@ -144,7 +142,7 @@ test('does not reuse the leftovers of a killed run', async (t) => {
   assert.deepEqual(contentOfLevel(database), content);
 });
 
-test('gives new files the modes of the old ones', async (t) => {
+test('gives new files the modes of the old ones', NEEDS_LEVELDB, async (t) => {
   const { database } = await member(t, '3.6');
   const output = join(scratch(t), 'new');
   chmodSync(database, 0o750);
