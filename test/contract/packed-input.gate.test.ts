@@ -108,7 +108,7 @@ const MORE: readonly { on: Target; args: readonly string[] }[] = [
 
 /** Output may differ for a LevelDB: it has other files and another size, and etcd cannot start from it. */
 const isOther = (path: string, args: readonly string[]): boolean =>
-  path.endsWith(LEVEL) && (['upgrade', 'defrag', 'du'].includes(args[0]!) || args[1] === 'verify');
+  path.endsWith(LEVEL) && (['upgrade', 'defrag', 'du'].includes(args[0]!) || args.includes('verify'));
 
 const asGiven = treeOf(given);
 
