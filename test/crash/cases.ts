@@ -314,7 +314,7 @@ const EXTRACT: Case = {
 const TEXT: Case = {
   name: 'text of a report',
   isInGate: true,
-  before: backup('3.6'),
+  before: () => new Map([['here', directory(0o755)]]),
   run: async (root, context) =>
     await new OutputFile(join(root, 'here/report.html'), {}, context).writeText('<html></html>\n'),
   checked: [],

@@ -127,7 +127,7 @@ function guarantee(
 /** Reports and exported objects are not read back. */
 const TEXT_OUTPUTS = [
   /^extract of Kubernetes objects$/,
-  /^map of the pages$/,
+  /^text of a report$/,
   /^replacement of a metrics file$/,
 ];
 /** The list of losses, the invalidation of a replaced database, and the journal of a new LevelDB. */
@@ -166,7 +166,7 @@ guarantee('keeps a target that appears during the run', [/^migrate /], async (t,
 });
 
 /** Cases that determine their content before their first write. */
-const READING_FIRST = [/^bundle of a backup$/, /^map of the pages$/];
+const READING_FIRST = [/^bundle of a backup$/];
 
 guarantee('writes nothing if the input changes during the run', READING_FIRST, async (t, of, { before }) => {
   for (const input of databasesIn(before)) {
@@ -178,10 +178,10 @@ guarantee('writes nothing if the input changes during the run', READING_FIRST, a
   }
 });
 
-// `defrag -o` gives the new file the mode of its input. The map holds no keys or values.
+// `defrag -o` gives the new file the mode of its input.
 guarantee(
   'creates outputs that only the owner can read',
-  [/^defrag of a file to a new one$/, /^map of the pages$/],
+  [/^defrag of a file to a new one$/],
   (_t, _of, { added }) => {
     // A raft snapshot has etcd's mode, and lies in a directory that only the owner can enter.
     const readable = [...added].filter(([path, { mode }]) => (mode & 0o077) !== 0 && !path.endsWith('.snap'));
@@ -207,7 +207,6 @@ const IGNORING_LOCK = [
   /^defrag of a file to a new one$/,
   /^restore(?! from a stopped member)/,
   /^extract of Kubernetes objects$/,
-  /^map of the pages$/,
 ];
 
 guarantee('refuses a locked database', IGNORING_LOCK, async (t, of, { before }) => {
