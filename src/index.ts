@@ -1,84 +1,41 @@
 /** The library API. docs/library.md has the conventions and an example for each main operation. */
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
-export type {
-  CallContext,
-  DamageOptions,
-  Duration,
-  CommonOptions,
-  MemberOptions,
-  Point,
-  PointOptions,
-  ConnectOptions,
-} from './library/options.ts';
-export {
-  checkUpgrade,
-  checkV2Store,
-  compareMembers,
-  diagnoseHost,
-  type DoctorOptions,
-  hashKV,
-  type HashKVOptions,
-  snapshotStatus,
-  type UpgradeOptions,
-  type VerifySnapshotOptions,
-  verifySnapshot,
-} from './library/checks.ts';
-export {
-  type BackupOptions,
-  type BundleOptions,
-  createBundle,
-  drill,
-  type DrillOptions,
-  recover,
-  type RecoverOptions,
-  type RecoveryPointOptions,
-  type RestoreOptions,
-  restoreSnapshot,
-  type SaveOptions,
-  saveSnapshot,
-  takeBackup,
-} from './library/backups.ts';
-export {
-  convert,
-  type ConvertOptions,
-  type DefragOptions,
-  defragment,
-  editDatabase,
-  type EditDatabaseOptions,
-  migrate,
-  type MigrateOptions,
-  restoreKeys,
-  type RestoreKeysOptions,
-} from './library/maintenance.ts';
-export {
-  type DeletionsOptions,
-  type DiffOptions,
-  diffStates,
-  type EventsOptions,
-  extractObjects,
-  type ExtractOptions,
-  getKeys,
-  getObjects,
-  type KeyDifference,
-  type KeyEvent,
-  type GetKeysOptions,
-  type KubeOptions,
-  listDeletions,
-  listEvents,
-  measureSpace,
-  type KubeObject,
-  type ObjectOptions,
-  type ReportOptions,
-  type SpaceOptions,
-  type StoredKey,
-  writeHtmlReport,
-} from './library/reading.ts';
+export type { DamageOptions, RunOptions } from './library/options.ts';
+export type { Plain } from './library/plain.ts';
+export type { StoredKey } from './library/stored-key.ts';
+
+export { backup, type BackupOptions } from './library/functions/backup.ts';
+export { bundleCreate, type BundleCreateOptions } from './library/functions/bundle-create.ts';
+export { checkV2store } from './library/functions/check-v2store.ts';
+export { compare } from './library/functions/compare.ts';
+export { convert, type ConvertOptions } from './library/functions/convert.ts';
+export { defrag, type DefragOptions } from './library/functions/defrag.ts';
+export { diff, type ChangedKey, type DiffOptions } from './library/functions/diff.ts';
+export { doctor, type DoctorOptions } from './library/functions/doctor.ts';
+export { drill, type DrillOptions } from './library/functions/drill.ts';
+export { du, type DuOptions } from './library/functions/du.ts';
+export { edit, type EditOptions } from './library/functions/edit.ts';
+export { hashkv, type HashkvOptions } from './library/functions/hashkv.ts';
+export { k8sDeleted, type K8sDeletedOptions } from './library/functions/k8s-deleted.ts';
+export { k8sExtract, type K8sExtractOptions } from './library/functions/k8s-extract.ts';
+export { k8sGet, type K8sGetOptions, type KubeObject } from './library/functions/k8s-get.ts';
+export { kvEvents, type KeyEvent, type KvEventsOptions } from './library/functions/kv-events.ts';
+export { kvGet, type KvGetOptions } from './library/functions/kv-get.ts';
+export { kvRestore, type KvRestoreOptions } from './library/functions/kv-restore.ts';
+export { migrate, type MigrateOptions } from './library/functions/migrate.ts';
+export { recover, type RecoverOptions } from './library/functions/recover.ts';
+export { report, type ReportOptions } from './library/functions/report.ts';
+export { restore, type RestoreOptions } from './library/functions/restore.ts';
+export { save, type SaveOptions } from './library/functions/save.ts';
+export { status } from './library/functions/status.ts';
+export { upgradeCheck, type UpgradeCheckOptions } from './library/functions/upgrade-check.ts';
+export { verify, type VerifyOptions } from './library/functions/verify.ts';
 
 export { type Advice, adviceText } from './check/advice.ts';
 export type { Facts, Layer, VerifyReport, Verdict } from './check/report.ts';
 export type { Cause, CauseId } from './host/doctor/diagnosis.ts';
-export { type Log, plainContext } from './input/context.ts';
+export type { Log } from './input/context.ts';
 export type { BackupReport } from './ops/backup.ts';
 export type { CreateReport } from './ops/bundle/create.ts';
 export type { RestoreKeysReport } from './ops/cluster/restore-keys.ts';

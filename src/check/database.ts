@@ -11,6 +11,7 @@ import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
 import type { Page } from '../format/bolt/page.ts';
 import { CLAIM } from '../format/bolt/reachable-pages.ts';
 import type { ByteLine } from '../input/byte-line.ts';
+import { truncatedFile } from '../input/file-cause.ts';
 import type { Database } from '../store/database.ts';
 import { type CompactionMarks, readMarks } from '../store/mvcc/marks.ts';
 import type { RowHash } from '../store/rewrite.ts';
@@ -208,16 +209,12 @@ export function accountDatabase(
 
 /** Checks the file size against the meta pages and the trailer. */
 export function checkSize(database: Database<Source>, sink: FindingSink): void {
-  const { bolt, source, endDamage, contentSize } = database;
-  const where = { file: source.name };
-  if (contentSize < bolt.sizeBytes) {
-    sink({
-      code: 'backup.size',
-      severity: 'fatal',
-      where: { ...where, offset: contentSize },
-      message: `the file ends at ${contentSize} bytes, but the database has ${bolt.sizeBytes} (high-water mark ${bolt.live.highWaterMark} × ${bolt.live.pageSize}): ${bolt.sizeBytes - contentSize} bytes are missing`,
-      hint: 'the file is truncated; if it is a copy, fetch it again',
-    });
-  }
-  if (endDamage) sink(endDamage);
+  checkTruncation(database, sink);
+  if (database.endDamage) sink(database.endDamage);
+}
+
+/** Checks that the file reaches the high-water mark. Reads nothing. */
+export function checkTruncation({ bolt, source, contentSize }: Database<Source>, sink: FindingSink): void {
+  if (contentSize < bolt.sizeBytes)
+    sink(findingOf(truncatedFile(source.name, { found: contentSize, expected: bolt.sizeBytes }), 'fatal'));
 }

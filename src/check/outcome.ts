@@ -25,9 +25,10 @@ export function assertKnownVersion({ verdict, findings }: VerifyReport): void {
     throw new UnsupportedError(cause.code, cause.message, { where: cause.where });
 }
 
-/** Throws the cause if the input was not checked because one of its files could not be read. */
+/** Throws the cause if the input was not checked because one of its files is unreadable, or is not data of etcd. */
 export function assertAccessible({ verdict, findings }: VerifyReport): void {
-  const cause = findings.find((finding) => countsAsDamage(finding) && isInaccessible(finding));
+  const isCause = (finding: Finding): boolean => isInaccessible(finding) || finding.code === 'kind.unknown';
+  const cause = findings.filter(countsAsDamage).find(isCause);
   if (verdict !== 'UNCHECKED' || !cause) return;
   const { code, message, ...details } = cause;
   throw new ToolError(code, message, details);

@@ -6,7 +6,7 @@ import { compareBytes } from '../bytes/memory/order.ts';
 import { Pacer, type ProgressSink } from '../bytes/work/pacer.ts';
 import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
 import { containerOfName } from '../format/archive/container.ts';
-import { TRAILER_SIZE } from '../format/backup/trailer.ts';
+import { DIGEST_MISMATCH, TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
@@ -31,7 +31,7 @@ import {
   UNREAD_MARKS,
   walkDatabase,
 } from './database.ts';
-import { assertEtcdBuckets, beginsWithZeros, hasDatabaseRemains } from './file-cause.ts';
+import { assertEtcdBuckets, beginsWithZeros, foreignFile, hasDatabaseRemains } from '../input/file-cause.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
 import { checkSchema, alarmNote } from './schema.ts';
@@ -121,15 +121,10 @@ async function withForeignFormat(
   { signal, needsDigest }: VerifyOptions,
 ): Promise<ToolError> {
   if (error.code !== 'bolt.meta.none' || error.affects || memberDir !== undefined) return error;
-  const named = containerOfName(database)?.what;
-  if ((needsDigest || named) && beginsWithZeros(database)) return error;
-  if (await hasDatabaseRemains(database, new Pacer({ signal }))) return error;
-  const { code, message, where = {} } = error;
-  const cause = named
-    ? `is named like ${named}, but its start is damaged or encrypted`
-    : 'is not data of etcd, or is encrypted';
-  const hint = `the file ${cause}: use another backup, and check the job that creates it`;
-  return new ToolError(code, message, { where, hint, affects: 'format', cause: error });
+  const wasDatabase = await hasDatabaseRemains(database, new Pacer({ signal }));
+  return wasDatabase || ((needsDigest || containerOfName(database)) && beginsWithZeros(database))
+    ? error
+    : foreignFile(database);
 }
 
 interface Subject {
@@ -325,7 +320,7 @@ class Pass {
       code: 'backup.digest',
       severity: 'lossy',
       where: { file: source.name, offset: contentSize },
-      message: 'the content does not match the SHA-256 in the trailer: some byte of the file was changed',
+      message: DIGEST_MISMATCH,
       hint: digestHint(this.#path),
     });
     return false;

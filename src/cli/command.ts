@@ -63,6 +63,7 @@ export interface Command {
   operands: Operands;
   /** Flags in addition to the global ones. A flag with the name of a global flag overrides it. */
   flags: Flags;
+  /** Names of the flags with `isRequired`. */
   required?: readonly string[];
   /** Whether exit codes follow diff(1), where 1 means that the inputs differ. */
   isComparison?: boolean;
@@ -92,12 +93,12 @@ const INPUT_FLAG: Flag = {
 export function defineCommand<const F extends Flags>(
   command: Omit<Command, 'flags' | 'required' | 'run'> & {
     flags: F;
-    required?: readonly (keyof NoInfer<F> & string)[];
     run: (call: CommandCall<NoInfer<F>>) => Promise<ExitStatus | void>;
   },
 ): Command {
   const hasInput = command.operands.max > 0 && !command.operands.isNotInput;
   const flags =
     hasInput && !('data-dir' in command.flags) ? { ...command.flags, 'data-dir': INPUT_FLAG } : command.flags;
-  return { ...command, flags } as Command;
+  const required = Object.keys(command.flags).filter((name) => command.flags[name]!.isRequired);
+  return { ...command, flags, required } as Command;
 }

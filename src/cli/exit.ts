@@ -12,6 +12,7 @@ import {
   ToolError,
   UnsupportedError,
   UsageError,
+  type Where,
 } from '../errors.ts';
 import { flagText } from '../library/flags.ts';
 import { errorStepLines, hintLines, wrapped } from './print/text.ts';
@@ -71,6 +72,24 @@ function isInterruption(error: unknown): boolean {
   return error instanceof Error && error.name === 'AbortError';
 }
 
+/** Returns the fields of any thrown value that a script receives. */
+export function failureOf(error: unknown): {
+  code: ErrorCode;
+  message: string;
+  where?: Where | undefined;
+  hint?: string | undefined;
+} {
+  if (!(error instanceof ToolError))
+    return { code: isInterruption(error) ? 'interrupted' : 'unexpected', message: messageOf(error) };
+  const { code, message, where, hint } = error;
+  return {
+    code,
+    message: withFinalNames(message),
+    where: where?.file === undefined ? where : { ...where, file: withFinalNames(where.file) },
+    hint: hint && withFinalNames(hint),
+  };
+}
+
 /**
  * Formats an error for stderr. Native output adds the location and hints. Only unexpected errors have a stack trace,
  * and only if `isVerbose` is set. Scripts match the messages of etcd and etcdctl, so those are not wrapped.
@@ -86,13 +105,13 @@ export function describeError(
   }
   if (style.compat) return `Error: ${error.upstream ?? error.message}\n`;
 
-  const message = withFinalNames(error.message);
-  const where = withFinalNames(error.where ? describeWhere(error.where) : '');
-  const { steps, hint } = error;
+  const { message, where: place, hint } = failureOf(error);
+  const where = place ? describeWhere(place) : '';
+  const { steps } = error;
   return [
     isWrapped ? wrapped('Error: ', message) : `Error: ${escapeControls(message)}\n`,
     where === '' || message.includes(where) ? '' : `  at: ${escapeControls(where)}\n`,
-    steps ? steps.map(errorStepLines).join('') : hintLines(hint && withFinalNames(hint)),
+    steps ? steps.map(errorStepLines).join('') : hintLines(hint),
     ...(isVerbose ? describeCauses(error.cause) : []).map((line) => `${escapeControls(line)}\n`),
   ].join('');
 }

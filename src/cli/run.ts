@@ -21,6 +21,7 @@ import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, styleOf } fro
 export async function run(invocation: Invocation): Promise<number> {
   let style = styleOf(undefined);
   let line: CommandLine | undefined;
+  const fileCauses = new Map<string, ToolError>();
   try {
     const { argv, programPath, environment } = invocation;
     const surroundings = { programPath, variable: environment[COMPAT_VARIABLE] };
@@ -43,10 +44,10 @@ export async function run(invocation: Invocation): Promise<number> {
     if (style.compat && line.command?.operands.upstream === 'ignore' && line.given.has('data-dir'))
       line = { ...line, operands: [] };
     line = withOneSpelling(line);
-    return await runCommand(line, style, environment);
+    return await runCommand(line, style, { environment, fileCauses });
   } catch (caught) {
     const thrown = firstErrorOf(caught);
-    const error = line && !style.compat ? await withBackupHint(thrown, line) : thrown;
+    const error = line && !style.compat ? await reportFailure(thrown, line, fileCauses) : thrown;
     writeError(describeError(error, style, { isVerbose: line?.given.get('log-level') === 'debug' }));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
@@ -66,7 +67,7 @@ async function runAsCtl(invocation: Invocation, program: 'etcdctl' | 'etcdkit ct
 async function runCommand(
   line: CommandLine,
   style: Style,
-  environment: Invocation['environment'],
+  { environment, fileCauses }: Pick<Invocation, 'environment'> & { fileCauses: Map<string, ToolError> },
 ): Promise<number> {
   // For an unknown subcommand, etcdutl prints the help of the parent command instead of an error.
   const isUnknownVerb = line.problem?.code === 'usage.command' && line.path.length > 0;
@@ -89,7 +90,7 @@ async function runCommand(
     given: line.given,
     environment,
     style,
-    context: () => openContext(command, call),
+    context: async () => ({ ...(await openContext(command, call)), fileCauses }),
   };
   const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;
@@ -127,7 +128,7 @@ function codeOf(
 
 async function openContext(command: Command, call: CommandCall): ReturnType<CommandCall['context']> {
   const { makeContext } = await import('./context.ts');
-  const { inputAccessOf } = await import('./input-access.ts');
+  const { inputAccessOf } = await import('../library/input-access.ts');
   const access = inputAccessOf(call);
   setInputFlags(access.inputFlags ?? sh``);
   return { ...makeContext({ ...call, caller: command.name.replace(' ', '/') }), ...access };
@@ -191,10 +192,20 @@ function checkRequired(command: Command, line: CommandLine): void {
   });
 }
 
-async function withBackupHint(error: unknown, line: CommandLine): Promise<unknown> {
-  if (!line.command?.operands.isOneBackup || !(error instanceof ToolError) || error.code !== 'kind.unknown')
-    return error;
-  return (await import('./backup-directory.ts')).withNewestBackup(error, line);
+/** Returns the error to describe, after it has printed its JSON. */
+async function reportFailure(
+  thrown: unknown,
+  line: CommandLine,
+  fileCauses: Map<string, ToolError>,
+): Promise<unknown> {
+  const { explainFailure, writeJsonFailure } = await import('./failure.ts');
+  const error = await explainFailure(thrown, line, fileCauses);
+  try {
+    await writeJsonFailure(error, line);
+  } catch {
+    // stdout is not writable, and stderr still receives the error.
+  }
+  return error;
 }
 
 function suggestHelp(error: unknown, line: CommandLine | undefined): void {

@@ -15,8 +15,8 @@ export async function printSchemaList(
   entriesOf: (schema: StoredSchema, report: FindingSink) => readonly ReportEntry[],
 ): Promise<ExitStatus> {
   const path = call.operands[0]!;
-  const list = openLabeledList(call, `found no ${noun} in ${path}`);
   const damage = new DamageReport();
+  const list = openLabeledList(call, () => damage.describeNone(noun, path));
   const options = { walDir: call.flags['wal-dir'], report: damage.sink };
   const { readSchema } = await import('../ops/inspect/kv/schema.ts');
   const schema = await readSchema(path, options, await call.context());

@@ -2,6 +2,7 @@
 import { type Disk, realDisk } from '../bytes/disk/disk.ts';
 import { type ShellText } from '../bytes/text/shell.ts';
 import type { ProgressSink } from '../bytes/work/pacer.ts';
+import type { ToolError } from '../errors.ts';
 import type { AgeIdentity } from '../format/archive/archive.ts';
 
 /** The subset of pino's logger interface that operations use. */
@@ -30,6 +31,8 @@ export interface Context {
   inputFlags?: ShellText | undefined;
   /** Longest silence of an S3 server in milliseconds, or 0 for no limit. Defaults to 30 seconds. */
   networkTimeoutMs?: number | undefined;
+  /** Receives the fault of each unpacked file by the name of its input, because a failure removes the file. */
+  fileCauses?: Map<string, ToolError>;
   /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */
   unpacked?: Map<string, Promise<Disposable>>;
 }

@@ -10,12 +10,21 @@ import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
 import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { argument, sh } from '../bytes/text/shell.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
 import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { isInUse } from '../member/assert-stopped.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
-import { type InputKind, type InputPaths, recognise, recogniseWal, type WalPaths } from '../member/paths.ts';
+import {
+  findMemberDir,
+  memberDatabaseOf,
+  type InputKind,
+  type InputPaths,
+  recognise,
+  recogniseWal,
+  type WalPaths,
+} from '../member/paths.ts';
 import { archiveOf, type PackedPath, packedPathOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
@@ -63,11 +72,20 @@ export async function openInput(
   const input = await openOperand(operand, options, context);
   try {
     assertWalDirApplies(input, options);
+    if (input.isUnpacked && context.fileCauses) await noteFileCause(input, context.fileCauses);
     return input;
   } catch (error) {
     input[Symbol.dispose]();
     throw error;
   }
+}
+
+async function noteFileCause(input: OpenedInput, causes: Map<string, ToolError>): Promise<void> {
+  const path = input.isFile ? input.path : memberDatabaseOf(findMemberDir(input.path) ?? input.path);
+  const { findFileCause } = await import('./file-cause.ts');
+  const pacer = new Pacer({ signal: input.context.signal });
+  const cause = await findFileCause({ path, isUnpacked: true, isOfMember: !input.isFile }, pacer);
+  if (cause) causes.set(input.name, input.withDisplayPaths(cause));
 }
 
 async function openOperand(operand: string, options: InputOptions, context: Context): Promise<OpenedInput> {

@@ -1,5 +1,5 @@
 /**
- * Flag definitions, and the conversion of flag values. Parsing, help and completion all read these definitions.
+ * Flag definitions, and the conversion of flag values. Parsing, help, completion and the library all read these definitions.
  *
  * Two invariants hold across all commands. A flag that is boolean in one command is boolean in every command that has
  * it. A one-letter alias always stands for the same flag.
@@ -25,6 +25,10 @@ interface FlagBase {
   bare?: string;
   /** Whether the items of a list may contain commas. The flag is then repeated for each item. */
   isVerbatim?: boolean;
+  /** Whether the command fails without the flag. */
+  isRequired?: true;
+  /** Types that the library accepts for a text flag besides a string. `true` stands for `bare`. */
+  also?: readonly ('number' | 'boolean' | 'Date')[];
   /** Whether help and completion omit the flag. */
   isHidden?: boolean;
   /** Heading in the help text. */
@@ -55,10 +59,19 @@ interface KindValues {
 
 type ValueOf<F extends Flag> =
   | (F extends { kind: 'choice'; words: readonly (infer Word)[] } ? Word : KindValues[F['kind']])
-  | (F extends { default: string } | { kind: 'boolean' | 'list' } ? never : undefined);
+  | (F extends { default: string } | { isRequired: true } | { kind: 'boolean' | 'list' } ? never : undefined);
 
 /** Validated and converted values of the flags `F`. */
 export type FlagValues<F extends Flags> = { -readonly [Name in keyof F]: ValueOf<F[Name]> };
+
+/** The flags `F` of one run, from a command line or from the options of a library function. */
+export interface FlagCall<F extends Flags> {
+  flags: FlagValues<F> & { timeout: number; identity: readonly string[] };
+  /** Unparsed values of the flags that were given, by name. The last value of a repeated flag wins. */
+  given: ReadonlyMap<string, string>;
+  /** Empty for a library function. */
+  environment: Readonly<Record<string, string | undefined>>;
+}
 
 /** One occurrence of a flag, with its unconverted value. A boolean is `true` or `false`. */
 export interface GivenFlag {

@@ -1,6 +1,20 @@
-/** Flags that several commands accept. A flag of a single command is defined in that command's file. */
+/** Flags that several commands accept. A flag of a single command is defined beside its function or its command. */
 import { SUPPORTED_VERSIONS, VERSIONS } from '../store/versions.ts';
 import type { Flags } from './flags.ts';
+
+/** Flags for reaching an input. Every command and every library function accepts them. */
+export const ACCESS_FLAGS = {
+  timeout: {
+    kind: 'duration',
+    default: '10s',
+    text: 'Wait this long for a lock, and for S3 (there 30s by default); 0 waits forever',
+  },
+  identity: {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Decrypt inputs with the secret keys of age in this file',
+  },
+} as const satisfies Flags;
 
 /** Flags that every command accepts. */
 export const GLOBAL_FLAGS = {
@@ -12,16 +26,7 @@ export const GLOBAL_FLAGS = {
     text: 'Set the output format',
   },
   json: { kind: 'boolean', text: 'Print JSON, like --write-out json' },
-  timeout: {
-    kind: 'duration',
-    default: '10s',
-    text: 'Wait this long for a lock, and for S3 (there 30s by default); 0 waits forever',
-  },
-  identity: {
-    kind: 'list',
-    isVerbatim: true,
-    text: 'Decrypt inputs with the secret keys of age in this file',
-  },
+  ...ACCESS_FLAGS,
   'log-level': {
     kind: 'choice',
     words: ['debug', 'info', 'warn', 'error'],
@@ -77,7 +82,11 @@ export const OPTIONAL_HOST_FLAGS = {
 /** Flag definitions that several commands reuse. Each command picks the ones that it accepts. */
 export const SHARED_FLAGS = {
   rev: { kind: 'integer', min: 0, default: '0', text: 'Read at this revision; 0 is the latest' },
-  until: { kind: 'text', text: 'Stop at a revision, index:N, before-delete:KEY, or a time such as "1h ago"' },
+  until: {
+    kind: 'text',
+    also: ['number', 'Date'],
+    text: 'Stop at a revision, index:N, before-delete:KEY, or a time such as "1h ago"',
+  },
   'keep-tail': { kind: 'boolean', text: 'Apply WAL entries that are not known to be committed' },
   'accept-loss': { kind: 'boolean', text: 'Restore what is left of a damaged input, even if data is lost' },
   'skip-hash-check': { kind: 'boolean', text: 'Accept a file whose SHA-256 is missing or wrong' },
@@ -108,7 +117,7 @@ export const SHARED_FLAGS = {
   },
   'ignore-cluster-id': { kind: 'boolean', text: 'Apply the WAL even if it belongs to another cluster' },
   'target-version': {
-    kind: 'text',
+    kind: 'choice',
     alias: 'to',
     words: VERSIONS,
     text: 'Write the result for this etcd version',

@@ -9,7 +9,7 @@ import { removeTree } from '../bytes/disk/staging.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { ownCommand } from '../bytes/work/embedded.ts';
 import { withClient } from '../client/with-client.ts';
-import { CorruptError, type ErrorCode, ToolError } from '../errors.ts';
+import { ToolError } from '../errors.ts';
 import { alarmName } from '../format/proto/rpcpb.ts';
 import {
   type ListedBackup,
@@ -23,13 +23,11 @@ import {
 import type { Context } from '../input/context.ts';
 import { isNamedAsText, parseGardenerName } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
-import { streamSourceOf } from '../input/sources.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import { hashServedKeys, hashStoredKeys } from './drill/key-hash.ts';
 import { freeUrls, startDrillServer } from './drill/server.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { type RestoreOptions, restoreSnapshot } from './snapshot/restore.ts';
-import { verifySnapshot } from './snapshot/verify.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {
   absent: 'no SHA-256 has confirmed its values',
@@ -94,11 +92,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
 
   const target = { name: MEMBER_NAME, dataDir, peerUrls: peerUrl };
   const restoring = { ...options, parts, target, initialCluster, bump: 0, disablesAuth: true };
-  const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context)).catch(
-    async (error: unknown) => {
-      throw await asVerifyJudges(error, path, context);
-    },
-  );
+  const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
   const database = memberDatabaseOf(join(dataDir, 'member'));
   const stored = await hashStoredKeys(database, context);
@@ -161,18 +155,6 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     startMs,
     readMs,
   };
-}
-
-/** Returns an error about the start or the end of a file as damage only if `verify` calls it that. `restore` follows etcdutl. */
-async function asVerifyJudges(error: unknown, path: string, context: Context): Promise<unknown> {
-  const codes: readonly ErrorCode[] = ['kind.empty', 'bolt.meta.none', 'backup.digest-missing'];
-  if (!(error instanceof ToolError) || !codes.includes(error.code)) return error;
-  const { notice: _, ...quiet } = context;
-  // A stream cannot be read again.
-  const isDamaged = streamSourceOf(path)?.label
-    ? error.code !== 'backup.digest-missing'
-    : (await verifySnapshot(path, { isQuick: true }, quiet)).verdict === 'DAMAGED';
-  return new (isDamaged ? CorruptError : ToolError)(error.code, error.message, error);
 }
 
 async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: number]> {

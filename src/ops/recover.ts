@@ -7,7 +7,7 @@ import { disposableList } from '../bytes/closing.ts';
 import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { hasDatabaseRemains } from '../check/file-cause.ts';
+import { hasDatabaseRemains } from '../input/file-cause.ts';
 import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
 import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import {

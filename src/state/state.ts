@@ -7,8 +7,8 @@ import { isThere } from '../bytes/disk/directory.ts';
 import type { Source } from '../bytes/disk/source.ts';
 import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { advised, withVerify } from '../check/advice.ts';
-import { checkSize } from '../check/database.ts';
+import { withVerify } from '../check/advice.ts';
+import { checkSize, checkTruncation } from '../check/database.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -200,7 +200,7 @@ export async function readOpenedState<T>(
     opened.assertUnchanged();
     damage.forEach(findings.add);
     findings.release(report);
-    throw findings.first ? inDamaged(error, path) : advised(error, path);
+    throw findings.first ? inDamaged(error, path) : error;
   }
 }
 
@@ -238,7 +238,7 @@ const ABSENCES: readonly ErrorCode[] = [
 ];
 
 function inDamaged(error: ToolError, path: string): unknown {
-  if (!ABSENCES.includes(error.code)) return advised(error, path);
+  if (!ABSENCES.includes(error.code)) return error;
   const message = `${error.message}, as far as the damaged file can be read`;
   return withVerify(new CorruptError(error.code, message, error), path, error);
 }
@@ -284,6 +284,7 @@ async function openState(
   damage: Damage,
   context: Context,
 ): Promise<State> {
+  checkTruncation(database, damage.add);
   assertHasRoot(database.source, damage.add);
   // With an invalid meta page, the other one may name an older state. Only a WAL makes up for that.
   if (!base) checkMetas(database.source, database.bolt.metas, damage.add);

@@ -127,7 +127,7 @@ describe('the SHA-256 layer', () => {
     const report = await verify(fileOf(t, database.subarray(0, database.length - page - 100)));
     const finding = report.findings.find(({ code }) => code === 'backup.size');
     assert.equal(finding!.severity, 'fatal');
-    assert.match(finding!.message, new RegExp(`${page + 100} bytes are missing`));
+    assert.match(finding!.message, new RegExp(`truncated: ${page + 100} of the database`));
     assertSums(report, database.length - page - 100);
   });
 
@@ -212,12 +212,12 @@ describe('unreadable inputs', () => {
     ['nothing there', (t) => join(scratch(t), 'none'), 'unknown', 'io.not-found'],
     ['an empty file', (t) => fileOf(t, new Uint8Array()), 'database', 'kind.empty'],
     ['a directory with something else', (t) => scratch(t), 'unknown', 'kind.unknown'],
-    ['text', (t) => fileOf(t, Buffer.from('kind: Pod\n'.repeat(1000))), 'database', 'bolt.meta.none'],
+    ['text', (t) => fileOf(t, Buffer.from('kind: Pod\n'.repeat(1000))), 'database', 'kind.unknown'],
     [
       'random bytes with a trailer',
       (t) => fileOf(t, Buffer.alloc(8192 + 32, 0xa5)),
       'backup',
-      'bolt.meta.none',
+      'kind.unknown',
     ],
     [
       'both metas destroyed',

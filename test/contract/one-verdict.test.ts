@@ -524,7 +524,7 @@ test('says that a file with the name of an archive may have a damaged start', as
   writeFileSync(path, gzipSync(readFixture('snap/snap-3.6.db')).fill(0x1e, 0, 1));
   assert.match(
     (await runCommand(['verify', path])).stdout,
-    /UNCHECKED\n[^]*The file is named like gzip, but its start is damaged/,
+    /UNCHECKED\n[^]* is named like gzip, but its start is damaged/,
   );
   writeFileSync(path, gzipSync(readFixture('snap/snap-3.6.db')).fill(0, 0, 512));
   assert.equal((await runCommand(['verify', path])).exitCode, 3);

@@ -98,11 +98,6 @@ test('every command has a case', () => {
 });
 
 test('jsonl has the same report as json for verify', async () => {
-  for (const noun of ['snapshot', 'wal']) {
-    const { stdout } = await run([noun, 'verify', 'PATH', '-w', 'json'], dataDir);
-    assert.equal(
-      (await run([noun, 'verify', 'PATH', 'PATH', '-w', 'jsonl'], dataDir)).stdout,
-      stdout.repeat(2),
-    );
-  }
+  const { stdout } = await run(['verify', 'PATH', '-w', 'json'], dataDir);
+  assert.equal((await run(['verify', 'PATH', 'PATH', '-w', 'jsonl'], dataDir)).stdout, stdout.repeat(2));
 });

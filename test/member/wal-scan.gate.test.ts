@@ -95,7 +95,7 @@ describe('WALs of real etcd 3.7', () => {
     const report = await verifyDirectory(directory);
     assert.equal(report.verdict, 'DAMAGED');
     const crc = report.findings.find(({ code }) => code === 'wal.record.crc')!;
-    assert.deepEqual([crc.layer, crc.severity, crc.where.offset], ['log', 'fatal', 12216]);
+    assert.deepEqual([crc.layer, crc.severity, crc.where.offset], ['WAL', 'fatal', 12216]);
     assert.equal(crc.where.file, join(directory, 'member', 'wal', SEGMENT_0));
     assert.ok(
       report.starts.every(({ obstacle }) => obstacle !== undefined),

@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ownCommand } from '../../src/bytes/work/embedded.ts';
+import * as library from '../../src/index.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
 import { drill } from '../../src/ops/drill.ts';
@@ -108,6 +109,6 @@ test('rejects a missing program, a damaged backup and an existing directory', as
   });
   await assert.rejects(drill(path, {}, context), { code: 'backup.digest' });
   const cut = writeFiles(scratch(t), { 'etcd-snapshot-a-1772442000': readFileSync(BACKUP).subarray(0, -32) });
-  await assert.rejects(drill(cut, {}, context), { name: 'CorruptError' });
+  await assert.rejects(library.drill(cut), { name: 'CorruptError' });
   await assert.rejects(drill(BACKUP, { output: scratch(t) }, context), { code: 'restore.target-exists' });
 });

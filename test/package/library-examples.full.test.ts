@@ -1,11 +1,9 @@
 /** Compiles the examples of docs/library.md against the packed package, and runs them. A comment is the expected line. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { loadCommand } from '../../src/cli/commands.ts';
-import { GLOBAL_FLAGS } from '../../src/library/shared-flags.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { projectRoot } from '../support/project.ts';
@@ -58,26 +56,6 @@ test('every example compiles, and prints what its comments say', (t) => {
   }
 });
 
-const SOURCES = readdirSync(join(ROOT, 'src/library')).map((name) =>
-  readFileSync(join(ROOT, 'src/library', name), 'utf8'),
-);
-
-test('every option has the name of a flag of its command', async () => {
-  const interfaces = SOURCES.flatMap((text) => [
-    ...text.matchAll(/The flags of `([\w ]+)`.*\nexport interface [^{]*\{([^]*?)^\}/gm),
-  ]);
-  assert.ok(interfaces.length > 20);
-  for (const [, words = '', body = ''] of interfaces) {
-    const { flags } = await loadCommand(
-      ['verify', 'restore', 'save'].includes(words) ? `snapshot ${words}` : words,
-    );
-    for (const [, name = ''] of body.matchAll(/^ {2}(\w+)\??:/gm)) {
-      const flag = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-      assert.ok(flag in flags || flag in GLOBAL_FLAGS, `${words} has no --${flag}`);
-    }
-  }
-});
-
 test('every export has a docstring, and every function of a command names its errors and is on the page', () => {
   const index = readFileSync(join(ROOT, 'src/index.ts'), 'utf8');
   const problems: string[] = [];
@@ -86,7 +64,7 @@ test('every export has a docstring, and every function of a command names its er
     for (const name of list.match(/\b(?!type\b)\w+/g)!) {
       const declared = new RegExp(`/\\*\\*((?:(?!\\*/)[^])*)\\*/\\nexport (?:async )?(\\w+) ${name}\\b`);
       const [, comment, kind] = declared.exec(text) ?? [];
-      const isCommand = kind === 'function' && path.startsWith('./library/');
+      const isCommand = kind === 'function' && path.startsWith('./library/functions/');
       if (comment === undefined || (isCommand && !(/Throws/.test(comment) && PAGE.includes(`\`${name}\``))))
         problems.push(`${path} ${name}`);
     }

@@ -11,20 +11,7 @@ const NAME = 'etcdkit';
 const library = (await import(NAME)) as typeof Library;
 
 test('exports the functions that the commands call, and their errors', () => {
-  const functions = [
-    'snapshotStatus',
-    'verifySnapshot',
-    'hashKV',
-    'defragment',
-    'saveSnapshot',
-    'restoreSnapshot',
-    'migrate',
-    'checkV2Store',
-    'drill',
-    'takeBackup',
-    'writeHtmlReport',
-    'plainContext',
-  ];
+  const functions = ['status', 'verify', 'hashkv', 'defrag', 'save', 'restore', 'migrate', 'drill', 'backup'];
   const classes = ['ToolError', 'CorruptError', 'UsageError', 'RefusedError', 'UnsupportedError'];
   const exported = library as unknown as Record<string, unknown>;
   for (const name of [...functions, ...classes]) assert.equal(typeof exported[name], 'function', name);
@@ -33,10 +20,10 @@ test('exports the functions that the commands call, and their errors', () => {
 
 test('the functions work without the CLI', async () => {
   const path = fixture('snap/snap-3.6.db');
-  assert.equal((await library.snapshotStatus(path)).hash, 1623058499);
-  assert.equal((await library.verifySnapshot(path)).verdict, 'GOOD');
-  assert.equal((await library.hashKV(path, { rev: 13 })).hash, 2104891059);
-  const refusal = library.hashKV(path, { rev: 1 });
+  assert.equal((await library.status(path)).hash, 1623058499);
+  assert.equal((await library.verify(path)).verdict, 'GOOD');
+  assert.equal((await library.hashkv(path, { rev: 13 })).hash, 2104891059);
+  const refusal = library.hashkv(path, { rev: 1 });
   await assert.rejects(
     refusal,
     (error: unknown) => error instanceof library.ToolError && error.code === 'mvcc.compacted',

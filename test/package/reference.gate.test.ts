@@ -10,6 +10,7 @@ import { loadCommands } from '../../src/cli/commands.ts';
 import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
 import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
 import { type ExitStatus, EXIT_CODES } from '../../src/cli/exit.ts';
+import { CODES } from '../../src/errors.ts';
 import { type Flags, flagText } from '../../src/library/flags.ts';
 import { type DescribedCommand, helpParagraphs } from '../../src/cli/help.ts';
 import { GLOBAL_FLAGS } from '../../src/library/shared-flags.ts';
@@ -47,6 +48,12 @@ const EXIT_ROWS = Object.entries(EXIT_CODES).map(([ending, code]): Row => [
   String(code),
   MEANINGS[ending as ExitStatus],
 ]);
+
+const ERROR_NOTE =
+  'Errors and findings carry one of these codes. Scripts can rely on a code, but not on the wording of a message. With `--json`, a failure prints `{"error":{"code","message","where","hint"}}` to stdout.';
+const CODE_ROWS = Object.entries(CODES)
+  .map(([code, [, meaning]]): Row => [code, meaning])
+  .sort(([a], [b]) => (a < b ? -1 : 1));
 
 function flagRows(flags: Flags, required: readonly string[] = []): Row[] {
   return Object.entries(flags)
@@ -99,6 +106,9 @@ function markdownPage(commands: readonly DescribedCommand[]): string {
     '## Exit codes',
     ...markdownTable('code', EXIT_ROWS),
     ...commands.flatMap(markdownSection),
+    '## Error codes',
+    ERROR_NOTE,
+    ...markdownTable('code', CODE_ROWS),
   ];
   return `${blocks.join('\n\n')}\n`;
 }

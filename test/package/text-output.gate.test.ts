@@ -35,7 +35,7 @@ test('no line is longer than 100 characters, except for data and commands', () =
 
 test('a good backup gets at most 6 lines, and a damaged input at most 12', () => {
   const reports = cases
-    .filter(({ name, script }) => name.endsWith('/verify.txt') && !script.includes('--verbose'))
+    .filter(({ name, script }) => name.startsWith('snapshot/verify') && !script.includes('--verbose'))
     .flatMap(({ expected }) => expected.split(/^\[(?:stderr|exit)/m)[0]!.split(/^(?=\S.*: [A-Z]{4})/m));
   const countsOf = (pattern: RegExp): number[] =>
     reports.filter((one) => pattern.test(one)).map((one) => one.trimEnd().split('\n').length);

@@ -171,14 +171,12 @@ for (const [proof, recordCommit] of Object.entries(COMMIT_PROOFS)) {
 
 test('copied-while-running: reports the damage and restores revision 9924', async (t) => {
   const archive = fixture('datadir/copied-while-running-3.6.tar.gz');
-  for (const noun of ['snapshot', 'bundle']) {
-    const { exitCode, stdout } = await runCommand([noun, 'verify', archive, '--verbose']);
-    assert.equal(exitCode, 3);
-    assert.match(
-      stdout,
-      /etcd would apply 101 writes again[^]*9,913 of 9,913 revisions above the last compaction/,
-    );
-  }
+  const { exitCode, stdout } = await runCommand(['verify', archive, '--verbose']);
+  assert.equal(exitCode, 3);
+  assert.match(
+    stdout,
+    /etcd would apply 101 writes again[^]*9,913 of 9,913 revisions above the last compaction/,
+  );
   const dataDir = join(scratch(t), 'restored');
   await restoreSnapshot(archive, { target: { dataDir } }, plainContext());
   // etcd 3.6 computes this hash when it starts from the WAL alone.

@@ -1,28 +1,21 @@
 /** The `backup` command. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
-import { UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { locationOf } from '../../input/operand.ts';
-import type { BackupOptions, BackupReport } from '../../ops/backup.ts';
+import { BACKUP_FLAGS, runBackup } from '../../library/functions/backup.ts';
+import type { BackupReport } from '../../ops/backup.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import { askedOrHostCluster } from '../connection-flags.ts';
-import { type Flags, flagText } from '../../library/flags.ts';
+import { type Flags } from '../../library/flags.ts';
 import { writeNotice, writeReport } from '../output.ts';
 import { formatOrMetrics, type Gauge, METRICS_FLAGS, metricsText } from '../print/metrics.ts';
 import { choosePrinter } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
 import { labeledLine } from '../print/text.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
-  keep: { kind: 'integer', min: 1, text: 'Keep this many backups of the cluster (default: all)' },
-  'encrypt-to': { kind: 'list', text: 'Encrypt to this public key of age, age1…; may be repeated' },
+  ...BACKUP_FLAGS,
   ...METRICS_FLAGS,
-
-  ...HOST_FLAGS,
-  ...CONNECTION_FLAGS,
-  endpoints: { kind: 'list', text: 'Use a healthy one of these members (env ETCDCTL_ENDPOINTS)' },
 } as const satisfies Flags;
 
 export const backup = defineCommand({
@@ -47,7 +40,6 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
   const format = formatOrMetrics(call);
   const file = flags.output === undefined ? undefined : await import('../../ops/snapshot/metrics-file.ts');
   file?.assertMetricsPath(flags.output!, []);
-  const { takeBackup } = await import('../../ops/backup.ts');
   const context = await call.context();
   const writeMetrics = (report: BackupReport | undefined): void => {
     const text = metricsText(jobGauges(report), locationOf(destination));
@@ -55,8 +47,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
     else if (format === 'prometheus') writeReport(text);
   };
 
-  const job = async (): Promise<BackupReport> => await takeBackup(await readOptions(call), context);
-  const report = await job().catch((error: unknown) => {
+  const report = await runBackup(destination, call, context).catch((error: unknown) => {
     try {
       writeMetrics(undefined);
     } catch (failure) {
@@ -70,27 +61,6 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
     choosePrinter({ ...call, flags: { ...flags, 'write-out': format } })({ entries: [jobEntry(report)] });
   writeMetrics(report);
   if (report.failure) throw report.failure;
-}
-
-async function readOptions(call: CommandCall<typeof FLAGS>): Promise<BackupOptions> {
-  const server = await askedOrHostCluster(call);
-  if (!server)
-    throw new UsageError(
-      'usage.arguments',
-      `backup needs ${flagText('endpoints')}, because this host has no etcd`,
-      {
-        hint: 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS',
-      },
-    );
-  // An unset variable in the shell must not turn the encryption off.
-  if (call.given.get('encrypt-to') === '')
-    throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
-  return {
-    ...server,
-    destination: call.operands[0]!,
-    keep: call.flags.keep,
-    recipients: call.flags['encrypt-to'],
-  };
 }
 
 function jobText(report: BackupReport): string {

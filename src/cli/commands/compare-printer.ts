@@ -1,5 +1,6 @@
 /** Formats the report of `compare`: the member to keep, the comparison of the data, and each member. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
+import { formatId } from '../../format/ids.ts';
 import type { CompareReport, MemberDivergence } from '../../ops/inspect/compare.ts';
 import type { Agreement } from '../../ops/inspect/compare/agreement.ts';
 import type { Conflict } from '../../ops/inspect/compare/conflicts.ts';
@@ -157,9 +158,9 @@ function memberEntry(
     item('rank', rank, 'rank'),
     item('path', path, 'path'),
     item('verdict', verdict, 'verdict'),
-    item('memberId', memberId),
+    item('memberId', memberId && formatId(memberId)),
     item('name', member.name),
-    item('clusterId', clusterId),
+    item('clusterId', clusterId && formatId(clusterId)),
     item('schemaVersion', member.schemaVersion),
     item('lastTerm', last?.term, 'term'),
     item('lastIndex', last?.index, 'last entry'),
@@ -167,7 +168,7 @@ function memberEntry(
     item('consistentIndex', applied?.index, 'applied'),
     item('revision', revision || undefined, 'revision'),
     item('compactRevision', revision ? compactRevision : undefined, 'compacted'),
-    item('hash', hash, 'hash'),
+    item('hashKv', hash, 'hash'),
   ];
 }
 
@@ -175,6 +176,7 @@ function memberEntry(
 export function compareDocument(report: CompareReport): Report {
   const { clusters, agreement, divergences, ranking, completeness } = report;
   const paths = (members: readonly ComparedMember[]): ReportValue => members.map(({ path }) => path);
+  const inputs = (members: readonly ComparedMember[]): ReportValue => members.map(({ path }) => ({ path }));
   const reasons = new Map(ranking.map((ranked) => [ranked.member, ranked.reasons]));
   const members = comparisonEntries(report).entries.map((entry) => {
     const value = entryValue(entry) as Record<string, ReportValue>;
@@ -194,14 +196,17 @@ export function compareDocument(report: CompareReport): Report {
                 revision: agreement.revision,
                 compactRevision: agreement.compactRevision,
                 isAsServed: agreement.isAsServed,
-                groups: agreement.groups.map((group) => ({ hash: group.hash, paths: paths(group.members) })),
+                groups: agreement.groups.map((group) => ({
+                  hashKv: group.hash,
+                  inputs: inputs(group.members),
+                })),
                 unknown: paths(agreement.leftOut),
               }
             : null,
         },
         {
           json: 'conflicts',
-          value: report.conflicts.map(({ kind, members: pair }) => ({ kind, paths: paths(pair) })),
+          value: report.conflicts.map(({ kind, members: pair }) => ({ kind, inputs: inputs(pair) })),
         },
         { json: 'partings', value: divergences.map(divergenceValue) },
         { json: 'completeness', value: completeness ?? null },

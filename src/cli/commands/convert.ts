@@ -1,18 +1,11 @@
 /** The `convert` command. */
+import { CONVERT_FLAGS, runConvert } from '../../library/functions/convert.ts';
 import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { convertText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { Report } from '../print/report.ts';
-import { SHARED_FLAGS } from '../../library/shared-flags.ts';
-
-const FLAGS = {
-  to: { kind: 'choice', words: ['bolt', 'level'], text: 'Convert to this storage engine' },
-  output: SHARED_FLAGS.output,
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-} as const satisfies Flags;
 
 export const convert = defineCommand({
   name: 'convert',
@@ -20,8 +13,7 @@ export const convert = defineCommand({
   detail:
     "bolt is etcd's database file; level is the LevelDB directory of `serve --backend level`; writing one needs the package classic-level, and room for it in TMPDIR. A backup or database converts to a new database. A data directory converts to a new data directory, including the WAL and raft snapshots. The input is not changed, and the result appears only after it has been verified. Checks the pages and the history while it copies; only verify checks the WAL and the other buckets.",
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
-  flags: FLAGS,
-  required: ['to', 'output'],
+  flags: CONVERT_FLAGS,
   examples: [
     [
       'convert /var/lib/etcd --to level -o /var/lib/etcd-level',
@@ -36,17 +28,9 @@ export const convert = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
+async function run(call: CommandCall<typeof CONVERT_FLAGS>): Promise<void> {
   const print = choosePrinter(call);
-  const { flags, operands } = call;
-  const options = {
-    path: operands[0]!,
-    walDir: flags['wal-dir'],
-    output: flags.output!,
-    to: flags.to!,
-  };
-  const { convert: convertFiles } = await import('../../ops/maintenance/convert.ts');
-  const report = await convertFiles(options, await call.context());
+  const report = await runConvert(call.operands[0]!, call, await call.context());
   if (formatOf(call) === 'simple') writeReport(convertText(report));
   else print(describeConversion(report));
 }

@@ -1,7 +1,7 @@
 /** The `defrag` command. */
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { ToolError, UsageError } from '../../errors.ts';
-import { defragTargetOf } from '../../ops/maintenance/defrag-target.ts';
+import { DEFRAG_FLAGS, defragTargetOf, runDefrag } from '../../library/functions/defrag.ts';
 import type { DefragReport, DefragTarget } from '../../ops/maintenance/defrag.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../../library/flags.ts';
@@ -13,10 +13,7 @@ import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
   'data-dir': SHARED_FLAGS['data-dir'],
-  output: SHARED_FLAGS.output,
-  'in-place': { kind: 'boolean', text: 'Replace the input after the result has been verified' },
-  'dry-run': SHARED_FLAGS['dry-run'],
-  'no-lock': SHARED_FLAGS['no-lock'],
+  ...DEFRAG_FLAGS,
 } as const satisfies Flags;
 
 type DefragCall = CommandCall<typeof FLAGS>;
@@ -39,14 +36,7 @@ export const defrag = defineCommand({
 async function run(call: DefragCall): Promise<void> {
   const print = choosePrinter(call);
   const target = readTarget(call);
-  const context = await call.context();
-  const options = {
-    timeoutMs: call.flags.timeout,
-    isDryRun: call.flags['dry-run'],
-    noLock: call.flags['no-lock'],
-  };
-  const { defragment } = await import('../../ops/maintenance/defrag.ts');
-  const report = await defragment(target, options, context).catch((error: unknown) => {
+  const report = await runDefrag(target, call, await call.context()).catch((error: unknown) => {
     throw call.style.compat ? inUpstreamWords(error, call.flags['data-dir']) : error;
   });
   // etcdutl prints nothing to stdout.
@@ -62,7 +52,8 @@ function inUpstreamWords(error: unknown, dataDir: string | undefined): unknown {
   return new ToolError(error.code, text, { cause: error });
 }
 
-function readTarget({ flags, style }: DefragCall): DefragTarget {
+function readTarget(call: DefragCall): DefragTarget {
+  const { flags, style } = call;
   const { 'data-dir': path, 'in-place': isInPlace, output } = flags;
   if (path === undefined) {
     throw new UsageError('usage', 'defrag needs a data directory or a file', {
@@ -70,7 +61,7 @@ function readTarget({ flags, style }: DefragCall): DefragTarget {
     });
   }
   if (style.compat && output === undefined && !isInPlace) return { dataDir: path };
-  return defragTargetOf(path, { output, inPlace: isInPlace, dryRun: flags['dry-run'] });
+  return defragTargetOf(path, call);
 }
 
 function describeDefrag(report: DefragReport): Report {

@@ -1,5 +1,6 @@
 /** The `diff` command. */
 import { UsageError } from '../../errors.ts';
+import { DIFF_FLAGS, readDiffSides } from '../../library/functions/diff.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import { type Flags, flagText } from '../../library/flags.ts';
@@ -7,11 +8,10 @@ import { writeError } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
 import { formatOf } from '../print/printer.ts';
 import { SHARED_FLAGS } from '../../library/shared-flags.ts';
-import { readUntil } from '../until.ts';
 import { DiffPrinter, type Listing } from './diff-printer.ts';
 
 const FLAGS = {
-  under: { kind: 'text', text: 'Compare only keys with this prefix' },
+  ...DIFF_FLAGS,
   all: { kind: 'boolean', text: 'List every changed key, however many there are' },
   values: { kind: 'boolean', text: 'List every changed key with the differences between its values' },
   by: {
@@ -26,9 +26,6 @@ const FLAGS = {
     text: 'Count keys by prefixes of this many path segments; 0 means no limit',
   },
   'registry-prefix': SHARED_FLAGS['registry-prefix'],
-  until: { ...SHARED_FLAGS.until, text: 'Read <before> at a revision, index:N, before-delete:KEY or a time' },
-  'encryption-config': SHARED_FLAGS['encryption-config'],
-  'ignore-lease': { kind: 'boolean', text: 'Treat keys that differ only in their lease as equal' },
 } as const satisfies Flags;
 
 type DiffCall = CommandCall<typeof FLAGS>;
@@ -61,20 +58,19 @@ async function run(call: DiffCall): Promise<ExitStatus> {
   const listing = listingOf(call);
   const printer = new DiffPrinter(call, { listing, hasValues: flags.values, by: flags.by });
   const damages = [new DamageReport(), new DamageReport()] as const;
-  const encryptionConfig = flags['encryption-config'];
+  const context = await call.context();
+  const before = { name: operands[0]!, report: damages[0].sink };
+  const after = { name: operands[1]!, report: damages[1].sink };
   const { diffStates } = await import('../../ops/inspect/diff/diff.ts');
   const report = await diffStates(
     {
-      before: { name: operands[0]!, report: damages[0].sink, until: readUntil(flags), encryptionConfig },
-      after: { name: operands[1]!, report: damages[1].sink, encryptionConfig },
-      prefix: Buffer.from(flags.under ?? ''),
-      isLeaseIgnored: flags['ignore-lease'],
+      ...readDiffSides([before, after], call, context),
       hasValues: flags.values,
       grouping: { by: flags.by, depth: flags.depth ?? DEPTH, registryPrefix: flags['registry-prefix'] },
       groupsMax: formatOf(call) === 'simple' ? SHOWN_GROUPS : GROUPS_MAX,
     },
     printer,
-    await call.context(),
+    context,
   );
   printer.end(report);
   const { parseSide } = await import('../../ops/inspect/diff/sides.ts');

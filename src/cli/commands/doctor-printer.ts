@@ -1,6 +1,5 @@
 /** Formats the report of `doctor`: the verdict, each cause with its proof and commands, and what was not checked. */
 import { plural } from '../../bytes/text/humanize.ts';
-import type { ToolError } from '../../errors.ts';
 import type { Cause } from '../../host/doctor/diagnosis.ts';
 import type { RemedyStep } from '../../host/doctor/remedies.ts';
 import type { DoctorReport } from '../../ops/doctor.ts';
@@ -110,19 +109,5 @@ export function doctorEntry(report: DoctorReport): ReportEntry {
       value: undecided?.lastError ?? report.unexplainedError ?? null,
     },
     { json: 'nextSteps', value: undecided?.steps.map((one) => ({ ...one })) ?? [] },
-  ];
-}
-
-/** Returns the report for a host whose etcd was not found or cannot be read. */
-export function noHostEntry({ code, message }: ToolError): ReportEntry {
-  return [
-    {
-      json: 'verdict',
-      field: 'Verdict',
-      column: 'verdict',
-      value: code === 'host.none' ? 'NO ETCD' : 'UNDECIDED',
-    },
-    ...['causes', 'warnings', 'notChecked'].map((json) => ({ json, value: [] })),
-    { json: 'error', value: { code, message } },
   ];
 }

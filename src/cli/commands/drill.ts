@@ -1,30 +1,14 @@
 /** The `drill` command. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { UsageError } from '../../errors.ts';
+import { DRILL_FLAGS, runDrill } from '../../library/functions/drill.ts';
 import type { DrillReport } from '../../ops/drill.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
-import type { Flags } from '../../library/flags.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
 import { labeledLine } from '../print/text.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
-import { SHARED_FLAGS } from '../../library/shared-flags.ts';
-import { parseTargetVersion } from '../target-version.ts';
-import { readUntil } from '../until.ts';
-
-const FLAGS = {
-  etcd: { kind: 'text', text: 'Start this etcd program instead of the bundled server' },
-  output: { ...SHARED_FLAGS.output, text: 'Keep the restored data directory at this new path' },
-  'start-timeout': { kind: 'duration', default: '10m', text: 'Wait this long for the server to answer' },
-  exclude: SHARED_FLAGS.exclude,
-  until: SHARED_FLAGS.until,
-  'target-version': SHARED_FLAGS['target-version'],
-  'keep-tail': SHARED_FLAGS['keep-tail'],
-  'accept-loss': SHARED_FLAGS['accept-loss'],
-  'skip-hash-check': SHARED_FLAGS['skip-hash-check'],
-} as const satisfies Flags;
 
 export const drill = defineCommand({
   name: 'drill',
@@ -32,7 +16,7 @@ export const drill = defineCommand({
   detail:
     'Restores the input as one member on loopback, without a revision bump and with authentication off. Starts a server on it, reads every key through the API, and compares their hash with that of the stored keys. Prints the time that the recovery took. Of a folder of backups, the newest is used. The member is written to TMPDIR and removed, unless -o is given. The input is not changed. While the server runs, every user of this host can read its keys.',
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
-  flags: FLAGS,
+  flags: DRILL_FLAGS,
   examples: [
     ['drill backup.db', 'use the bundled server'],
     [
@@ -44,24 +28,9 @@ export const drill = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const { flags } = call;
-  if (flags.etcd === '')
-    throw new UsageError('usage', '--etcd must not be empty', { hint: 'pass the path of an etcd program' });
+async function run(call: CommandCall<typeof DRILL_FLAGS>): Promise<ExitStatus> {
   const print = choosePrinter(call);
-  const options = {
-    etcd: flags.etcd,
-    output: flags.output,
-    startTimeoutMs: flags['start-timeout'],
-    exclude: flags.exclude,
-    until: readUntil(flags),
-    targetVersion: parseTargetVersion(flags['target-version']),
-    keepsTail: flags['keep-tail'],
-    acceptsLoss: flags['accept-loss'],
-    isHashCheckSkipped: flags['skip-hash-check'],
-  };
-  const { drill: runDrill } = await import('../../ops/drill.ts');
-  const report = await runDrill(call.operands[0]!, options, await call.context());
+  const report = await runDrill(call.operands[0]!, call, await call.context());
   if (formatOf(call) === 'simple') writeVerdicts(call, drillText(report));
   else print({ entries: [drillEntry(report)] });
   return 'good';
@@ -93,10 +62,11 @@ function drillEntry(report: DrillReport): ReportEntry {
   const { restoreMs, startMs, readMs } = report;
   return [
     { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'verdict', field: 'Verdict', value: 'COMES UP' },
     { json: 'server', field: 'Server', column: 'server', value: report.server },
     { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
     { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
-    { json: 'hash', field: 'Hash', value: report.hash },
+    { json: 'keysSha256', field: 'SHA-256 of keys', value: report.hash },
     { json: 'alarms', field: 'Alarms', column: 'alarms', value: report.alarms },
     { json: 'isLossy', field: 'Lossy', column: 'lossy', value: report.isLossy },
     { json: 'notes', value: report.notes },

@@ -126,7 +126,7 @@ function sumsEntry(name: string, sums: SpaceSums): ReportEntry {
       cell: isCount ? String(value) : humanizeBytes(value),
     };
   });
-  return [...nameItems(name, values.bytes), ...items];
+  return [...nameItems(name, values.size), ...items];
 }
 
 function overheadEntry(name: string, bytes: number): ReportEntry {
@@ -135,12 +135,12 @@ function overheadEntry(name: string, bytes: number): ReportEntry {
 
 const nameItems = (name: string, bytes: number): Item[] => [
   { json: 'name', field: 'Name', column: 'name', value: name },
-  { json: 'bytes', field: 'Size', column: 'size', value: bytes, cell: humanizeBytes(bytes) },
+  { json: 'size', field: 'Size', column: 'size', value: bytes, cell: humanizeBytes(bytes) },
 ];
 
-function sumsValue(sums: SpaceSums): Record<(typeof NAMES)[number] | 'bytes', number> {
+function sumsValue(sums: SpaceSums): Record<(typeof NAMES)[number] | 'size', number> {
   return {
-    bytes: bytesOf(sums),
+    size: bytesOf(sums),
     live: sums.liveBytes,
     history: sums.historyBytes,
     tombstones: sums.tombstoneBytes,

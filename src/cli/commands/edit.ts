@@ -1,56 +1,20 @@
 /** The `edit` command. */
 import { UsageError } from '../../errors.ts';
-import { plainContext } from '../../input/context.ts';
+import { EDIT_FLAGS, runEdit } from '../../library/functions/edit.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
-import type { EditChanges } from '../../ops/maintenance/edit/changes.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../../library/flags.ts';
-import { writeData, writeReport } from '../output.ts';
+import { writeReport } from '../output.ts';
 import { readPassword } from '../password.ts';
 import { entryValue } from '../print/json.ts';
 import { keyItems } from '../print/key-items.ts';
 import { editText, sizeItem } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import type { ReportEntry } from '../print/report.ts';
-import { SHARED_FLAGS } from '../../library/shared-flags.ts';
-
-const CHANGE_FLAGS = {
-  compact: {
-    kind: 'text',
-    bare: 'latest',
-    text: 'Drop the history before this revision; without one, all history',
-  },
-  delete: { kind: 'list', isVerbatim: true, text: 'Delete this key; may be repeated' },
-  'delete-prefix': {
-    kind: 'list',
-    isVerbatim: true,
-    text: 'Delete all keys with this prefix; may be repeated',
-  },
-  disarm: { kind: 'boolean', text: 'Clear all alarms, such as NOSPACE' },
-  'revoke-lease': {
-    kind: 'list',
-    isVerbatim: true,
-    text: 'Revoke the lease with this hex id, or all that have expired, with their keys',
-    words: ['expired'],
-  },
-  auth: { kind: 'choice', words: ['disable'], text: 'Change authentication' },
-  password: { kind: 'text', text: 'Set the password of this user to the first line of standard input' },
-} as const satisfies Flags;
 
 const FLAGS = {
   'data-dir': { kind: 'text', text: 'Read this data directory; the same as the argument' },
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-  output: {
-    ...SHARED_FLAGS.output,
-    writes: 'stream',
-    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
-  },
-  ...CHANGE_FLAGS,
-  'accept-loss': {
-    kind: 'boolean',
-    text: 'Edit a member even if the result may lack writes, such as v2 keys',
-  },
-  'dry-run': SHARED_FLAGS['dry-run'],
+  ...EDIT_FLAGS,
 } as const satisfies Flags;
 
 type EditCall = CommandCall<typeof FLAGS>;
@@ -73,7 +37,7 @@ export const edit = defineCommand({
 });
 
 async function run(call: EditCall): Promise<void> {
-  const { 'data-dir': path, 'wal-dir': walDir, output, 'dry-run': isDryRun } = call.flags;
+  const path = call.flags['data-dir'];
   const print = choosePrinter(call);
   if (path === undefined) throw new UsageError('usage.arguments', 'edit needs a backup or a data directory');
   if (path === '-' && call.flags.password !== undefined)
@@ -81,23 +45,10 @@ async function run(call: EditCall): Promise<void> {
       'usage.arguments',
       'the input and the password cannot both come from standard input',
     );
-  const { editDatabase, editOutputOf } = await import('../../ops/maintenance/edit.ts');
-  const options = { output, walDir, isDryRun, acceptsLoss: call.flags['accept-loss'] };
-  // The target is checked first, because reading the changes can ask for a password.
-  editOutputOf(path, options, plainContext({ stdout: writeData }));
-  const changes = await readChanges(call);
-  const report = await editDatabase(path, { ...options, changes }, await call.context());
+  const askPassword = (user: string): Promise<string> => readPassword(`New password of ${user}: `);
+  const report = await runEdit(path, call, askPassword, await call.context());
   if (formatOf(call) === 'simple') writeReport(editText(report));
   else print({ entries: [editEntry(report)] });
-}
-
-async function readChanges({ flags }: EditCall): Promise<EditChanges> {
-  const { parseChanges } = await import('../../ops/maintenance/edit/change-flags.ts');
-  const changes = parseChanges(flags);
-  const { password: user } = flags;
-  return user === undefined
-    ? changes
-    : { ...changes, password: { user, password: await readPassword(`New password of ${user}: `) } };
 }
 
 function editEntry(report: EditReport): ReportEntry {
@@ -119,8 +70,8 @@ function editEntry(report: EditReport): ReportEntry {
     { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
     { json: 'sizeBefore', field: 'Size before', column: 'before', ...sizeItem(report.sizeBeforeBytes) },
     { json: 'sizeAfter', field: 'Size after', column: 'after', ...sizeItem(report.sizeBytes) },
-    { json: 'hashKV', field: 'HashKV', value: report.hashKv },
-    { json: 'next', field: 'Next', value: report.next ?? null },
+    { json: 'hashKv', field: 'HashKV', value: report.hashKv },
+    { json: 'command', field: 'Command', value: report.next ?? null },
     { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
   ];
 }

@@ -1,13 +1,9 @@
 /** The `hashkv` command. */
+import { HASHKV_FLAGS } from '../../library/functions/hashkv.ts';
 import type { HashKVReport } from '../../ops/inspect/hashkv.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
-import type { Flags } from '../../library/flags.ts';
 import { choosePrinter } from '../print/printer.ts';
 import type { Report } from '../print/report.ts';
-
-const FLAGS = {
-  rev: { kind: 'integer', min: 0, default: '0', text: 'Hash up to this revision; 0 is the latest' },
-} as const satisfies Flags;
 
 export const hashkv = defineCommand({
   name: 'hashkv',
@@ -15,7 +11,7 @@ export const hashkv = defineCommand({
   detail:
     'The hash equals that of `etcdctl endpoint hashkv` on a server with the same data. The file is not changed.',
   operands: { usage: '<file>', min: 1, max: 1, upstream: 'cobra' },
-  flags: FLAGS,
+  flags: HASHKV_FLAGS,
   examples: [
     ['hashkv backup.db', 'hash a backup at its latest revision'],
     ['hashkv backup.db --rev 1200 -w json', 'hash it at revision 1200, to compare it with a lagging member'],
@@ -23,7 +19,7 @@ export const hashkv = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
+async function run(call: CommandCall<typeof HASHKV_FLAGS>): Promise<void> {
   const print = choosePrinter(call);
   const { hashKV } = await import('../../ops/inspect/hashkv.ts');
   const report = await hashKV(call.operands[0]!, { revision: call.flags.rev }, await call.context());

@@ -1,6 +1,6 @@
 /** The `migrate` command. */
+import { MIGRATE_FLAGS, runMigrate } from '../../library/functions/migrate.ts';
 import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
-import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
@@ -10,16 +10,8 @@ import type { Item, Report } from '../print/report.ts';
 import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
-  'data-dir': SHARED_FLAGS['data-dir'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-  'target-version': { ...SHARED_FLAGS['target-version'], words: SUPPORTED_VERSIONS },
-  force: { kind: 'boolean', text: 'Continue even if the migration or the target etcd would reject the data' },
-  'dry-run': SHARED_FLAGS['dry-run'],
-  'fix-cluster-version': {
-    kind: 'boolean',
-    text: 'Lower the cluster version and write a raft snapshot if the target needs it',
-  },
-  'no-lock': SHARED_FLAGS['no-lock'],
+  'data-dir': { ...SHARED_FLAGS['data-dir'], isRequired: true },
+  ...MIGRATE_FLAGS,
 } as const satisfies Flags;
 
 type MigrateCall = CommandCall<typeof FLAGS>;
@@ -31,7 +23,6 @@ export const migrate = defineCommand({
     'Changes the storage version as etcdutl does, and checks that the target version can start from the result. The cluster version is stored in the database, the newest .snap file and the WAL, and 3.7 cannot read v2 requests. If there are obstacles, they are reported and nothing is changed, unless --fix-cluster-version is set. In a cluster of several members, it refuses to lower the cluster version, migrate up to 3.7, cancel a downgrade or discard v2 data, even with --force; see docs/recovery/failed-upgrade.md.',
   operands: { usage: '<dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
-  required: ['data-dir', 'target-version'],
   examples: [
     ['migrate /var/lib/etcd --target-version 3.6', 'migrate a stopped member'],
     [
@@ -45,20 +36,7 @@ export const migrate = defineCommand({
 
 async function run(call: MigrateCall): Promise<void> {
   const print = choosePrinter(call);
-  const { flags } = call;
-  const { parseTarget } = await import('../../ops/maintenance/migrate/plan.ts');
-  const options = {
-    dataDir: flags['data-dir'] ?? '',
-    walDir: flags['wal-dir'],
-    target: parseTarget(flags['target-version'] ?? ''),
-    force: flags.force,
-    isDryRun: flags['dry-run'],
-    fixClusterVersion: flags['fix-cluster-version'],
-    noLock: flags['no-lock'],
-    timeoutMs: flags.timeout,
-  };
-  const { migrate: migrateFiles } = await import('../../ops/maintenance/migrate.ts');
-  const report = await migrateFiles(options, await call.context());
+  const report = await runMigrate(call.flags['data-dir'], call, await call.context());
   // etcdutl prints nothing to stdout.
   if (call.style.compat && !report.isDryRun) return;
   if (formatOf(call) === 'simple') writeReport(migrateText(report));

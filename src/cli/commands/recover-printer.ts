@@ -109,10 +109,11 @@ export function recoverEntry(report: RecoverReport): ReportEntry {
   const { base, replay, backup, losses, affected } = report;
   const affectedCount = affected.reduce((sum, { count }) => sum + count, 0);
   return [
-    { json: 'paths', field: 'Paths', value: report.paths },
+    { json: 'inputs', value: report.paths.map((path) => ({ path })) },
+    { field: 'Inputs', value: report.paths },
     { json: 'verdict', field: 'Verdict', column: 'verdict', value: report.verdict },
     { json: 'limits', value: report.limits },
-    { json: 'uncoveredValues', field: 'Uncovered values', value: report.uncoveredCount ?? null },
+    { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },
     { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
     { json: 'until', value: report.until ?? null },
     { json: 'base', value: { ...base, index: base.index ?? null } },

@@ -1,26 +1,17 @@
 /** The `recover` command. */
+import { RECOVER_FLAGS, runRecover } from '../../library/functions/recover.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../../library/flags.ts';
+import { writeNotice } from '../output.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
-import { repeatCommand } from '../repeat.ts';
+import { repeatCommand } from '../../library/repeat.ts';
 import { SHARED_FLAGS } from '../../library/shared-flags.ts';
-import { readUntil } from '../until.ts';
+import { readUntil } from '../../library/until.ts';
 
 const FLAGS = {
-  output: SHARED_FLAGS.output,
-  until: SHARED_FLAGS.until,
-  'keep-tail': SHARED_FLAGS['keep-tail'],
-  lost: {
-    kind: 'text',
-    writes: 'plain',
-    text: 'List every loss and every affected key in this new file, as JSON lines',
-  },
-  exclude: SHARED_FLAGS.exclude,
-  newest: SHARED_FLAGS.newest,
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-  'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
+  ...RECOVER_FLAGS,
   verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
@@ -43,21 +34,11 @@ export const recover = defineCommand({
 async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const print = choosePrinter(call);
-  const options = {
-    output: flags.output,
-    lost: flags.lost,
-    exclude: flags.exclude,
-    newest: flags.newest,
-    until: readUntil(flags),
-    keepsTail: flags['keep-tail'],
-    walDir: flags['wal-dir'],
-    isClusterIdIgnored: flags['ignore-cluster-id'],
-  };
-  const { recover: recoverInputs } = await import('../../ops/recover.ts');
+  const until = readUntil(flags, writeNotice);
   const { recoverEntry, recoverText } = await import('./recover-printer.ts');
   const context = await call.context();
-  const report = await recoverInputs(operands, options, context);
-  const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], options.until);
+  const report = await runRecover(operands, call, until, context);
+  const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], until);
   if (formatOf(call) === 'simple')
     writeVerdicts(
       call,

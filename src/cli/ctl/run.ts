@@ -13,7 +13,7 @@ import {
   environmentForHost,
   type HostConnection,
   readHostConnection,
-} from '../host-flags.ts';
+} from '../../library/host-flags.ts';
 import { endOutput, writeError, writeOut } from '../output.ts';
 import { styleOf } from '../style.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';

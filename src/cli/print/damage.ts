@@ -29,6 +29,11 @@ export class DamageReport {
     writeError(wrapped('', `${label}: ${code}: ${message} [${describeWhere(where)}]`, 2));
   };
 
+  /** Returns the sentence for an empty list. After damage, the list may not be empty in the file. */
+  describeNone(noun: string, path: string): string {
+    return `${this.#damageCount === 0 ? 'found' : 'could read'} no ${noun} in ${path}`;
+  }
+
   /**
    * Prints the closing hint and returns the command's outcome. The hint suggests running the command `check` on `path`.
    * If `check` is empty, no command is suggested.

@@ -41,16 +41,16 @@ export function openList(
 
 /**
  * Returns a printer for a short list of members, leases or the like. Its text has headings, and its cells are never
- * truncated. `emptyText` goes to stderr if there is no entry. With `--compat`, the text has the form of etcdctl.
+ * truncated. The result of `emptyText` goes to stderr if there is no entry. With `--compat`, the text has the form of etcdctl.
  */
 export function openLabeledList(
   call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
-  emptyText: string,
+  emptyText: () => string,
 ): ListPrinter {
   if (formatOf(call) !== 'simple' || call.style.compat) return openList(call);
   return new TableList(
     (first) => new Columns(first),
-    () => writeNotice(emptyText),
+    () => writeNotice(emptyText()),
   );
 }
 

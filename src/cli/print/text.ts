@@ -1,12 +1,14 @@
 /**
- * The layout of all text output. Sentences are wrapped at 100 columns. Data and commands are never wrapped, and a command
+ * The layout of all text output. Sentences are wrapped at the width of the terminal, and at 100 columns at most. Data and commands are never wrapped, and a command
  * stands alone on its line, so that it can be copied.
  */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { sh, type ShellText } from '../../bytes/text/shell.ts';
 import type { HintStep } from '../../errors.ts';
 
-const WIDTH = 100;
+const WIDTH_MAX = 100;
+/** On a narrower terminal, the labels of a report would leave no room for its text. */
+const WIDTH_MIN = 40;
 const LABEL_WIDTH = 13;
 /** A word with the spaces before it. Quoted text is data, and counts as one word. */
 const WORD = / *(?:"(?:\\.|[^"\\]){0,80}"|[^ ])+/g;
@@ -18,11 +20,21 @@ const FINAL_COMMAND = new RegExp(
   's',
 );
 
+let width = WIDTH_MAX;
+
+/** Wraps all later sentences for a terminal with this many columns. */
+export function setTerminalWidth(columns: number): void {
+  width = Math.max(WIDTH_MIN, Math.min(columns, WIDTH_MAX));
+}
+
+/** Returns the number of columns at which sentences are wrapped. */
+export const proseWidth = (): number => width;
+
 /** Breaks a text at spaces. `start` precedes the first line, and the other lines get `indent` spaces. */
 export function wrapped(start: string, text: string, indent = start.length): string {
   const lines = [start];
   for (const [at, word] of (escapeControls(text).match(WORD) ?? []).entries()) {
-    if (at > 0 && lines.at(-1)!.length + word.length > WIDTH)
+    if (at > 0 && lines.at(-1)!.length + word.length > width)
       lines.push(' '.repeat(indent) + word.trimStart());
     else lines[lines.length - 1] += word;
   }

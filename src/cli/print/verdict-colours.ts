@@ -20,7 +20,7 @@ const COLOURS: ReadonlyArray<readonly [Colour, readonly string[]]> = [
     ],
   ],
   ['green', ['GOOD', 'COMES UP', 'HEALTHY', 'COMPLETE', 'READY']],
-  ['red', ['DAMAGED', 'FOREIGN', 'PARTIAL', 'INCOMPLETE', 'CAUSE FOUND', 'NOT READY']],
+  ['red', ['DAMAGED', 'FOREIGN', 'PARTIAL', 'CAUSE FOUND', 'NOT READY']],
 ];
 /** A verdict begins a line, or follows the name of its input there. */
 const VERDICT = new RegExp(

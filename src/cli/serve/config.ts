@@ -15,8 +15,9 @@ import {
 } from '../../server/config.ts';
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../library/flags.ts';
-import { readUntil } from '../until.ts';
+import { readUntil } from '../../library/until.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
+import { writeNotice } from '../output.ts';
 import { limitsFromSettings } from './limits.ts';
 import type { SettingNote, Settings } from './settings.ts';
 import { tlsNotes, tlsOf } from './tls-settings.ts';
@@ -178,7 +179,7 @@ function targetOf(settings: Settings, notes: SettingNote[]): Target {
     path,
     walDir,
     revision: revision === 0 ? undefined : revision,
-    until: readUntil({ until: settings.text('until'), rev: revision }),
+    until: readUntil({ until: settings.text('until'), rev: revision }, writeNotice),
     isScratch,
     isAuthSkipped,
   };

@@ -9,7 +9,7 @@ import type { ServerLog } from '../../server/log.ts';
 import { type CommandCall } from '../command.ts';
 import { endNow, EXIT_CODES } from '../exit.ts';
 import { flagText } from '../../library/flags.ts';
-import { inputAccessOf } from '../input-access.ts';
+import { inputAccessOf } from '../../library/input-access.ts';
 import { configOf, logSettings } from './config.ts';
 import { defaultHost } from './default-host.ts';
 import { serverLog } from './log.ts';

@@ -10,6 +10,10 @@ import { CorruptError, ToolError } from '../../errors.ts';
 /** Size of the digest in bytes. */
 export const TRAILER_SIZE = 32;
 
+/** The message of `backup.digest`. */
+export const DIGEST_MISMATCH =
+  'the content does not match the SHA-256 in the trailer: some byte of the file was changed';
+
 const ALIGNMENT = 512;
 const CHUNK_SIZE = 4 << 20;
 
@@ -80,13 +84,8 @@ export function checkDigest(source: Source, { digest, databaseSize }: Backup, co
     });
   }
   if (Buffer.compare(digest, computed) === 0) return;
-  const [stored, found] = [Buffer.from(digest).toString('hex'), Buffer.from(computed).toString('hex')];
-  throw new CorruptError(
-    'backup.digest',
-    `the backup is damaged: it ends with SHA-256 ${stored}, but its content hashes to ${found}`,
-    {
-      where: { ...where, offset: databaseSize },
-      upstream: `expected sha256 [${digest.join(' ')}], got [${computed.join(' ')}]`,
-    },
-  );
+  throw new CorruptError('backup.digest', DIGEST_MISMATCH, {
+    where: { ...where, offset: databaseSize },
+    upstream: `expected sha256 [${digest.join(' ')}], got [${computed.join(' ')}]`,
+  });
 }

@@ -10,6 +10,7 @@ import { message } from '../proto/message.ts';
 import { membersOf } from './members.ts';
 import { decodeKubeObject, emptyObject } from './object.ts';
 import { isText, type RawField, readRawFields } from './raw-fields.ts';
+import { base64 } from './scalars.ts';
 import { kubeMessage } from './schema.ts';
 
 /** Type and name of an object, without its body. */
@@ -45,6 +46,8 @@ export interface KubeValue extends KubeHead {
   unknownFields?: string[];
   /** Set if `encoding` is `text`. */
   text?: string;
+  /** The stored bytes in base64, if the value is malformed or of no known form. */
+  stored?: string;
 }
 
 const PROTOBUF_MAGIC = 'k8s\0';
@@ -65,10 +68,14 @@ const KMS_OBJECT = message('EncryptedObject', { keyId: text(2) });
 
 /** Decodes a value completely. */
 export function decodeKubeValue(value: Uint8Array): KubeValue {
-  return decode(value, { isWhole: true });
+  const decoded = decode(value, { isWhole: true });
+  if (decoded.problem === undefined && decoded.encoding !== 'binary') return decoded;
+  // The fields end at the first malformed one, so none of them does not mean an empty object.
+  const { fields = [], ...head } = decoded;
+  return { ...head, ...(fields.length > 0 && { fields }), stored: base64(value) };
 }
 
-/** Like {@link decodeKubeValue}, but much faster. Omits `object`, `fields`, `unknownFields` and `text`. */
+/** Like {@link decodeKubeValue}, but much faster. Omits `object`, `fields`, `unknownFields`, `text` and `stored`. */
 export function decodeKubeHead(value: Uint8Array): KubeHead {
   return decode(value, { isWhole: false });
 }

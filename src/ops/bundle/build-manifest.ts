@@ -234,7 +234,7 @@ function damageOf(
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
     const canVerify = (path === name || cuts !== undefined) && existsLocally(name);
     const all = canVerify ? `to see all damage: ${sh`etcdkit verify ${argument(name)}`}\n` : '';
-    throw new CorruptError(first.code, `${name} is damaged: ${first.message}`, {
+    throw new CorruptError(first.code, first.message, {
       where: first.where,
       hint: `${all}with --accept-loss it is bundled as it is`,
     });

@@ -1,7 +1,6 @@
 /** `hashkv`: computes the key-value hash that etcd members use to compare their data. The input is not modified. */
 import { isThere } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { advised } from '../../check/advice.ts';
 import { CorruptError, throwDamage } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { checkMetas } from '../../format/bolt/meta.ts';
@@ -46,12 +45,10 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
   // The replay module is imported here, because it is not needed to hash a single file.
   const { describeReplay, isUpToDate, replayMember } = await import('../../state/member-replay.ts');
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
-  using base = await openBase(input.files, { pacer }).catch((error: unknown) => {
-    throw advised(error, path);
-  });
+  using base = await openBase(input.files, { pacer });
   // The hash of a rebuilt state would hide that etcd serves other data.
-  if (base.damage) throw advised(base.damage, path);
-  if (base.loss) throw advised(new CorruptError('log.tail', base.loss), path);
+  if (base.damage) throw base.damage;
+  if (base.loss) throw new CorruptError('log.tail', base.loss);
   const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
   for (const line of state ? describeReplay(state.replay) : []) context.notice?.(`${path}: ${line}`);
   const leaves = state
@@ -63,7 +60,7 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
 }
 
 async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise<HashKVReport> {
-  const { name: path, context } = input;
+  const { context } = input;
   using database = openDatabase(input.database);
   try {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
@@ -77,6 +74,6 @@ async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise
     return report;
   } catch (error) {
     assertUnchanged(database);
-    throw advised(error, path);
+    throw error;
   }
 }

@@ -8,7 +8,6 @@ import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.t
 import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { advised } from '../../check/advice.ts';
 import { CorruptError, UsageError } from '../../errors.ts';
 import {
   type DataDir,
@@ -86,21 +85,17 @@ async function convertOpened(opened: OpenedInput, options: ConvertOptions): Prom
       hint: `to rewrite it: ${sh`etcdkit defrag ${argument(path)} -o ${argument(output)}`}`,
     });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('converting') });
-  try {
-    const result = input.member
-      ? await convertMember({ ...input, member: input.member }, options, context, pacer)
-      : await convertFile(input, options, context, pacer);
-    return {
-      path,
-      output,
-      from: packedEngine ?? input.engine.name,
-      to,
-      ...result,
-      tookMs: performance.now() - began,
-    };
-  } catch (error) {
-    throw advised(error, path);
-  }
+  const result = input.member
+    ? await convertMember({ ...input, member: input.member }, options, context, pacer)
+    : await convertFile(input, options, context, pacer);
+  return {
+    path,
+    output,
+    from: packedEngine ?? input.engine.name,
+    to,
+    ...result,
+    tookMs: performance.now() - began,
+  };
 }
 
 function inputOf({ path, walDir, database, isUnpacked }: OpenedInput): InputPaths {

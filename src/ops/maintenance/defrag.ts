@@ -5,7 +5,6 @@
 import { dirname, join } from 'node:path';
 import { freeSpace } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { advised } from '../../check/advice.ts';
 import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { inPlacePathOf } from '../../input/operand.ts';
@@ -83,11 +82,7 @@ async function defragmentOpened(
   const isInPlace = path === output;
   if (isInPlace) assertDatabase(path);
   using _lock = isInPlace && !isDryRun ? await lockDatabase(path, options, context) : undefined;
-  try {
-    const freeBytes = freeSpace(dirname(isInPlace ? (input.archivePath ?? output) : output));
-    const result = await engineOf(path).defragment({ path, output, isDryRun }, pacer, context);
-    return { path, output, ...result, freeBytes, isDryRun, tookMs: performance.now() - began };
-  } catch (error) {
-    throw advised(error, path);
-  }
+  const freeBytes = freeSpace(dirname(isInPlace ? (input.archivePath ?? output) : output));
+  const result = await engineOf(path).defragment({ path, output, isDryRun }, pacer, context);
+  return { path, output, ...result, freeBytes, isDryRun, tookMs: performance.now() - began };
 }

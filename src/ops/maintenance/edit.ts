@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import type { Source } from '../../bytes/disk/source.ts';
 import { sh, type ShellText } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { advised, recoverCommand, restoreCommand } from '../../check/advice.ts';
+import { recoverCommand, restoreCommand } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
 import { CorruptError, type ErrorCode, RefusedError, UsageError, throwDamage } from '../../errors.ts';
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
@@ -122,10 +122,7 @@ export async function editDatabase(
   const file = editOutputOf(path, options, context);
   using input = await openInput(path, options, context);
   input.assertSound();
-  const work = editOpened(input, options, file);
-  return await input.withDisplayPaths(
-    work.catch((error: unknown) => Promise.reject(advised(error, path, options.walDir))),
-  );
+  return await input.withDisplayPaths(editOpened(input, options, file));
 }
 
 async function editOpened(
@@ -268,10 +265,11 @@ async function openMember(
   }
 }
 
-function assertEditable({ kind, loss, warnings }: Base, { name, walDir }: OpenedInput): void {
+function assertEditable({ kind, loss, warnings, damage }: Base, { name, walDir }: OpenedInput): void {
   // A member that was stopped while it installed the leader's database is not damaged.
   if ((kind === 'database' || kind === 'received database') && loss === undefined) return;
-  throw new CorruptError('log.start', `${name} is damaged: ${loss ?? warnings[0]}`, {
+  throw new CorruptError(damage?.code ?? 'log.start', damage?.message ?? loss ?? warnings[0]!, {
+    where: damage?.where ?? { file: name },
     hint: `recover it, and edit the result: ${sh`${recoverCommand(name, walDir)} --keep-tail -o rescued.db`}`,
   });
 }

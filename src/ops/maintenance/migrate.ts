@@ -9,10 +9,11 @@ import { closing } from '../../bytes/closing.ts';
 import { isLockedByOther, isSegmentLocked, type Lock } from '../../bytes/disk/lock.ts';
 import { identityOf } from '../../bytes/disk/open-file-holders.ts';
 import { commit, stagedList, type StagedFile } from '../../bytes/disk/staging.ts';
+import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { advised } from '../../check/advice.ts';
+import { restoreCommand } from '../../check/advice.ts';
 import { checkAgreement } from '../../check/agreement.ts';
-import { CorruptError, type FindingSink, RefusedError, throwDamage } from '../../errors.ts';
+import { CorruptError, type FindingSink, RefusedError, throwDamage, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../input/context.ts';
@@ -84,7 +85,20 @@ export async function migrate(options: MigrateOptions, context: Context): Promis
     context,
   );
   input.assertSound();
+  if (input.isFile) throw notMigratable(input, options.target);
   return await input.withDisplayPaths(migrateOpened(input, options));
+}
+
+function notMigratable({ name, kind }: OpenedInput, target: MinorVersion): ToolError {
+  const restore = sh`${restoreCommand(name)} --to ${argument(formatMinor(target))}`;
+  return new ToolError('io.not-a-directory', `${name} is a file, but migrate changes a data directory`, {
+    where: { file: name },
+    hint:
+      kind === 'backup'
+        ? `if it is intact, restore it for that version: ${restore}`
+        : 'pass the directory that contains member/',
+    upstream: `stat ${join(name, MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME)}: no such file or directory`,
+  });
 }
 
 async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promise<MigrateReport> {
@@ -180,15 +194,11 @@ async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
 async function assertMemberAgrees(
   { paths, report, pacer }: Job,
   { schema, wal }: { schema: SchemaState; wal: EffectiveWal },
-  { dataDir, walDir, force }: MigrateOptions,
+  { force }: MigrateOptions,
 ): Promise<void> {
   using stored = openStoredRows(paths.database);
-  try {
-    const sink: FindingSink = force ? ({ message }) => report.notes.push(message) : throwDamage;
-    await checkAgreement({ file: paths.database, rows: stored.view, schema, wal, sink, pacer });
-  } catch (error) {
-    throw advised(error, dataDir, walDir);
-  }
+  const sink: FindingSink = force ? ({ message }) => report.notes.push(message) : throwDamage;
+  await checkAgreement({ file: paths.database, rows: stored.view, schema, wal, sink, pacer });
 }
 
 /**

@@ -9,8 +9,7 @@ import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.t
 import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { advised, withVerify } from '../../check/advice.ts';
-import { withFileCause } from '../../check/file-cause.ts';
+import { findFileCause, withCause } from '../../input/file-cause.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -50,6 +49,7 @@ import {
 } from './restore/database.ts';
 import {
   afterFailedRecovery,
+  withRecoveryHint,
   assertOptionsApply,
   type DirectoryOptions,
   isInputDamage,
@@ -176,8 +176,10 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
       );
     return report;
   } catch (error) {
-    const cause = await withFileCause(error, input, new Pacer({ signal: context.signal }));
-    if (!isLenient || !isInputDamage(error, path)) throw cause;
+    if (!isInputDamage(error, path)) throw error;
+    const found = await findFileCause(input, new Pacer({ signal: context.signal }));
+    const cause = found ? withCause(error, found) : error;
+    if (!isLenient) throw withRecoveryHint(cause, input.name);
     return await restoreRecovered(input, options).catch((failure: unknown) => {
       throw afterFailedRecovery(cause, failure);
     });
@@ -246,7 +248,7 @@ async function restoreBackup(
     if (!options.isDryRun) logPaths('restored', path, plan.locals, options, context);
     return reportOf(plan, result, options, began);
   } catch (error) {
-    throw await explain(error, { path, digest, signal: context.signal });
+    throw await explain(error, { digest, signal: context.signal });
   }
 }
 
@@ -396,21 +398,22 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
 }
 
 interface Explained {
-  path: string;
   digest: DigestCheck;
   signal: AbortSignal | undefined;
 }
 
-/** Replaces an error about the content with its likely cause, if the file has changed or its SHA-256 does not match. */
-async function explain(error: unknown, { path, digest, signal }: Explained): Promise<unknown> {
+/** Replaces an error by its likely cause: a file that has changed, or for a wrong membership a wrong SHA-256. */
+async function explain(error: unknown, { digest, signal }: Explained): Promise<unknown> {
   const isAboutMembers = error instanceof ToolError && error.code === 'restore.membership';
   if (!(error instanceof CorruptError) && !isAboutMembers) return error;
   try {
     digest.assertUnchanged();
     await digest.assertGood(signal);
-  } catch (better) {
-    if (!(better instanceof ToolError)) return error;
-    return better instanceof CorruptError ? withVerify(better, path, error) : better;
+    return error;
+  } catch (cause) {
+    if (!(cause instanceof ToolError)) return error;
+    if (!(error instanceof CorruptError && cause instanceof CorruptError)) return cause;
+    // Other commands name the damaged page too. etcdutl checks the SHA-256 first.
+    return new CorruptError(error.code, error.message, { ...error, upstream: cause.upstream! });
   }
-  return advised(error, path);
 }

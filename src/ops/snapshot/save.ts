@@ -3,7 +3,6 @@
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { advised } from '../../check/advice.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../input/context.ts';
@@ -77,69 +76,61 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('saving') });
-  try {
-    let damage: unknown;
-    using base = await openBase(files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer }).catch(
-      (error: unknown) => {
-        if (!isDamage(error)) throw error;
-        damage = error;
-        return undefined;
-      },
-    );
-    if (!base)
-      return {
-        ...(await saveRecovered(input, file, options, damage)),
-        path: dataDir,
-        output,
-        tookMs: performance.now() - began,
-      };
-    const { rows, replay } = await replayMember(base, { ...options, pacer });
-    const { source } = base.database;
-    const { keepsTail, targetVersion } = options;
-    const claim = { rows, source: claimedSource(base.kind, source.name), keepsTail, targetVersion };
-    const audit = await auditResult(claim, [input], { pacer, disk: context.disk });
-    const judged = { ...audit, revision: replay.revision, affected: groupByUncertainty(audit.keys) };
-    if (audit.verdict === 'PARTIAL' && !options.acceptsLoss)
-      throw lossError(judged, dataDir, { canStart: true });
-    const schema = schemaOfView(rows, source.name);
-    // An exact result is like the backup of a running member, and needs no origin record.
-    if (!audit.isExact || audit.doubt !== undefined) {
-      const origin = originOfResult(judged, audit, { command: 'save' });
-      rows.put(
-        'meta',
-        Buffer.from(ORIGIN_KEY),
-        encodeOrigin(origin, { ...schema, revision: replay.revision }),
-      );
-    }
-    // A BoltFile that reads a page for the second time reports a duplicate reference.
-    const content = {
-      open: () => boltSource(new BoltFile(source)),
-      edits: rows.edits(),
-      inputBytes: source.size,
-    };
-    const written = await file.write(async (staged) => {
-      const backup = await writeBackup(content, staged, context);
-      base.assertUnchanged();
-      return backup;
-    });
-    const warnings = [...base.warnings, ...describeLosses(judged), ...describePeers(schema.members.length)];
-    const { verdict, limits, doubt, uncoveredCount } = audit;
+  let damage: unknown;
+  using base = await openBase(files, { isClusterIdIgnored: options.isClusterIdIgnored, pacer }).catch(
+    (error: unknown) => {
+      if (!isDamage(error)) throw error;
+      damage = error;
+      return undefined;
+    },
+  );
+  if (!base)
     return {
-      ...replay,
-      ...written,
-      verdict,
-      limits,
-      doubt,
-      uncoveredCount,
-      summary: describeVerdict(judged),
-      warnings,
+      ...(await saveRecovered(input, file, options, damage)),
       path: dataDir,
       output,
       tookMs: performance.now() - began,
     };
-  } catch (error) {
-    throw advised(error, dataDir, options.walDir);
+  const { rows, replay } = await replayMember(base, { ...options, pacer });
+  const { source } = base.database;
+  const { keepsTail, targetVersion } = options;
+  const claim = { rows, source: claimedSource(base.kind, source.name), keepsTail, targetVersion };
+  const audit = await auditResult(claim, [input], { pacer, disk: context.disk });
+  const judged = { ...audit, revision: replay.revision, affected: groupByUncertainty(audit.keys) };
+  if (audit.verdict === 'PARTIAL' && !options.acceptsLoss)
+    throw lossError(judged, dataDir, { canStart: true });
+  const schema = schemaOfView(rows, source.name);
+  // An exact result is like the backup of a running member, and needs no origin record.
+  if (!audit.isExact || audit.doubt !== undefined) {
+    const origin = originOfResult(judged, audit, { command: 'save' });
+    rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, { ...schema, revision: replay.revision }));
   }
+  // A BoltFile that reads a page for the second time reports a duplicate reference.
+  const content = {
+    open: () => boltSource(new BoltFile(source)),
+    edits: rows.edits(),
+    inputBytes: source.size,
+  };
+  const written = await file.write(async (staged) => {
+    const backup = await writeBackup(content, staged, context);
+    base.assertUnchanged();
+    return backup;
+  });
+  const warnings = [...base.warnings, ...describeLosses(judged), ...describePeers(schema.members.length)];
+  const { verdict, limits, doubt, uncoveredCount } = audit;
+  return {
+    ...replay,
+    ...written,
+    verdict,
+    limits,
+    doubt,
+    uncoveredCount,
+    summary: describeVerdict(judged),
+    warnings,
+    path: dataDir,
+    output,
+    tookMs: performance.now() - began,
+  };
 }
 
 /** Returns whether the files themselves prevent the replay. */

@@ -4,11 +4,9 @@
  */
 import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
-import { plural } from '../../bytes/text/humanize.ts';
-import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
-import { withFileCause } from '../../check/file-cause.ts';
+import { DIGEST_MISMATCH } from '../../format/backup/trailer.ts';
 import { CorruptError, type Finding, labelWhere } from '../../errors.ts';
 import { checkFreelist } from '../../format/bolt/freelist.ts';
 import { checkMetas } from '../../format/bolt/meta.ts';
@@ -52,10 +50,13 @@ export async function snapshotStatus(path: string, context: Context): Promise<St
   using input = await openInput(path, {}, context);
   input.assertSound();
   input.noteWalIgnored();
-  const status = statusOf(input).catch(async (error: unknown) => {
-    throw await withFileCause(error, input, new Pacer({ signal: context.signal }));
-  });
-  return await input.withDisplayPaths(status);
+  return await input.withDisplayPaths(statusOf(input));
+}
+
+/** Throws `backup.digest` if the SHA-256 of the file at `path` did not match. */
+export function assertSealed({ digest }: StatusReport, path: string): void {
+  if (digest === 'mismatch')
+    throw new CorruptError('backup.digest', DIGEST_MISMATCH, { where: { file: path } });
 }
 
 async function statusOf(input: OpenedInput): Promise<StatusReport> {
@@ -72,7 +73,7 @@ async function statusOf(input: OpenedInput): Promise<StatusReport> {
   const report = await summarise(database, context);
   if (errorCount === 0) checkLostBuckets(database.bolt, add);
   assertUnchanged(database);
-  if (errorCount > 0) throw integrityError(database, errors, errorCount);
+  if (errorCount > 0) throw integrityError(errors, errorCount);
   checkSize(database, ({ message }) => context.log.warn({ path }, message));
   if (digest)
     report.digest = compareBytes(await digest.result, database.trailer!) === 0 ? 'good' : 'mismatch';
@@ -141,14 +142,12 @@ function readRevisions(
   }
 }
 
-function integrityError(database: Database, errors: Finding[], count: number): CorruptError {
+function integrityError(errors: Finding[], count: number): CorruptError {
   const lines = errors.map((error) => `${labelWhere(error.where).unit ?? ''}: ${error.message}`);
   if (count > errors.length) lines.push(`and ${count - errors.length} more`);
   const [first] = errors as [Finding];
-  const more = count > 1 ? `, and ${plural(count - 1, 'more finding')}` : '';
-  return new CorruptError(first.code, `the database is damaged: ${first.message}${more}`, {
+  return new CorruptError(first.code, first.message, {
     where: first.where,
     upstream: `snapshot file integrity check failed. ${count} errors found.\n${lines.join('\n')}`,
-    hint: sh`etcdkit verify ${argument(database.path)}`,
   });
 }

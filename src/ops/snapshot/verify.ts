@@ -2,7 +2,7 @@
 import { join, resolve } from 'node:path';
 import { listNames } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { assertBinaryCopy } from '../../check/file-cause.ts';
+import { assertBinaryCopy } from '../../input/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type ClusterMatch, isWalOnly, type Layer, type VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';

@@ -138,7 +138,7 @@ describe('newer or damaged objects', () => {
 test('classifies other values as text or binary', () => {
   assert.deepEqual(decodeKubeValue(Buffer.from('182')), { encoding: 'text', text: '182' });
   assert.deepEqual(decodeKubeValue(Buffer.from('{"a":')), { encoding: 'text', text: '{"a":' });
-  assert.deepEqual(decodeKubeValue(Buffer.from([0xff, 0])), { encoding: 'binary' });
+  assert.deepEqual(decodeKubeValue(Buffer.from([0xff, 0])), { encoding: 'binary', stored: '/wA=' });
   assert.deepEqual(decodeKubeValue(Buffer.from('')), { encoding: 'text', text: '' });
 });
 

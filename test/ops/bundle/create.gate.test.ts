@@ -229,7 +229,7 @@ test('creates the same bundle from loose files as from their directory', async (
   const others = paths.filter((path) => path !== segment);
   const problem = 'there is no segment in member/wal: a server would start a new cluster on this database';
   await assert.rejects(bundle('', output, { paths: others }), {
-    message: `${others[0]} is damaged: ${problem}`,
+    message: problem,
     hint: 'with --accept-loss it is bundled as it is',
   });
   const accepted = join(folder, 'four.tar.gz');
@@ -254,7 +254,7 @@ test('rejects a damaged input, or records the damage in the manifest', async (t)
   backup[16870]! ^= 1;
   const path = join(folder, 'damaged.db');
   writeFileSync(path, backup);
-  await assert.rejects(bundle(path, output), { name: 'CorruptError', message: /damaged.db is damaged: / });
+  await assert.rejects(bundle(path, output), { name: 'CorruptError', message: /^key 8 of page 4/ });
   assert.deepEqual(readdirSync(folder), ['damaged.db']);
   const { manifest } = await bundle(path, output, { acceptsLoss: true });
   assert.ok(manifest.damage.some(({ code }) => code === 'backup.digest'));

@@ -137,7 +137,7 @@ test('the command that a dry run prints protects every change since the review',
   });
   assert.match(
     output,
-    /skipped +3 keys.* "\d+\/created" "\d+\/deleted" "\d+\/updated"\nINCOMPLETE: 3 of 5 keys/,
+    /skipped +3 keys.* "\d+\/created" "\d+\/deleted" "\d+\/updated"\nPARTIAL: 3 of 5 keys/,
   );
 });
 
@@ -243,7 +243,7 @@ test('writes the keys after an oversized value, and sends that as a put with --i
   const keys = new Keys(pairs);
   const guarded = await keys.run();
   assert.equal(guarded.exitCode, 1);
-  assert.match(guarded.stdout, /too large +2 keys.*\n.*\/a"\n.*\/b"\n.*--if any\nINCOMPLETE/);
+  assert.match(guarded.stdout, /too large +2 keys.*\n.*\/a"\n.*\/b"\n.*--if any\nPARTIAL/);
   assert.deepEqual(await keys.live(), { c: 'small' });
   assert.deepEqual(missesOf(await keys.restore({ guard: 'any' })), ['b too-large']);
   assert.deepEqual(await keys.live(), { a: pairs.a, c: 'small' });

@@ -84,9 +84,9 @@ test('does not hash a member that is behind the compaction of the others', async
   assert.equal((await compare([behind, ahead[0]!])).agreement, undefined);
 });
 
-test('ranks an unreadable file last and rejects a missing path', async () => {
+test('ranks a zeroed file last, and rejects a missing or foreign one', async () => {
   const garbage = join(folder, 'garbage.db');
-  writeFileSync(garbage, 'not a database at all'.repeat(100));
+  writeFileSync(garbage, Buffer.alloc(8192));
   const sound = fixture('snap/snap-3.6.db');
   const report = await compare([garbage, sound]);
   assert.deepEqual(order(report), [
@@ -96,6 +96,8 @@ test('ranks an unreadable file last and rejects a missing path', async () => {
   assert.equal(report.ranking[1]!.member.damage?.code, 'bolt.meta.none');
   await assert.rejects(compare([sound, join(folder, 'absent')]), { code: 'io.not-found' });
   await assert.rejects(compare([sound, folder]), { code: 'kind.unknown' });
+  writeFileSync(garbage, 'not a database at all'.repeat(100));
+  await assert.rejects(compare([sound, garbage]), { code: 'kind.unknown' });
 });
 
 test('ranks a member without a database last', async (t) => {

@@ -55,7 +55,7 @@ async function jsonOf<T>(...args: string[]): Promise<T> {
   return JSON.parse((await runCommand([...args, '-w', 'json'])).stdout) as T;
 }
 
-type Sums = Record<'bytes' | 'live' | 'history' | 'keys' | 'revisions', number>;
+type Sums = Record<'size' | 'live' | 'history' | 'keys' | 'revisions', number>;
 interface Du {
   rows: Array<Sums & { name: string }>;
   total: Sums;
@@ -102,14 +102,14 @@ for (const [name, path] of Object.entries(INPUTS)) {
           .slice(0, 20)
           .map((row) => [
             row.name || '(no prefix)',
-            row.bytes,
+            row.size,
             row.live,
             row.history,
             row.keys,
             row.revisions,
           ]),
       );
-      assert.equal(sum(shown.map((row) => row[1])), total.bytes);
+      assert.equal(sum(shown.map((row) => row[1])), total.size);
       assert.deepEqual(
         tableOf(html, 'parts'),
         parts.map(({ what, bytes }) => [what, bytes]),
@@ -119,14 +119,14 @@ for (const [name, path] of Object.entries(INPUTS)) {
     const busiest = await jsonOf<Du>('du', path, '--top', '10', '--top-by', 'revisions');
     assert.deepEqual(
       tableOf(html, 'busiest-keys').map((row) => row.slice(1)),
-      busiest.rows.map((row) => [row.revisions, row.bytes, row.live]),
+      busiest.rows.map((row) => [row.revisions, row.size, row.live]),
     );
     assert.equal(tableOf(html, 'busiest-keys')[0]![0], busiest.rows[0]!.name);
 
     const { total: written } = await jsonOf<Du>('du', path, '--top', '1', '--top-by', 'churn');
     const bins = tableOf(html, 'write-bins');
     assert.equal(sum(bins.flatMap((bin) => bin.slice(1, 3))), written.revisions);
-    assert.equal(sum(bins.map((bin) => bin[3])), written.bytes);
+    assert.equal(sum(bins.map((bin) => bin[3])), written.size);
 
     const counts: Record<string, number> = {};
     const pages = await jsonOf<Array<{ id: number; kind: string }>>('db', 'pages', path);
@@ -189,37 +189,34 @@ test('marks a damaged page and names the next command', async () => {
   assert.ok(html.includes(`<code class="command">etcdkit recover ${DAMAGED} -o rescued.db</code>`));
 });
 
-test('writes a report for truncated, empty and foreign files', async () => {
+test('writes a report for truncated and empty files', async () => {
   const backup = readFileSync(AFTER);
   const cut = [0, 100, 2 * PAGE, 80 * PAGE + 7].map((size) => backup.subarray(0, size));
-  const foreign = Buffer.alloc(5 * PAGE, 'text ');
-  for (const bytes of [...cut, gzipSync(backup).subarray(0, 20), foreign]) {
+  for (const bytes of [...cut, gzipSync(backup).subarray(0, 20)]) {
     const html = await htmlOf(fileOf(bytes), { other: AFTER });
-    const tone = bytes === foreign ? 'failed' : 'damage';
-    assert.match(html, new RegExp(`<main><div class="verdict ${tone}">.*<ul class="findings"><li>`));
+    assert.match(html, /<main><div class="verdict damage">.*<ul class="findings"><li>/);
     assert.doesNotMatch(html, /NaN|undefined|Infinity/);
   }
 });
 
-test('reports a data directory without a database, and a file that is not of etcd', async () => {
+test('reports a data directory without a database', async () => {
   const path = copyMember(folder, memberDir('3.6'), 'no-database');
   rmSync(join(path, 'member', 'snap', 'db'));
-  for (const input of [path, fixture('README.md')]) {
-    const { verdict, next } = await jsonOf<{ verdict: string; next: string }>('snapshot', 'verify', input);
-    const html = unescaped(await htmlOf(input));
-    assert.ok(
-      html.includes(`<strong>${verdict}</strong>`) && html.includes(`Next: ${next.split(': ')[0]}`),
-      next,
-    );
-    assert.match(html, /<h2>Space<\/h2><p class="note">Not available/);
-  }
+  const { verdict, next } = await jsonOf<{ verdict: string; next: string }>('snapshot', 'verify', path);
+  const html = unescaped(await htmlOf(path));
+  assert.ok(
+    html.includes(`<strong>${verdict}</strong>`) && html.includes(`Next: ${next.split(': ')[0]}`),
+    next,
+  );
+  assert.match(html, /<h2>Space<\/h2><p class="note">Not available/);
 });
 
-test('writes nothing for a missing input, or into an input', async () => {
+test('writes nothing for a missing or foreign input, or into an input', async () => {
   const output = join(folder, 'refused.html');
   const missing = join(folder, 'missing');
   await assert.rejects(htmlOf(missing, { output }), { code: 'io.not-found' });
   await assert.rejects(htmlOf(AFTER, { output, other: missing }), { code: 'io.not-found' });
+  await assert.rejects(htmlOf(fixture('README.md'), { output }), { code: 'kind.unknown' });
   assert.ok(!existsSync(output));
   const other = INPUTS['a data directory'];
   await assert.rejects(htmlOf(AFTER, { other, output: join(other, 'report.html') }), { code: 'usage' });

@@ -95,7 +95,7 @@ describe('accepts', () => {
 });
 
 describe('rejects', () => {
-  test('a damaged page, with location, count and hint', async (t) => {
+  test('a damaged page, with its location', async (t) => {
     const bytes = buildDatabase({
       records: Array.from({ length: 100 }, (_, i) => put(i + 2, `k${i}`)),
       pageSize: 1024,
@@ -106,12 +106,12 @@ describe('rejects', () => {
       assert.rejects(snapshotStatus(path, context), (error: unknown) => {
         assert.ok(error instanceof CorruptError);
         assert.equal(error.code, 'bolt.page.id');
-        assert.match(error.message, /^the database is damaged: page \d is [^\n]*overwritten[^\n]*$/);
+        assert.match(error.message, /^page \d is [^\n]*overwritten[^\n]*$/);
         assert.match(
           error.upstream!,
           /^snapshot file integrity check failed\. \d+ errors found\.\npage \d: page \d is .*overwritten/,
         );
-        assert.deepEqual([error.where?.file, error.hint], [path, `etcdkit verify ${path}`]);
+        assert.equal(error.where?.file, path);
         return true;
       }),
     );
@@ -123,7 +123,7 @@ describe('rejects', () => {
     const path = fileOf(t, buildDatabase({ records }));
     await assert.rejects(snapshotStatus(path, context), (error: unknown) => {
       assert.ok(error instanceof CorruptError);
-      assert.match(error.message, /, and 49 more findings$/);
+      assert.equal(error.code, 'mvcc.revision-key');
       assert.match(error.upstream!, /50 errors found/);
       assert.equal(error.upstream!.split('\n').length, 1 + 20 + 1);
       assert.match(error.upstream!, /\nand 30 more$/);

@@ -23,9 +23,9 @@ test('passes on the layers, quick and WAL directory options', async (t) => {
     assert.equal(report.verdict, 'GOOD');
     return report.layers.filter(({ status }) => status === 'checked').map(({ layer }) => layer);
   };
-  assert.deepEqual(await checked({}), ['file', 'pages', 'content', 'schema']);
+  assert.deepEqual(await checked({}), ['SHA-256', 'pages', 'history', 'schema']);
   assert.deepEqual(await checked({ layers: ['pages'] }), ['pages']);
-  assert.deepEqual(await checked({ isQuick: true }), ['file']);
+  assert.deepEqual(await checked({ isQuick: true }), ['SHA-256']);
 
   const directory = scratch(t);
   plantMember(directory);
@@ -43,7 +43,7 @@ test('reports each finding with its path', async (t) => {
     context,
   );
   assert.equal(report.verdict, 'DAMAGED');
-  assert.deepEqual(told, [[path, 'content', 'mvcc.mod-revision']]);
+  assert.deepEqual(told, [[path, 'history', 'mvcc.mod-revision']]);
 });
 
 test('reports progress and stops when aborted', async (t) => {

@@ -53,7 +53,7 @@ export function bundleEntry(report: CreateReport, output: string): ReportEntry {
   const { kind, clusterId, memberId, hashKv, log, parts, damage } = manifest;
   const idOf = (id: bigint | undefined): string => (id === undefined ? '' : formatId(id));
   return [
-    { json: 'source', field: 'Source', column: 'source', value: source },
+    { json: 'path', field: 'Path', column: 'path', value: source },
     { json: 'output', field: 'Output', column: 'output', value: output },
     { json: 'container', field: 'Container', value: container },
     { json: 'kind', field: 'Kind', column: 'kind', value: kind },
@@ -65,13 +65,17 @@ export function bundleEntry(report: CreateReport, output: string): ReportEntry {
     { json: 'revision', field: 'Revision', column: 'revision', value: manifest.revision ?? null },
     { json: 'compactRevision', field: 'Compacted', value: manifest.compactRevision ?? null },
     { json: 'consistentIndex', field: 'Applied index', value: manifest.consistentIndex ?? null },
-    { json: 'hashKv', value: hashKv ? { ...hashKv } : null },
-    { field: 'HashKV', column: 'hashkv', value: hashKv?.hash ?? null },
+    { json: 'hashKv', field: 'HashKV', column: 'hashkv', value: hashKv?.hash ?? null },
     { json: 'log', value: log ? { ...log } : null },
     { json: 'takenAt', field: 'Taken at', value: manifest.takenAt },
     {
       json: 'parts',
-      value: parts.map(({ cut, ...part }) => ({ ...part, ...(cut ? { cut: { ...cut } } : {}) })),
+      value: parts.map(({ name, sizeBytes: size, sha256, cut }) => ({
+        name,
+        size,
+        sha256,
+        cut: cut && { ...cut },
+      })),
     },
     { field: 'Parts', column: 'parts', value: parts.length },
     { json: 'damage', value: damage.map((one) => ({ ...one })) },

@@ -1,5 +1,6 @@
 /** The `check v2store` command. */
 import { ToolError } from '../../../errors.ts';
+import { CHECK_V2STORE_FLAGS } from '../../../library/functions/check-v2store.ts';
 import type { V2StoreReport } from '../../../ops/maintenance/v2store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Flags } from '../../../library/flags.ts';
@@ -8,8 +9,8 @@ import { choosePrinter } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {
-  'data-dir': SHARED_FLAGS['data-dir'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
+  'data-dir': { ...SHARED_FLAGS['data-dir'], isRequired: true },
+  ...CHECK_V2STORE_FLAGS,
 } as const satisfies Flags;
 
 export const v2store = defineCommand({
@@ -19,7 +20,6 @@ export const v2store = defineCommand({
     'Reads the .snap file that etcd 3.5 starts from, and the WAL after it. Exits with 1 if there is v2 data.',
   operands: { usage: '<dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
-  required: ['data-dir'],
   examples: [
     ['check v2store /var/lib/etcd', 'check a stopped member before an upgrade from 3.5'],
     ['check v2store /var/lib/etcd --wal-dir /wal', 'check a member whose WAL is on a separate disk'],
@@ -30,7 +30,7 @@ export const v2store = defineCommand({
 async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
   const print = choosePrinter(call);
   const { flags } = call;
-  const options = { dataDir: flags['data-dir'] ?? '', walDir: flags['wal-dir'] };
+  const options = { dataDir: flags['data-dir'], walDir: flags['wal-dir'] };
   const { checkV2Store } = await import('../../../ops/maintenance/v2store.ts');
   const report = await checkV2Store(options, await call.context());
   const { storePaths, requestCount } = report;

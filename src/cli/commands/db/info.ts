@@ -35,7 +35,7 @@ function entryOf({ live, fileSize, isSealed }: DatabaseInfo): ReportEntry {
   return [
     { json: 'pageSize', field: 'Page size', column: 'page size', value: pageSize },
     { json: 'pageCount', field: 'Pages', column: 'pages', value: highWaterMark },
-    { json: 'fileSize', field: 'File size', column: 'file size', value: fileSize },
+    { json: 'size', field: 'File size', column: 'file size', value: fileSize },
     { json: 'isBackup', field: 'SHA-256 at the end', value: isSealed },
     { json: 'txid', field: 'Transaction', column: 'transaction', value: txid },
     { json: 'meta', field: 'Live meta', column: 'meta', value: page },

@@ -1,4 +1,5 @@
 /** The `k8s deleted` command. */
+import { K8S_DELETED_FLAGS } from '../../../library/functions/k8s-deleted.ts';
 import { parseSince } from '../../../state/until-text.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
@@ -6,18 +7,12 @@ import type { Flags } from '../../../library/flags.ts';
 import { writeError, writeNotice, writeReport } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { compactionLines, deletedEntries, deletedText } from './deleted-printer.ts';
-import { objectsOptions } from './input.ts';
+import { objectsOptions } from '../../../library/object-flags.ts';
 
 const FLAGS = {
-  since: { kind: 'text', text: 'List only deletions since this time, such as 1h or "2026-03-02 09:00"' },
-  namespace: SHARED_FLAGS.namespace,
-  'all-namespaces': SHARED_FLAGS['all-namespaces'],
+  ...K8S_DELETED_FLAGS,
   verbose: { kind: 'boolean', text: 'List every object, and the command for every incident' },
-  'encryption-config': SHARED_FLAGS['encryption-config'],
-  'registry-prefix': SHARED_FLAGS['registry-prefix'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
 } as const satisfies Flags;
 
 export const deleted = defineCommand({
@@ -43,7 +38,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { findIncidents } = await import('../../../ops/inspect/k8s/deleted.ts');
   const report = await findIncidents(
     path,
-    { ...objectsOptions(call, damage.sink), kind, sinceMs },
+    { ...objectsOptions(call, damage.sink, { notice: writeNotice }), kind, sinceMs },
     await call.context(),
   );
   const isFiltered = kind !== undefined || call.flags.namespace !== undefined;

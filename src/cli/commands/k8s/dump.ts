@@ -3,11 +3,12 @@ import type { DumpedObject } from '../../../ops/inspect/k8s/dump.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
+import { writeNotice } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import type { ReportEntry, Item } from '../../print/report.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { objectsOptions } from './input.ts';
+import { objectsOptions } from '../../../library/object-flags.ts';
 
 const FLAGS = {
   'write-out': {
@@ -43,7 +44,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const list = openList(call);
   const [path = '', kind] = call.operands;
   const damage = new DamageReport();
-  const options = { ...objectsOptions(call, damage.sink), kind };
+  const options = { ...objectsOptions(call, damage.sink, { notice: writeNotice }), kind };
   const { dumpObjects } = await import('../../../ops/inspect/k8s/dump.ts');
   await dumpObjects(path, options, await call.context(), (object) => list.add(describeObject(object)));
   list.end();
@@ -51,18 +52,8 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
 }
 
 function describeObject({ key, place, entry, value }: DumpedObject): ReportEntry {
-  const {
-    encoding,
-    object,
-    fields,
-    text,
-    unknownFields,
-    provider,
-    providerVersion,
-    keyName,
-    keyId,
-    problem,
-  } = value;
+  const { encoding, object, fields, text, stored, unknownFields, problem } = value;
+  const { provider, providerVersion, keyName, keyId } = value;
   const items: Item[] = [
     { json: 'key', field: 'Key', column: 'key', value: key },
     { json: 'apiVersion', field: 'API version', column: 'api version', value: value.apiVersion ?? null },
@@ -80,7 +71,18 @@ function describeObject({ key, place, entry, value }: DumpedObject): ReportEntry
     { json: 'lease', field: 'Lease', column: 'lease', value: entry.lease },
     { json: 'encoding', field: 'Encoding', column: 'encoding', value: encoding },
   ];
-  const more = { object, fields, text, unknownFields, provider, providerVersion, keyName, keyId, problem };
+  const more = {
+    object,
+    fields,
+    text,
+    stored,
+    unknownFields,
+    provider,
+    providerVersion,
+    keyName,
+    keyId,
+    problem,
+  };
   for (const [json, part] of Object.entries(more)) if (part !== undefined) items.push({ json, value: part });
   return items;
 }

@@ -1,44 +1,19 @@
 /** The `k8s extract` command. */
 import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, sh, type ShellText, withOperands } from '../../../bytes/text/shell.ts';
-import { UsageError } from '../../../errors.ts';
-import type { ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
-import type { ObjectsOptions } from '../../../ops/inspect/k8s/objects.ts';
+import { K8S_EXTRACT_FLAGS, readExtractOptions } from '../../../library/functions/k8s-extract.ts';
+import type { ExtractOptions, ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import type { Report } from '../../print/report.ts';
 import { hintLines, labeledLine, stepLines } from '../../print/text.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
-import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent.ts';
-import { objectsOptions } from './input.ts';
 
-const FLAGS = {
-  output: {
-    kind: 'text',
-    short: 'o',
-    writes: 'plain',
-    text: 'Write the manifests to this directory, which must be absent or empty',
-  },
-  namespace: SHARED_FLAGS.namespace,
-  selector: SHARED_FLAGS.selector,
-  'apply-ready': {
-    kind: 'boolean',
-    text: 'Omit status, ids, addresses and generated objects, for kubectl apply',
-  },
-  deleted: { kind: 'boolean', text: 'Write what was deleted after --rev or --until, as it last was' },
-  rev: SHARED_FLAGS.rev,
-  until: SHARED_FLAGS.until,
-  'encryption-config': SHARED_FLAGS['encryption-config'],
-  'registry-prefix': SHARED_FLAGS['registry-prefix'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-} as const satisfies Flags;
-
-type ExtractCall = CommandCall<typeof FLAGS>;
+type ExtractCall = CommandCall<typeof K8S_EXTRACT_FLAGS>;
 
 export const extract = defineCommand({
   name: 'k8s extract',
@@ -46,8 +21,7 @@ export const extract = defineCommand({
   detail:
     'The directory must be absent or empty, and appears only when all its files are written. File names sort in the order that kubectl apply -f needs. With --apply-ready, manifests keep only the fields needed to create the object, and objects that the cluster generates are skipped and reported. Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
   operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
-  flags: FLAGS,
-  required: ['output'],
+  flags: K8S_EXTRACT_FLAGS,
   examples: [
     ['k8s extract backup.db -n shop -o shop --apply-ready', 'extract a namespace for kubectl apply -f shop'],
     ['k8s extract backup.db deploy -o deployments', 'extract deployments unchanged, including status'],
@@ -58,20 +32,11 @@ export const extract = defineCommand({
 async function run(call: ExtractCall): Promise<ExitStatus> {
   const print = choosePrinter(call);
   const [path = '', kind] = call.operands;
-  if (call.flags.deleted && call.flags.rev === 0 && call.flags.until === undefined)
-    throw new UsageError('usage', `${flagText('deleted')} needs ${flagText('rev')} or ${flagText('until')}`, {
-      hint: `to find the revision: ${sh`etcdkit k8s deleted ${argument(path)}`}`,
-    });
   const damage = new DamageReport();
-  const options = {
-    ...objectsOptions(call, damage.sink),
-    kind,
-    directory: call.flags.output!,
-    isApplyReady: call.flags['apply-ready'],
-    isOnlyDeleted: call.flags.deleted,
-  };
+  const context = await call.context();
+  const options = { ...readExtractOptions(path, call, damage.sink, context), kind };
   const { extractObjects } = await import('../../../ops/inspect/k8s/extract.ts');
-  const report = await extractObjects(path, options, await call.context());
+  const report = await extractObjects(path, options, context);
   const { fileCount, leftOut, unreadable } = report;
   const isEmpty = fileCount === 0 && leftOut.length === 0 && unreadable.length === 0;
   if (isEmpty) writeError(describeNothing(report, path, options));
@@ -93,17 +58,10 @@ const HINTS: Readonly<Record<Unreadable['cause'], string>> = {
 
 function extractText(
   { directory, revision, fileCount, leftOut, unreadable, keptVolumes }: ExtractReport,
-  {
-    isIncomplete,
-    isApplyReady,
-    isOnlyDeleted,
-    kind,
-    namespace,
-  }: Record<'isIncomplete' | 'isApplyReady' | 'isOnlyDeleted', boolean> &
-    Pick<ObjectsOptions, 'kind' | 'namespace'>,
+  { isIncomplete, isApplyReady, isOnlyDeleted, kind, namespace }: ExtractOptions & { isIncomplete: boolean },
 ): string {
   const written = fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${directory}`;
-  let text = `${isIncomplete ? 'INCOMPLETE: ' : ''}${written}, ${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}\n`;
+  let text = `${isIncomplete ? 'PARTIAL: ' : ''}${written}, ${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}\n`;
   for (const { key, reason } of unreadable) text += labeledLine('unreadable', `${key}: ${reason}`);
   for (const { reason, count, first } of leftOut)
     text += labeledLine('left out', `${first}${count > 1 ? ` and ${count - 1} more` : ''}: ${reason}`);
@@ -135,7 +93,7 @@ function describeExtract(report: ExtractReport, isIncomplete: boolean): Report {
   return {
     entries: [
       [
-        { json: 'directory', field: 'Directory', column: 'directory', value: directory },
+        { json: 'output', field: 'Output', column: 'output', value: directory },
         { json: 'revision', field: 'Revision', column: 'revision', value: revision },
         { json: 'files', field: 'Files', column: 'files', value: fileCount },
         { json: 'leftOut', value: leftOut.map((part) => ({ ...part })) },

@@ -3,22 +3,19 @@ import { UsageError } from '../../../errors.ts';
 import { toIndentedJson } from '../../../format/kube/json.ts';
 import { toYaml } from '../../../format/kube/yaml.ts';
 import { type JsonObject, stringifyJson } from '../../../format/proto/json-ids.ts';
+import { K8S_GET_FLAGS } from '../../../library/functions/k8s-get.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../../library/flags.ts';
-import { writeBuffered, writeError, writeOut } from '../../output.ts';
+import { writeBuffered, writeError, writeNotice, writeOut } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
-import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent.ts';
 import { describeRow } from './get-printer.ts';
-import { objectsOptions } from './input.ts';
+import { objectsOptions } from '../../../library/object-flags.ts';
 
 const FLAGS = {
-  namespace: SHARED_FLAGS.namespace,
-  selector: SHARED_FLAGS.selector,
-  'all-namespaces': SHARED_FLAGS['all-namespaces'],
   output: {
     kind: 'choice',
     short: 'o',
@@ -26,12 +23,7 @@ const FLAGS = {
     default: 'yaml',
     text: 'Print the objects in this format',
   },
-  'show-managed-fields': { kind: 'boolean', text: 'Keep metadata.managedFields' },
-  rev: SHARED_FLAGS.rev,
-  until: SHARED_FLAGS.until,
-  'encryption-config': SHARED_FLAGS['encryption-config'],
-  'registry-prefix': SHARED_FLAGS['registry-prefix'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
+  ...K8S_GET_FLAGS,
 } as const satisfies Flags;
 
 type GetCall = CommandCall<typeof FLAGS>;
@@ -61,7 +53,7 @@ async function run(call: GetCall): Promise<ExitStatus | void> {
   const print = choosePrint(call);
   const damage = new DamageReport();
   const options = {
-    ...objectsOptions(call, damage.sink),
+    ...objectsOptions(call, damage.sink, { notice: writeNotice }),
     kind,
     name,
     showsManagedFields: call.flags['show-managed-fields'],
@@ -99,7 +91,7 @@ async function printRows(call: GetCall): Promise<ExitStatus> {
   const list = openList(call, { hasColumns: true });
   const [path = '', kind] = call.operands;
   const damage = new DamageReport();
-  const options = { ...objectsOptions(call, damage.sink), kind };
+  const options = { ...objectsOptions(call, damage.sink, { notice: writeNotice }), kind };
   const { listObjects } = await import('../../../ops/inspect/k8s/list.ts');
   const seen = await listObjects(path, options, await call.context(), (row) => list.add(describeRow(row)));
   list.end();
@@ -115,7 +107,7 @@ async function printList(call: GetCall): Promise<ExitStatus> {
   const { head, item, between, foot } = LISTS[flags.output];
   const damage = new DamageReport();
   const options = {
-    ...objectsOptions(call, damage.sink),
+    ...objectsOptions(call, damage.sink, { notice: writeNotice }),
     kind,
     showsManagedFields: flags['show-managed-fields'],
   };

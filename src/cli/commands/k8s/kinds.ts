@@ -4,11 +4,12 @@ import type { KindRow } from '../../../ops/inspect/k8s/kinds.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
+import { writeNotice } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { objectsOptions } from './input.ts';
+import { objectsOptions } from '../../../library/object-flags.ts';
 
 const FLAGS = {
   namespace: SHARED_FLAGS.namespace,
@@ -37,7 +38,11 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const [path = ''] = call.operands;
   const damage = new DamageReport();
   const { countKinds } = await import('../../../ops/inspect/k8s/kinds.ts');
-  const rows = await countKinds(path, objectsOptions(call, damage.sink), await call.context());
+  const rows = await countKinds(
+    path,
+    objectsOptions(call, damage.sink, { notice: writeNotice }),
+    await call.context(),
+  );
   for (const row of rows) list.add(describeKind(row));
   list.end();
   return damage.finish(path);

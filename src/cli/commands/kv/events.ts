@@ -1,22 +1,16 @@
 /** The `kv events` command. */
-import { UsageError } from '../../../errors.ts';
-import { scanOf } from '../../../store/mvcc/store.ts';
+import { KV_EVENTS_FLAGS, readEventsOptions } from '../../../library/functions/kv-events.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
-import { type Flags, flagText } from '../../../library/flags.ts';
-import { keyRangeOf } from '../../key-range.ts';
+import { type Flags } from '../../../library/flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { formatOf } from '../../print/printer.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { EVENT_PRINTERS } from './events-printer.ts';
 
 const FLAGS = {
-  'from-rev': SHARED_FLAGS['from-rev'],
-  'to-rev': SHARED_FLAGS['to-rev'],
-  prefix: SHARED_FLAGS.prefix,
-  'from-key': SHARED_FLAGS['from-key'],
+  ...KV_EVENTS_FLAGS,
   hex: SHARED_FLAGS.hex,
-  'wal-dir': SHARED_FLAGS['wal-dir'],
   'write-out': { ...GLOBAL_FLAGS['write-out'], default: 'jsonl' },
 } as const satisfies Flags;
 
@@ -45,15 +39,11 @@ export const events = defineCommand({
 
 async function run(call: EventsCall): Promise<ExitStatus> {
   const { flags, operands, given } = call;
-  const [path, key, end] = operands;
-  const { 'from-rev': from, 'to-rev': to } = flags;
-  if (from && to && from > to)
-    throw new UsageError('usage', `${flagText('from-rev')} ${from} lies behind ${flagText('to-rev')} ${to}`);
-  const range = key === undefined ? {} : scanOf(keyRangeOf({ key, end }, flags));
+  const [path, ...keys] = operands;
+  const damage = new DamageReport();
+  const options = readEventsOptions(keys, call, damage.sink);
   const format = given.has('write-out') ? formatOf(call) : 'jsonl';
   const printer = EVENT_PRINTERS[format]({ isHex: flags.hex }, call);
-  const damage = new DamageReport();
-  const options = { range, from, to, walDir: flags['wal-dir'], report: damage.sink };
   const { listEvents } = await import('../../../ops/inspect/kv/events.ts');
   await listEvents(path!, options, await call.context(), (event) => printer.add(event));
   printer.end();

@@ -1,21 +1,20 @@
 /** The `kv get` command. */
 import { UsageError } from '../../../errors.ts';
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../../../format/proto/rpcpb.ts';
+import { KV_GET_FLAGS } from '../../../library/functions/kv-get.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../../library/flags.ts';
-import { contradiction, keyRangeOf } from '../../key-range.ts';
+import { contradiction, keyRangeOf } from '../../../library/key-range.ts';
+import { writeNotice } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { ANSWER_PRINTERS } from '../../print/key-answer.ts';
 import { formatOf } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { readUntil } from '../../until.ts';
+import { readUntil } from '../../../library/until.ts';
 
 const FLAGS = {
-  prefix: SHARED_FLAGS.prefix,
-  'from-key': SHARED_FLAGS['from-key'],
-  rev: SHARED_FLAGS.rev,
-  until: SHARED_FLAGS.until,
+  ...KV_GET_FLAGS,
   limit: SHARED_FLAGS.limit,
   order: { kind: 'text', words: ['ASCEND', 'DESCEND'], text: 'Set the sort order (default: ASCEND)' },
   'sort-by': {
@@ -51,7 +50,6 @@ const FLAGS = {
     text: 'Select keys created at or before this revision',
   },
   hex: SHARED_FLAGS.hex,
-  'wal-dir': SHARED_FLAGS['wal-dir'],
 } as const satisfies Flags;
 
 type GetCall = CommandCall<typeof FLAGS>;
@@ -91,7 +89,7 @@ async function run(call: GetCall): Promise<ExitStatus> {
   const { getKeys } = await import('../../../ops/inspect/kv/get.ts');
   await getKeys(
     path,
-    { request, until: readUntil(flags), walDir: flags['wal-dir'], report: damage.sink },
+    { request, until: readUntil(flags, writeNotice), walDir: flags['wal-dir'], report: damage.sink },
     await call.context(),
     printer,
   );

@@ -3,11 +3,11 @@ import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
-import { keyRangeOf } from '../../key-range.ts';
-import { writeError } from '../../output.ts';
+import { keyRangeOf } from '../../../library/key-range.ts';
+import { writeError, writeNotice } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { readUntil } from '../../until.ts';
+import { readUntil } from '../../../library/until.ts';
 import { openHistory } from './history-printer.ts';
 
 const FLAGS = {
@@ -55,7 +55,7 @@ async function run(call: HistoryCall): Promise<ExitStatus> {
     {
       range,
       revision: flags.rev,
-      until: readUntil(flags),
+      until: readUntil(flags, writeNotice),
       encryptionConfig: flags['encryption-config'],
       from: flags['from-rev'] ?? 0,
       to: flags['to-rev'] ?? Infinity,

@@ -4,14 +4,14 @@ import type { TreeNode } from '../../../ops/inspect/kv/tree.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
-import { writeBuffered } from '../../output.ts';
+import { writeBuffered, writeNotice } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { visibleText, shownText } from '../../print/go-text.ts';
 import { openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
 import type { ReportEntry } from '../../print/report.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { readUntil } from '../../until.ts';
+import { readUntil } from '../../../library/until.ts';
 
 const FLAGS = {
   depth: { kind: 'integer', min: 0, default: '1', text: 'Show this many levels; 0 shows all' },
@@ -72,7 +72,7 @@ async function walk(
     prefix: Buffer.from(operands[1] ?? ''),
     levelMax: (flags.depth ?? 1) || Infinity,
     revision: flags.rev,
-    until: readUntil(flags),
+    until: readUntil(flags, writeNotice),
     walDir: flags['wal-dir'],
     report: sink,
   };
@@ -100,6 +100,6 @@ function entryOf({ name, isDirectory, keyCount, sizeBytes }: TreeNode): ReportEn
     { json: 'name', field: 'Name', column: 'name', value: shownText(Buffer.from(name, 'latin1')) },
     { json: 'isDirectory', field: 'Directory', value: isDirectory },
     { json: 'keys', field: 'Keys', column: 'keys', value: keyCount },
-    { json: 'bytes', field: 'Bytes', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
+    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
   ];
 }

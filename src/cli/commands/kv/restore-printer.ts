@@ -91,7 +91,7 @@ export function restoredKeysText(report: RestoreKeysReport, { record, guard }: O
       );
   }
   if (missed.length === 0) return text;
-  return `${text}INCOMPLETE: ${missed.length} of ${plural(keyCount, 'key')} not restored\n`;
+  return `${text}PARTIAL: ${missed.length} of ${plural(keyCount, 'key')} not restored\n`;
 }
 
 function keyFields(key: Uint8Array): { key: string; keyBase64: string } {

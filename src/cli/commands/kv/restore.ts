@@ -7,20 +7,14 @@ import {
   type ShellText,
   withOperands,
 } from '../../../bytes/text/shell.ts';
-import { UsageError } from '../../../errors.ts';
 import { isLocalDirectory } from '../../../input/operand.ts';
+import { KV_RESTORE_FLAGS, readRestoreKeysOptions } from '../../../library/functions/kv-restore.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
-import { scanOf } from '../../../store/mvcc/store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { askedCluster, askedOrHostCluster } from '../../connection-flags.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../../library/flags.ts';
-import { assertHostFlag } from '../../host-flags.ts';
-import { keyRangeOf } from '../../key-range.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { readUntil } from '../../until.ts';
 import {
   dryRunText,
   keysBesideTable,
@@ -30,45 +24,13 @@ import {
   restoredKeysText,
 } from './restore-printer.ts';
 
-const FLAGS = {
-  prefix: SHARED_FLAGS.prefix,
-  rev: SHARED_FLAGS.rev,
-  until: SHARED_FLAGS.until,
-  if: {
-    kind: 'choice',
-    words: ['absent', 'unchanged', 'any'],
-    default: 'absent',
-    text: 'Write a key only if it is absent, or unchanged since --preview-rev',
-  },
-  'preview-rev': {
-    kind: 'integer',
-    min: 1,
-    text: 'Skip keys that are no longer as at this cluster revision, which --dry-run prints',
-  },
-  leases: {
-    kind: 'choice',
-    words: ['recreate', 'drop'],
-    text: 'Grant new leases for the keys that had one, or drop them',
-  },
-  record: {
-    kind: 'text',
-    writes: 'plain',
-    default: 'kv-restore.jsonl',
-    text: 'Append the writes and the new leases to this file',
-  },
-  'dry-run': SHARED_FLAGS['dry-run'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-  ...CONNECTION_FLAGS,
-  ...OPTIONAL_HOST_FLAGS,
-} as const satisfies Flags;
-
 export const restore = defineCommand({
   name: 'kv restore',
   summary: 'Write keys from a file back into a running cluster',
   detail:
     'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten. --dry-run prints the command for the real run, with the reviewed revision as its guard. After an interruption, run the same command again. At the end, every selected key is read. Exits with 0 only if each is equal, was named as kept, or was changed by a client after this run wrote it. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
   operands: { usage: '<file|dir> <key>', min: 2, max: 2, areKeys: true, upstream: 'own' },
-  flags: FLAGS,
+  flags: KV_RESTORE_FLAGS,
   examples: [
     [
       'kv restore backup.db app/ --prefix --endpoints 127.0.0.1:2379 --dry-run',
@@ -83,36 +45,19 @@ export const restore = defineCommand({
   run,
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const { flags, operands } = call;
+async function run(call: CommandCall<typeof KV_RESTORE_FLAGS>): Promise<ExitStatus> {
+  const { operands } = call;
   const [path, key] = [operands[0]!, operands[1]!];
   const print = choosePrinter(call);
   const format = formatOf(call);
   const isSimple = format === 'simple';
-  assertHostFlag(flags);
-  const server = flags.host ? await askedOrHostCluster(call) : askedCluster(flags, call.environment);
-  if (!server)
-    throw new UsageError(
-      'usage.arguments',
-      `kv restore needs ${flagText('endpoints')} or ${flagText('host')}`,
-    );
-  const options = {
-    range: scanOf(keyRangeOf({ key, end: undefined }, { prefix: flags.prefix, 'from-key': false })),
-    revision: flags.rev,
-    until: readUntil(flags),
-    walDir: flags['wal-dir'],
-    server,
-    guard: flags.if,
-    previewRevision: flags['preview-rev'],
-    leases: flags.leases,
-    record: flags.record,
-    isDryRun: flags['dry-run'],
-  };
+  const context = await call.context();
+  const options = await readRestoreKeysOptions(key, call, context);
   const { restoreKeys } = await import('../../../ops/cluster/restore-keys.ts');
   const report = await restoreKeys(
     path,
     { ...options, onPreview: (preview) => isSimple && writeReport(previewText(preview, path, options)) },
-    await call.context(),
+    context,
   );
   const next = options.isDryRun ? nextRun(call, report.preview) : undefined;
   if (isSimple) writeReport(next ? dryRunText(next) : restoredKeysText(report, options));
@@ -123,7 +68,10 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
 }
 
 /** Returns the command that writes what a dry run has shown. It never contains a password. */
-function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview: KeysPreview): NextRun {
+function nextRun(
+  { flags, given, operands }: CommandCall<typeof KV_RESTORE_FLAGS>,
+  preview: KeysPreview,
+): NextRun {
   const [path, key] = [operands[0]!, operands[1]!];
   const values = new Map(given);
   const notes: string[] = [];
@@ -155,7 +103,7 @@ function nextRun({ flags, given, operands }: CommandCall<typeof FLAGS>, preview:
 }
 
 function flagWord(name: string, value: string): ShellText {
-  const isBoolean = (FLAGS as Flags)[name]?.kind === 'boolean';
+  const isBoolean = (KV_RESTORE_FLAGS as Flags)[name]?.kind === 'boolean';
   if (!isBoolean) return option(name, value);
   return value === 'true' ? option(name) : joinedOption(name, value);
 }

@@ -31,8 +31,8 @@ export const ls = defineCommand({
 async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const path = operands[0]!;
-  const list = openLabeledList(call, `found no lease in ${path}`);
   const damage = new DamageReport();
+  const list = openLabeledList(call, () => damage.describeNone('lease', path));
   const options = { hasKeys: flags.keys, walDir: flags['wal-dir'], report: damage.sink };
   const { listLeases } = await import('../../../ops/inspect/kv/leases.ts');
   await listLeases(path, options, await call.context(), (lease) => list.add(entryOf(lease, flags.keys)));

@@ -1,30 +1,16 @@
 /** The `snapshot save` command. */
-import { UsageError } from '../../../errors.ts';
+import { runSave, SAVE_FLAGS } from '../../../library/functions/save.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { askedOrHostCluster, onlyMember } from '../../connection-flags.ts';
-import { type Flags, flagText } from '../../../library/flags.ts';
+import { type Flags } from '../../../library/flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
-import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { parseTargetVersion } from '../../target-version.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { saveEntry, saveText } from './save-printer.ts';
 import { fetchEntry, fetchText } from './save-server-printer.ts';
 
 const FLAGS = {
-  ...CONNECTION_FLAGS,
-  ...HOST_FLAGS,
-  'data-dir': SHARED_FLAGS['data-dir'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-  output: {
-    ...SHARED_FLAGS.output,
-    writes: 'stream',
-    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
-  },
-  'target-version': SHARED_FLAGS['target-version'],
-  'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
-  'keep-tail': SHARED_FLAGS['keep-tail'],
-  'accept-loss': { kind: 'boolean', text: 'Save what is left, even if the last writes of the WAL are lost' },
+  ...SAVE_FLAGS,
   verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
@@ -37,7 +23,6 @@ export const save = defineCommand({
     'With --output, the argument is the data directory of a stopped member. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
   operands: { usage: '[dir|output]', min: 0, max: 1, flags: ['output', 'data-dir'], upstream: 'own' },
   flags: FLAGS,
-  required: ['output'],
   examples: [
     ['snapshot save --endpoints http://127.0.0.1:2379 -o backup.db', 'save a running server'],
     ['snapshot save --endpoints http://127.0.0.1:2379 -o backup.db.gz', 'compress the backup'],
@@ -53,49 +38,14 @@ export const save = defineCommand({
 async function run(call: SaveCall): Promise<void> {
   const print = choosePrinter(call);
   const isSimple = call.flags['write-out'] === 'simple';
-  const { 'data-dir': dataDir, 'wal-dir': walDir, endpoints } = call.flags;
-  const output = call.flags.output!;
-  const targetVersion = parseTargetVersion(call.flags['target-version']);
-  const {
-    'ignore-cluster-id': isClusterIdIgnored,
-    'keep-tail': keepsTail,
-    'accept-loss': acceptsLoss,
-  } = call.flags;
-  const { saveSnapshot } = await import('../../../ops/snapshot/save.ts');
-  if (dataDir !== undefined && endpoints.length === 0) {
-    const context = await call.context();
-    const report = await saveSnapshot(
-      { dataDir, walDir, output, targetVersion, isClusterIdIgnored, keepsTail, acceptsLoss },
-      context,
-    );
-    if (!isSimple) for (const warning of report.warnings) context.log.warn({ path: dataDir }, warning);
-    if (isSimple) writeVerdicts(call, saveText(report, { isVerbose: call.flags.verbose }));
-    else print({ entries: [saveEntry(report)] });
-    return;
-  }
-  const server = dataDir === undefined ? onlyMember(await askedOrHostCluster(call)) : undefined;
-  if (server === undefined) {
-    throw new UsageError(
-      'usage.arguments',
-      `snapshot save takes either ${flagText('endpoints')} or ${flagText('data-dir')}`,
-      { hint: 'use the endpoint of a running server, or the data directory of a stopped one' },
-    );
-  }
-  for (const name of [
-    'wal-dir',
-    'target-version',
-    'ignore-cluster-id',
-    'keep-tail',
-    'accept-loss',
-    'verbose',
-  ] as const)
-    if (call.flags[name])
-      throw new UsageError('usage.arguments', `${flagText(name)} requires ${flagText('data-dir')}`);
-  const { fetchSnapshot } = await import('../../../ops/snapshot/fetch.ts');
-  const { warnWithoutLeader } = await import('../../../ops/backup/member.ts');
   const context = await call.context();
-  const report = await fetchSnapshot({ ...server, output }, context);
-  await warnWithoutLeader(server, context);
-  if (isSimple) writeReport(fetchText(report));
-  else print({ entries: [fetchEntry(report)] });
+  const report = await runSave(call, context);
+  if ('endpoint' in report) {
+    if (isSimple) writeReport(fetchText(report));
+    else print({ entries: [fetchEntry(report)] });
+  } else if (isSimple) writeVerdicts(call, saveText(report, { isVerbose: call.flags.verbose }));
+  else {
+    for (const warning of report.warnings) context.log.warn({ path: report.path }, warning);
+    print({ entries: [saveEntry(report)] });
+  }
 }

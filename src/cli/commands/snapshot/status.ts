@@ -1,11 +1,10 @@
 /** The `snapshot status` command. */
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
-import { argument, sh } from '../../../bytes/text/shell.ts';
-import { CorruptError } from '../../../errors.ts';
+import { DIGEST_MISMATCH } from '../../../format/backup/trailer.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText } from '../../../library/flags.ts';
-import { choosePrinter } from '../../print/printer.ts';
+import { choosePrinter, formatOf } from '../../print/printer.ts';
 import type { Item, Report } from '../../print/report.ts';
 import { CONNECTION_FLAGS } from '../../../library/shared-flags.ts';
 import { ETCDUTL_TRAITS, type Style } from '../../style.ts';
@@ -40,19 +39,13 @@ async function run(call: CommandCall): Promise<void> {
   const ignored = Object.keys(IGNORED_FLAGS).filter((name) => call.given.has(name));
   if (ignored.length > 0)
     context.notice?.(`status reads only the file, and ignores ${ignored.map(flagText).join(', ')}`);
-  const { snapshotStatus } = await import('../../../ops/snapshot/status.ts');
+  const { assertSealed, snapshotStatus } = await import('../../../ops/snapshot/status.ts');
   const report = await snapshotStatus(path, context);
-  print(describeStatus(report, call.style));
-
-  if (report.digest !== 'mismatch') return;
-  const message = 'the SHA-256 at the end of the file does not match its content: it was changed or damaged';
-  if (call.style.compat) context.log.warn({ path }, message);
-  else {
-    throw new CorruptError('backup.digest', message, {
-      where: { file: path },
-      hint: sh`etcdkit verify ${argument(path)}`,
-    });
-  }
+  const isChanged = report.digest === 'mismatch';
+  // etcdutl does not check the SHA-256. Otherwise the error takes the place of a JSON document.
+  if (!isChanged || call.style.compat || formatOf(call) !== 'json') print(describeStatus(report, call.style));
+  if (!call.style.compat) assertSealed(report, path);
+  else if (isChanged) context.log.warn({ path }, DIGEST_MISMATCH);
 }
 
 /**

@@ -123,7 +123,7 @@ function backupJson({
     state,
     verdict,
     modified,
-    sizeBytes,
+    size: sizeBytes,
     revision,
     code: problem?.code,
     message: problem?.message,

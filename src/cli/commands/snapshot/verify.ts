@@ -1,25 +1,21 @@
 /** The `snapshot verify` command. */
 import { isDirectory, isFile } from '../../../bytes/disk/directory.ts';
 import { option, sh } from '../../../bytes/text/shell.ts';
-import { LAYERS } from '../../../check/report.ts';
 import { ToolError } from '../../../errors.ts';
 import { plainContext } from '../../../input/context.ts';
 import { isOutsideLayout } from '../../../input/layouts.ts';
 import { locationOf } from '../../../input/operand.ts';
+import { loadVerifier, readVerifyOptions, VERIFY_FLAGS } from '../../../library/functions/verify.ts';
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
-import type { EndpointOptions } from '../../../ops/snapshot/fetch.ts';
-import type { verifySnapshot, VerifySnapshotOptions } from '../../../ops/snapshot/verify.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { askedCluster } from '../../connection-flags.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags, flagText } from '../../../library/flags.ts';
-import { readLayers } from '../../layers.ts';
 import { writeNotice, writeReport } from '../../output.ts';
 import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../print/metrics.ts';
 import { choosePrinter, type Format } from '../../print/printer.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { verdictPrinter } from '../../print/verdicts.ts';
-import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../../library/shared-flags.ts';
+import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { summaryGauges } from './verify-metrics-printer.ts';
 import {
   backupCountLine,
@@ -36,27 +32,8 @@ const FLAGS = {
   exclude: SHARED_FLAGS.exclude,
   newest: SHARED_FLAGS.newest,
   ...METRICS_FLAGS,
-  quick: SHARED_FLAGS.quick,
-  layers: {
-    kind: 'list',
-    words: LAYERS,
-    text: 'Check only these layers, separated by commas (default: all)',
-  },
   verbose: SHARED_FLAGS.verbose,
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-  'max-size': {
-    kind: 'integer',
-    min: 1,
-    text: 'Reject archives that unpack to more bytes (default: 256 GiB)',
-  },
-  'max-ratio': {
-    kind: 'integer',
-    min: 1,
-    text: 'Reject a higher compression ratio beyond the first GiB (default: 250)',
-  },
-  'max-entries': { kind: 'integer', min: 1, text: 'Reject archives with more entries (default: 20,000)' },
-  ...CONNECTION_FLAGS,
-  endpoints: { kind: 'list', text: 'Compare with the cluster of this running member, http://host:port' },
+  ...VERIFY_FLAGS,
 } as const satisfies Flags;
 
 type VerifyCall = CommandCall<typeof FLAGS>;
@@ -82,20 +59,10 @@ export const verify = defineCommand({
   run,
 });
 
-function optionsOf({ flags }: VerifyCall): VerifySnapshotOptions {
-  const limits = {
-    ...(flags['max-size'] !== undefined && { sizeBytesMax: flags['max-size'] }),
-    ...(flags['max-ratio'] !== undefined && { ratioMax: flags['max-ratio'] }),
-    ...(flags['max-entries'] !== undefined && { entriesMax: flags['max-entries'] }),
-  };
-  return { layers: readLayers(flags.layers), isQuick: flags.quick, walDir: flags['wal-dir'], limits };
-}
-
 async function run(call: VerifyCall): Promise<ExitStatus> {
   const { flags, operands } = call;
-  // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
-  const server = flags.endpoints.length > 0 ? askedCluster(flags, call.environment) : undefined;
-  const options = optionsOf(call);
+  const options = readVerifyOptions(call);
+  const verifyOne = await loadVerifier(call);
   const format = formatOrMetrics(call);
   const file = flags.output === undefined ? undefined : await import('../../../ops/snapshot/metrics-file.ts');
   const { listSeries, verifySeries } = await import('../../../ops/snapshot/verify-series.ts');
@@ -121,7 +88,6 @@ async function run(call: VerifyCall): Promise<ExitStatus> {
     flags.summary || format === 'prometheus'
       ? undefined
       : verdictPrinter(call, { isList: hasDirectory, isVerbose: flags.verbose });
-  const verifyOne = await loadVerifier(server);
   // A summary has one line per backup, so notices about unpacking go to the log.
   if (!printer) context.notice = (line) => context.log.info({}, line);
   const { inputFlags = sh`` } = context;
@@ -198,11 +164,4 @@ function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
 function metricsOf({ operands }: VerifyCall, summary: BackupSummary): string {
   const directories = new Set(operands.map((operand) => locationOf(operand)));
   return metricsText(summaryGauges(summary), [...directories].sort().join(','));
-}
-
-/** Loads the client only if there is a server to compare with. */
-async function loadVerifier(server: EndpointOptions | undefined): Promise<typeof verifySnapshot> {
-  if (!server) return (await import('../../../ops/snapshot/verify.ts')).verifySnapshot;
-  const { verifyAgainstCluster } = await import('../../../ops/cluster/cluster-match.ts');
-  return (path, options, context) => verifyAgainstCluster(path, { ...options, server }, context);
 }

@@ -60,14 +60,13 @@ export function upgradeEntry(report: UpgradeReport): ReportEntry {
     { json: 'running', field: 'Running', value: isRunning },
     { json: 'from', field: 'From', column: 'from', value: from ?? '' },
     { json: 'to', field: 'To', column: 'to', value: to },
-    { json: 'ready', value: isReady(report) },
-    { field: 'Verdict', column: 'verdict', value: verdict },
+    { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
     { json: 'findings', value: list },
     { field: 'Findings', column: 'findings', value: messages || 'none' },
     { json: 'checked', value: checked },
     { field: 'Checked', value: checked.join(', ') },
-    { json: 'unseen', value: unseen },
-    { field: 'Unseen', value: unseen.join(', ') },
+    { json: 'notChecked', value: unseen },
+    { field: 'Not checked', value: unseen.join(', ') },
     { json: 'facts', value: facts },
   ];
 }

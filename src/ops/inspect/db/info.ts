@@ -1,5 +1,4 @@
 /** `db info`: summarizes the meta pages of a database. */
-import { checkSize } from '../../../check/database.ts';
 import type { FindingSink } from '../../../errors.ts';
 import { checkMetas, type Meta } from '../../../format/bolt/meta.ts';
 import type { Context } from '../../../input/context.ts';
@@ -21,7 +20,6 @@ export async function databaseInfo(
 ): Promise<DatabaseInfo> {
   return readDatabase(path, options, context, ({ database, bolt, report }) => {
     checkMetas(database.source, bolt.metas, report);
-    checkSize(database, report);
     return { live: bolt.live, fileSize: database.source.size, isSealed: database.trailer !== undefined };
   });
 }

@@ -1,5 +1,4 @@
 /** `db page`: reads pages as stored, whether or not they are in use. */
-import { checkSize } from '../../../check/database.ts';
 import { CorruptError, type FindingSink, findingOf } from '../../../errors.ts';
 import type { Page } from '../../../format/bolt/page.ts';
 import { findOutside, RawPages } from '../../../format/bolt/raw-pages.ts';
@@ -41,7 +40,6 @@ export async function showPages(
       for (const id of pageIds) if (!onPage(await viewer.view(id))) return;
       return;
     }
-    checkSize(reading.database, reading.report);
     // Stop at the high-water mark of the active meta page. bbolt always uses meta page 0 here, even if it is stale.
     const end = Math.min(reading.bolt.live.highWaterMark, pages.pagesInFile);
     for (let id = 0; id < end;) {

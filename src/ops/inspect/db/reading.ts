@@ -3,7 +3,7 @@
  * findings, so findings are buffered until the file is known to be unchanged.
  */
 import { Pacer } from '../../../bytes/work/pacer.ts';
-import { advised } from '../../../check/advice.ts';
+import { checkSize } from '../../../check/database.ts';
 import { type Finding, type FindingSink, ToolError } from '../../../errors.ts';
 import type { BoltFile } from '../../../format/bolt/file.ts';
 import { openConsistent } from '../../../input/consistent-copy.ts';
@@ -48,7 +48,7 @@ export async function readOpenedDatabase<T>(
   { report, label = 'reading' }: ReadingOptions,
   read: (reading: Reading) => Promise<T> | T,
 ): Promise<T> {
-  const { name: path, damage, context } = input;
+  const { damage, context } = input;
   const waiting: Finding[] = [];
   const release = (): void => {
     assertUnchanged(database);
@@ -61,13 +61,14 @@ export async function readOpenedDatabase<T>(
   using database: Database = await openConsistent(input.database, { signal, report: hold });
   try {
     damage.forEach(hold);
+    checkSize(database, hold);
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.(label) });
     const result = await read({ database, bolt: database.bolt, pacer, report: hold });
     release();
     return result;
   } catch (error) {
     if (!(error instanceof ToolError && error.code === 'interrupted')) release();
-    throw advised(error, path);
+    throw error;
   }
 }
 

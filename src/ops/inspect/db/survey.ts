@@ -1,5 +1,4 @@
 /** Classifies every page of a file in one walk over all buckets. Memory use is one byte per page. */
-import { checkSize } from '../../../check/database.ts';
 import type { FindingSink } from '../../../errors.ts';
 import { BucketWalk, type BucketPlace } from '../../../format/bolt/bucket-walk.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
@@ -129,7 +128,6 @@ export async function surveyPages(
   };
   const bolt: BoltFile = new BoltFile(source, { report: sink });
   checkMetas(source, bolt.metas, sink);
-  checkSize(database, report);
 
   const walk: BucketWalk = new BucketWalk(bolt, {
     onBranch: (branch) => onNode?.(branch.id, walk.place),

@@ -104,6 +104,6 @@ function encrypted({ key }: StoredObject, { provider = '', keyName = '' }: KubeV
 }
 
 /** Returns the readable parts of a value that is malformed or of an unknown type. */
-function asStored({ apiVersion, kind, fields, text }: KubeValue): JsonObject {
-  return { apiVersion, kind, fields, text };
+function asStored({ apiVersion, kind, fields, text, problem, stored }: KubeValue): JsonObject {
+  return { apiVersion, kind, fields, text, problem, stored };
 }

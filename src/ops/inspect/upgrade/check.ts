@@ -4,6 +4,7 @@
  * checks for problems that appear while the server runs.
  */
 import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
+import { countsAsDamage } from '../../../check/outcome.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { writerOf } from '../../../check/start.ts';
 import { type Finding, ToolError } from '../../../errors.ts';
@@ -111,9 +112,8 @@ async function checkOpened(
     sh`etcdkit upgrade check ${argument(path)} --to ${argument(other)}`;
   const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });
   const isStopped = lasting.some(({ severity }) => severity === 'fatal');
-  const findings = [
-    ...damage,
-    ...(member instanceof ToolError ? [unreadable(member, situation)] : []),
+  const faults = [...damage, ...(member instanceof ToolError ? [unreadable(member, situation)] : [])];
+  const obstacles = [
     ...(isStopped ? [] : judgeOtherFiles(data.starts, whole?.state, situation)),
     ...judgeFiles(read, situation, learnersMax),
     ...lasting,
@@ -122,6 +122,9 @@ async function checkOpened(
       ? judgeOrder({ from, to, memberCount, release, isAgreed }, ask)
       : []),
   ];
+  // The remedies for the obstacles refuse damaged data.
+  const isDamaged = faults.some((fault) => countsAsDamage(fault) && fault.code !== 'upgrade.engine');
+  const findings = [...faults, ...(isDamaged ? obstacles.map(({ hint: _, ...rest }) => rest) : obstacles)];
   return {
     path,
     kind: input.kind,

@@ -68,7 +68,8 @@ interface Content {
 
 /** Decodes a value as a tree and as text, where possible. */
 function readContent(value: Uint8Array): Content {
-  const { encoding, object, fields, text } = decodeKubeValue(value);
+  const { encoding, object, fields, text, problem } = decodeKubeValue(value);
+  if (problem !== undefined) return {};
   if (encoding === 'json') return { tree: object, text: Buffer.from(value).toString() };
   if (encoding !== 'text' || text === undefined) return { tree: object ?? fields };
   return { tree: readTree(text), text };

@@ -7,9 +7,9 @@ import { openFile } from '../../../bytes/disk/source.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
-import { CorruptError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
+import { truncatedFile } from '../../../input/file-cause.ts';
 import type { Database } from '../../../store/database.ts';
 import {
   boltTarget,
@@ -130,12 +130,5 @@ function rewriteChecked<Written>(
 /** Returns the size up to the high-water mark. Throws `backup.size` if the file is shorter. */
 function copiedSize({ bolt, contentSize, path }: Database): number {
   if (contentSize >= bolt.sizeBytes) return bolt.sizeBytes;
-  throw new CorruptError(
-    'backup.size',
-    `${path} ends at ${contentSize} bytes, but its database has ${bolt.sizeBytes}`,
-    {
-      where: { file: path, offset: contentSize },
-      hint: 'the file is truncated: fetch it again from its source',
-    },
-  );
+  throw truncatedFile(path, { found: contentSize, expected: bolt.sizeBytes });
 }

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
 import { listNames, nearestExisting } from '../../../bytes/disk/directory.ts';
 import { temporaryPath } from '../../../bytes/disk/temporary-name.ts';
+import { argument, sh } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import { CorruptError, RefusedError, ToolError, UsageError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
@@ -63,12 +64,22 @@ export async function recoverTemporaryBackup(
 }
 
 /** Returns whether a restore failed because of its input file, so that a recovery may succeed. */
-export function isInputDamage(error: unknown, path: string): boolean {
+export function isInputDamage(error: unknown, path: string): error is ToolError {
   if (!(error instanceof ToolError) || error.where?.file !== path || error.code === 'backup.changing')
     return false;
   return (
     error instanceof CorruptError || error.code === 'backup.digest-missing' || error.code === 'io.failed'
   );
+}
+
+/** Adds the ways to restore a damaged file to the hint. `verify` shows whether they can save anything. */
+export function withRecoveryHint(error: ToolError, name: string): ToolError {
+  if (!(error instanceof CorruptError)) return error;
+  const next = `to see what recover or --accept-loss can save: ${sh`etcdkit verify ${argument(name)}`}`;
+  return new CorruptError(error.code, error.message, {
+    ...error,
+    hint: error.hint ? `${error.hint}\n${next}` : next,
+  });
 }
 
 /** Returns the error for a damaged file that was not recovered. The damage explains more than the failed recovery. */

@@ -126,7 +126,7 @@ function missingDigest(path: string): ToolError {
   return new ToolError('backup.digest-missing', `${path} does not end with a SHA-256 digest`, {
     where: { file: path },
     upstream: 'snapshot missing hash but --skip-hash-check=false',
-    hint: 'a copy of member/snap/db has none: add --skip-hash-check; a backup without it was cut off',
+    hint: 'if it is a backup, it was cut off: fetch it again\nif it is a copy of member/snap/db, add --skip-hash-check',
   });
 }
 

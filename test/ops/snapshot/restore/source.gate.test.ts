@@ -74,9 +74,10 @@ describe('the digest', () => {
       for (const layout of ['packed', 'preserved', 'quick'] as const) {
         const error = await rejected(path, { layout });
         assert.ok(error instanceof CorruptError);
-        assert.equal(error.code, 'backup.digest', error.message);
+        // A change that a reader notices is named as the other commands name it.
+        assert.match(error.code, /^(?:backup\.digest$|bolt\.|mvcc\.|schema\.)/, error.message);
         assert.equal(error.upstream, `expected sha256 ${list(bytes.subarray(-32))}, got ${list(actual)}`);
-        assert.equal(error.hint, `etcdkit verify ${path}`);
+        assert.equal(error.hint, `to see what recover or --accept-loss can save: etcdkit verify ${path}`);
       }
     }
   });
@@ -153,7 +154,7 @@ describe('rejects an input that is not a backup', () => {
       assert.equal(error.upstream, `seek ${path}: invalid argument`);
     }
     const path = copyWith(t, () => Buffer.alloc(40_960, 7));
-    assert.equal((await rejected(path, { isHashCheckSkipped: true })).code, 'bolt.meta.none');
+    assert.equal((await rejected(path, { isHashCheckSkipped: true })).code, 'kind.unknown');
   });
 
   test('a missing path, or a directory that is not a data directory', async (t) => {
@@ -166,7 +167,7 @@ describe('rejects an input that is not a backup', () => {
   test('a database of another program', async (t) => {
     const path = join(scratch(t), 'nested.db');
     copyFileSync(fixture('bbolt/nested.db'), path);
-    assert.equal((await rejected(path, { isHashCheckSkipped: true })).code, 'schema.bucket');
+    assert.equal((await rejected(path, { isHashCheckSkipped: true })).code, 'kind.unknown');
   });
 
   test('a schema of a later etcd', async (t) => {

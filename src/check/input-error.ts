@@ -1,0 +1,106 @@
+/**
+ * The contract for bad inputs. A missing, foreign, truncated or damaged input fails every command with the same code
+ * and the same sentence, whichever reader has met it first. The command line and the library pass each error through
+ * this module, so an operation throws the error of its reader as it is.
+ */
+import { isAbsolute, relative, sep } from 'node:path';
+import { isFile } from '../bytes/disk/directory.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { CorruptError, type ErrorCode, ToolError } from '../errors.ts';
+import { kindOfPath } from '../format/datadir.ts';
+import { archiveOf } from '../input/archive.ts';
+import type { Context } from '../input/context.ts';
+import { findFileCause, withCause } from '../input/file-cause.ts';
+import { displayNameOf } from '../input/input.ts';
+import { isNamedAsBackup } from '../input/layouts.ts';
+import { localPathOf } from '../input/sources.ts';
+import { recognise } from '../member/paths.ts';
+import { advised } from './advice.ts';
+
+export interface NamedInputs {
+  /** The operands that the operation reads. */
+  operands: readonly string[];
+  /** WAL directory of the input, if it is outside its data directory. */
+  walDir?: string | undefined;
+}
+
+/** Codes with which a reader rejects a path that is not what it expects. */
+const UNRECOGNISED: readonly ErrorCode[] = [
+  'io.not-found',
+  'io.not-a-directory',
+  'kind.unknown',
+  'kind.empty',
+  'bolt.meta.none',
+  'backup.digest-missing',
+  'schema.bucket',
+  'snap.malformed',
+  'recover.nothing',
+];
+
+/** Returns the error that all commands give for this input, or `error` if no input is its cause. */
+export async function explainInputError(
+  error: unknown,
+  { operands, walDir }: NamedInputs,
+  context: Pick<Context, 'signal' | 'fileCauses'>,
+): Promise<unknown> {
+  if (!(error instanceof ToolError)) return error;
+  const operand = operandOf(error, operands);
+  if (operand === undefined) return error;
+  const name = displayNameOf(operand);
+  const isAboutInput = error instanceof CorruptError || UNRECOGNISED.includes(error.code);
+  if (!isAboutInput) return error;
+  const cause = context.fileCauses?.get(name) ?? (await findLocalCause(error, operand, context));
+  const withHint = advised(error, name, walDir) as ToolError;
+  const explained = cause && explains(cause, error) ? withCause(withHint, cause) : withHint;
+  return isFailedWrite(explained)
+    ? new CorruptError(explained.code, explained.message, explained)
+    : explained;
+}
+
+/** Returns whether the file is empty, or lacks the SHA-256 that its name promises. `verify` calls both damage. */
+function isFailedWrite({ code, where }: ToolError): boolean {
+  return code === 'kind.empty' || (code === 'backup.digest-missing' && isNamedAsBackup(where?.file ?? ''));
+}
+
+/** Returns the input in which the error lies. An error without a file lies in the only input. */
+function operandOf({ where }: ToolError, operands: readonly string[]): string | undefined {
+  const file = where?.file;
+  if (file === undefined) return new Set(operands).size === 1 ? operands[0] : undefined;
+  return operands.find((operand) => {
+    const inner = relative(displayNameOf(operand), file);
+    return inner.split(sep)[0] !== '..' && !isAbsolute(inner);
+  });
+}
+
+/** Returns the fault of a local path that is not an archive, or of the file below it that the error names. */
+async function findLocalCause(
+  error: ToolError,
+  operand: string,
+  { signal }: Pick<Context, 'signal'>,
+): Promise<ToolError | undefined> {
+  const { where } = error;
+  const path = where?.file !== undefined && isFile(where.file) ? where.file : localPathOf(operand);
+  if (path === undefined || archiveOf(path)) return undefined;
+  if (isFile(path)) {
+    // The reader of a raft snapshot or a segment knows more than one of databases.
+    if (/\.(?:snap|wal)$/.test(path) && error.code !== 'bolt.meta.none') return undefined;
+    const isOfMember = path !== operand && kindOfPath(path) !== 'foreign';
+    return await findFileCause({ path, isUnpacked: false, isOfMember }, new Pacer({ signal }));
+  }
+  try {
+    recognise(path);
+    return undefined;
+  } catch (cause) {
+    if (cause instanceof ToolError) return cause;
+    throw cause;
+  }
+}
+
+/** Returns whether the fault of the file is the reason for the error. */
+function explains(cause: ToolError, error: ToolError): boolean {
+  // The operation has recognised the path, and says which one to pass instead.
+  if (error.affects === 'path') return false;
+  if (!(cause instanceof CorruptError)) return UNRECOGNISED.includes(error.code);
+  // These errors hold for an intact file too, or are the result of a search in the damaged one.
+  return !['io.not-a-directory', 'kind.unknown', 'recover.nothing'].includes(error.code);
+}

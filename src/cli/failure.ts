@@ -1,0 +1,47 @@
+/** The contract for failures, which holds for every command: one error for a bad input, and JSON where it was asked for. */
+import { labelWhere, ToolError } from '../errors.ts';
+import { namedWalDir } from '../library/input-access.ts';
+import type { CommandLine } from './argv.ts';
+import { failureOf } from './exit.ts';
+import { hasWrittenOutput, withoutLogins, writeReport } from './output.ts';
+import { encodeJson } from './print/json.ts';
+
+/** Returns the error to report for a command line that has failed with `error`. */
+export async function explainFailure(
+  error: unknown,
+  line: CommandLine,
+  fileCauses: Map<string, ToolError>,
+): Promise<unknown> {
+  const { command, given } = line;
+  if (!command || !(error instanceof ToolError)) return error;
+  const { explainInputError } = await import('../check/input-error.ts');
+  const inputs = { operands: inputsOf(line), walDir: namedWalDir(command.flags, given) };
+  const explained = await explainInputError(error, inputs, { fileCauses });
+  const mayBeFolder = explained instanceof ToolError && explained.code === 'kind.unknown';
+  if (!command.operands.isOneBackup || !mayBeFolder) return explained;
+  return await (await import('./backup-directory.ts')).withNewestBackup(explained, line);
+}
+
+function inputsOf({ command, operands, given }: CommandLine): readonly string[] {
+  const { isNotInput, areInputs, flags = [] } = command!.operands;
+  if (isNotInput) return [];
+  if (areInputs || command!.isComparison) return operands;
+  const input = flags.includes('data-dir') ? given.get('data-dir') : operands[0];
+  return input === undefined ? [] : [input];
+}
+
+/**
+ * Prints `{"error":{…}}` if the command line asks for JSON. A document of `json` that has begun cannot take it, and
+ * neither can an output file on stdout. stderr and the exit code then report the failure alone.
+ */
+export async function writeJsonFailure(error: unknown, { command, given }: CommandLine): Promise<void> {
+  const format = given.get('json') === 'true' ? 'json' : given.get('write-out');
+  if (format !== 'jsonl' && (format !== 'json' || hasWrittenOutput())) return;
+  const { formOf } = await import('../ops/output-name.ts');
+  const outputs = [...given].filter(([name]) => command?.flags[name]?.writes);
+  if (outputs.some(([, value]) => formOf(value) === 'stdout')) return;
+  const { code, message, where, hint } = failureOf(error);
+  writeReport(
+    withoutLogins(`${encodeJson({ error: { code, message, where: where && labelWhere(where), hint } })}\n`),
+  );
+}

@@ -1,0 +1,53 @@
+/** The options of `backup`, and its library function. */
+import { UsageError } from '../../errors.ts';
+import type { Context } from '../../input/context.ts';
+import type { BackupReport } from '../../ops/backup.ts';
+import { callFunction } from '../call.ts';
+import { askedOrHostCluster } from '../connection-flags.ts';
+import { type FlagCall, type Flags, flagText } from '../flags.ts';
+import type { OptionsOf } from '../options.ts';
+import type { Plain } from '../plain.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS } from '../shared-flags.ts';
+
+export const BACKUP_FLAGS = {
+  keep: { kind: 'integer', min: 1, text: 'Keep this many backups of the cluster (default: all)' },
+  'encrypt-to': { kind: 'list', text: 'Encrypt to this public key of age, age1…; may be repeated' },
+  ...HOST_FLAGS,
+  ...CONNECTION_FLAGS,
+  endpoints: { kind: 'list', text: 'Use a healthy one of these members (env ETCDCTL_ENDPOINTS)' },
+} as const satisfies Flags;
+
+/** The options of {@link backup}. */
+export type BackupOptions = OptionsOf<typeof BACKUP_FLAGS>;
+
+/**
+ * Stores a dated backup in a directory or at an `s3://` prefix, and prunes older ones. Throws `rpc.status`,
+ * `backup.unhealthy`, `CorruptError` and `s3.` errors if no good backup was stored. A later failure is in `failure`.
+ */
+export function backup(destination: string, options: BackupOptions = {}): Promise<Plain<BackupReport>> {
+  return callFunction({ flags: BACKUP_FLAGS, inputs: [], words: [destination], options }, (call, context) =>
+    runBackup(destination, call, context),
+  );
+}
+
+export async function runBackup(
+  destination: string,
+  call: FlagCall<typeof BACKUP_FLAGS>,
+  context: Context,
+): Promise<BackupReport> {
+  const server = await askedOrHostCluster(call, context);
+  if (!server)
+    throw new UsageError(
+      'usage.arguments',
+      `backup needs ${flagText('endpoints')}, because this host has no etcd`,
+      {
+        hint: 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS',
+      },
+    );
+  // An unset variable in the shell must not turn the encryption off.
+  if (call.given.get('encrypt-to') === '')
+    throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
+  const { keep, 'encrypt-to': recipients } = call.flags;
+  const { takeBackup } = await import('../../ops/backup.ts');
+  return await takeBackup({ ...server, destination, keep, recipients }, context);
+}

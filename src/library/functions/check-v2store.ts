@@ -1,0 +1,24 @@
+/** The options of `check v2store`, and its library function. */
+import type { V2StoreReport } from '../../ops/maintenance/v2store.ts';
+import { callFunction } from '../call.ts';
+import type { Flags } from '../flags.ts';
+import type { OptionsOf } from '../options.ts';
+import { SHARED_FLAGS } from '../shared-flags.ts';
+
+export const CHECK_V2STORE_FLAGS = {
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+} as const satisfies Flags;
+
+/** Lists the data of the v2 API in a stopped member. Throws `RefusedError` if etcd runs on it, and `CorruptError`. */
+export function checkV2store(
+  dataDir: string,
+  options: OptionsOf<typeof CHECK_V2STORE_FLAGS> = {},
+): Promise<V2StoreReport> {
+  return callFunction(
+    { flags: CHECK_V2STORE_FLAGS, inputs: [dataDir], options },
+    async ({ flags }, context) => {
+      const { checkV2Store } = await import('../../ops/maintenance/v2store.ts');
+      return await checkV2Store({ dataDir, walDir: flags['wal-dir'] }, context);
+    },
+  );
+}

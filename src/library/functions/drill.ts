@@ -1,0 +1,56 @@
+/** The options of `drill`, and its library function. */
+import { UsageError } from '../../errors.ts';
+import type { Context } from '../../input/context.ts';
+import type { DrillReport } from '../../ops/drill.ts';
+import { callFunction } from '../call.ts';
+import type { FlagCall, Flags } from '../flags.ts';
+import type { OptionsOf } from '../options.ts';
+import { SHARED_FLAGS } from '../shared-flags.ts';
+import { readUntil } from '../until.ts';
+
+export const DRILL_FLAGS = {
+  etcd: { kind: 'text', text: 'Start this etcd program instead of the bundled server' },
+  output: { ...SHARED_FLAGS.output, text: 'Keep the restored data directory at this new path' },
+  'start-timeout': { kind: 'duration', default: '10m', text: 'Wait this long for the server to answer' },
+  exclude: SHARED_FLAGS.exclude,
+  until: SHARED_FLAGS.until,
+  'target-version': SHARED_FLAGS['target-version'],
+  'keep-tail': SHARED_FLAGS['keep-tail'],
+  'accept-loss': SHARED_FLAGS['accept-loss'],
+  'skip-hash-check': SHARED_FLAGS['skip-hash-check'],
+} as const satisfies Flags;
+
+/** The options of {@link drill}. */
+export type DrillOptions = OptionsOf<typeof DRILL_FLAGS>;
+
+/**
+ * Restores a backup, starts a server on it, and reads every key. Times are in milliseconds. Throws a `drill.` error if
+ * the server does not come up or has other keys, and the errors of `restore`.
+ */
+export function drill(input: string, options: DrillOptions = {}): Promise<DrillReport> {
+  return callFunction({ flags: DRILL_FLAGS, inputs: [input], options }, (call, context) =>
+    runDrill(input, call, context),
+  );
+}
+
+export async function runDrill(
+  input: string,
+  { flags }: FlagCall<typeof DRILL_FLAGS>,
+  context: Context,
+): Promise<DrillReport> {
+  if (flags.etcd === '')
+    throw new UsageError('usage', '--etcd must not be empty', { hint: 'pass the path of an etcd program' });
+  const options = {
+    etcd: flags.etcd,
+    output: flags.output,
+    startTimeoutMs: flags['start-timeout'],
+    exclude: flags.exclude,
+    until: readUntil(flags, context.notice),
+    targetVersion: flags['target-version'],
+    keepsTail: flags['keep-tail'],
+    acceptsLoss: flags['accept-loss'],
+    isHashCheckSkipped: flags['skip-hash-check'],
+  };
+  const operation = await import('../../ops/drill.ts');
+  return await operation.drill(input, options, context);
+}

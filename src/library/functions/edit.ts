@@ -1,0 +1,87 @@
+/** The options of `edit`, and its library function. */
+import { UsageError } from '../../errors.ts';
+import type { Context } from '../../input/context.ts';
+import type { EditReport } from '../../ops/maintenance/edit.ts';
+import { callFunction } from '../call.ts';
+import type { FlagCall, Flags } from '../flags.ts';
+import type { OptionsOf } from '../options.ts';
+import type { Plain } from '../plain.ts';
+import { SHARED_FLAGS } from '../shared-flags.ts';
+
+export const EDIT_FLAGS = {
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'stream',
+    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
+  },
+  compact: {
+    kind: 'text',
+    bare: 'latest',
+    also: ['number', 'boolean'],
+    text: 'Drop the history before this revision; without one, all history',
+  },
+  delete: { kind: 'list', isVerbatim: true, text: 'Delete this key; may be repeated' },
+  'delete-prefix': {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Delete all keys with this prefix; may be repeated',
+  },
+  disarm: { kind: 'boolean', text: 'Clear all alarms, such as NOSPACE' },
+  'revoke-lease': {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Revoke the lease with this hex id, or all that have expired, with their keys',
+    words: ['expired'],
+  },
+  auth: { kind: 'choice', words: ['disable'], text: 'Change authentication' },
+  password: { kind: 'text', text: 'Set the password of this user to the first line of standard input' },
+  'accept-loss': {
+    kind: 'boolean',
+    text: 'Edit a member even if the result may lack writes, such as v2 keys',
+  },
+  'dry-run': SHARED_FLAGS['dry-run'],
+} as const satisfies Flags;
+
+const FLAGS = {
+  ...EDIT_FLAGS,
+  'new-password': { kind: 'text', text: 'Set this password, in place of standard input' },
+} as const satisfies Flags;
+
+/** The options of {@link edit}. `password` names a user, and `newPassword` is the password to set. */
+export type EditOptions = OptionsOf<typeof FLAGS>;
+
+/**
+ * Writes a changed backup of a backup or a stopped member. The result starts a new history, so all members must be
+ * restored from it. Throws `edit.rejected`, `CorruptError`, and `recover.loss` unless `acceptLoss` is set.
+ */
+export function edit(input: string, options: EditOptions): Promise<Plain<EditReport>> {
+  return callFunction({ flags: FLAGS, inputs: [input], options }, (call, context) => {
+    const { password: user, 'new-password': password } = call.flags;
+    if ((user === undefined) !== (password === undefined))
+      throw new UsageError('usage', 'the options password and newPassword go together');
+    return runEdit(input, call, async () => password!, context);
+  });
+}
+
+/** Calls `askPassword` if a password changes, and only after the other arguments were accepted. */
+export async function runEdit(
+  input: string,
+  { flags }: FlagCall<typeof EDIT_FLAGS>,
+  askPassword: (user: string) => Promise<string>,
+  context: Context,
+): Promise<EditReport> {
+  const { output, password: user } = flags;
+  const options = {
+    output,
+    walDir: flags['wal-dir'],
+    isDryRun: flags['dry-run'],
+    acceptsLoss: flags['accept-loss'],
+  };
+  const { editDatabase, editOutputOf } = await import('../../ops/maintenance/edit.ts');
+  const { parseChanges } = await import('../../ops/maintenance/edit/change-flags.ts');
+  editOutputOf(input, options, context);
+  const changes = parseChanges(flags);
+  if (user !== undefined) changes.password = { user, password: await askPassword(user) };
+  return await editDatabase(input, { ...options, changes }, context);
+}

@@ -1,0 +1,20 @@
+/** The options of `hashkv`, and its library function. */
+import type { HashKVReport } from '../../ops/inspect/hashkv.ts';
+import { callFunction } from '../call.ts';
+import type { Flags } from '../flags.ts';
+import type { OptionsOf } from '../options.ts';
+
+export const HASHKV_FLAGS = {
+  rev: { kind: 'integer', min: 0, default: '0', text: 'Hash up to this revision; 0 is the latest' },
+} as const satisfies Flags;
+
+/** The options of {@link hashkv}. */
+export type HashkvOptions = OptionsOf<typeof HASHKV_FLAGS>;
+
+/** Returns the CRC-32C that a server with the same data answers to HashKV. Throws `mvcc.compacted`, `mvcc.future` and `CorruptError`. */
+export function hashkv(input: string, options: HashkvOptions = {}): Promise<HashKVReport> {
+  return callFunction({ flags: HASHKV_FLAGS, inputs: [input], options }, async ({ flags }, context) => {
+    const { hashKV } = await import('../../ops/inspect/hashkv.ts');
+    return await hashKV(input, { revision: flags.rev }, context);
+  });
+}

@@ -1,0 +1,57 @@
+/** The options of `report`, and its library function. */
+import type { Context } from '../../input/context.ts';
+import type { HtmlReport } from '../../ops/report/report.ts';
+import { callFunction, inputListOf } from '../call.ts';
+import type { FlagCall, Flags } from '../flags.ts';
+import type { OptionsOf } from '../options.ts';
+import type { Plain } from '../plain.ts';
+import { SHARED_FLAGS } from '../shared-flags.ts';
+
+export const REPORT_FLAGS = {
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'stream',
+    text: 'Write the HTML to this new file; - is stdout, and .gz is gzip',
+    isRequired: true,
+  },
+  'hide-keys': { kind: 'boolean', text: 'Replace the names of keys, prefixes and namespaces with numbers' },
+  depth: {
+    kind: 'integer',
+    min: 0,
+    default: '2',
+    text: 'Group by prefixes of this many path segments; 0 means no limit',
+  },
+  'registry-prefix': SHARED_FLAGS['registry-prefix'],
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+} as const satisfies Flags;
+
+/** The options of {@link report}. */
+export type ReportOptions = OptionsOf<typeof REPORT_FLAGS>;
+
+/** Writes an HTML report on one input, or on two with their differences. Damage is shown in it. Throws `restore.target-exists` and `io.` errors. */
+export function report(
+  inputs: string | readonly [string, string],
+  options: ReportOptions,
+): Promise<Plain<HtmlReport>> {
+  const paths = inputListOf(inputs);
+  return callFunction({ flags: REPORT_FLAGS, inputs: paths, options }, (call, context) =>
+    runReport(paths, call, context),
+  );
+}
+
+export async function runReport(
+  [input, other]: readonly string[],
+  { flags }: FlagCall<typeof REPORT_FLAGS>,
+  context: Context,
+): Promise<HtmlReport> {
+  const options = {
+    output: flags.output,
+    other,
+    hidesKeys: flags['hide-keys'],
+    depth: flags.depth,
+    registryPrefix: flags['registry-prefix'],
+    walDir: flags['wal-dir'],
+  };
+  const { writeHtmlReport } = await import('../../ops/report/report.ts');
+  return await writeHtmlReport(input!, options, context);
+}

@@ -1,0 +1,87 @@
+/** The options of `save`, and its library function. */
+import { UsageError } from '../../errors.ts';
+import type { Context } from '../../input/context.ts';
+import type { FetchReport } from '../../ops/snapshot/fetch.ts';
+import type { SaveReport } from '../../ops/snapshot/save.ts';
+import { callFunction } from '../call.ts';
+import { askedOrHostCluster, onlyMember } from '../connection-flags.ts';
+import { type FlagCall, type Flags, flagText } from '../flags.ts';
+import type { OptionsOf } from '../options.ts';
+import type { Plain } from '../plain.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+
+export const SAVE_FLAGS = {
+  ...CONNECTION_FLAGS,
+  ...HOST_FLAGS,
+  'data-dir': SHARED_FLAGS['data-dir'],
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'stream',
+    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
+    isRequired: true,
+  },
+  'target-version': SHARED_FLAGS['target-version'],
+  'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
+  'keep-tail': SHARED_FLAGS['keep-tail'],
+  'accept-loss': { kind: 'boolean', text: 'Save what is left, even if the last writes of the WAL are lost' },
+} as const satisfies Flags;
+
+/** The options of {@link save}. */
+export type SaveOptions = OptionsOf<typeof SAVE_FLAGS>;
+
+/**
+ * Saves a backup of the stopped member in `dataDir`, or of a running server. `sizeBytes` is the size before compression.
+ * Throws `rpc.status`, `restore.target-exists`, `CorruptError`, and `recover.loss` unless `acceptLoss` is set.
+ */
+export function save(options: SaveOptions): Promise<Plain<SaveReport | FetchReport>> {
+  const inputs = options?.dataDir === undefined ? [] : [options.dataDir];
+  return callFunction({ flags: SAVE_FLAGS, inputs, options }, runSave);
+}
+
+/** Flags that apply only to a stopped member. */
+const OFFLINE_FLAGS = [
+  'wal-dir',
+  'target-version',
+  'ignore-cluster-id',
+  'keep-tail',
+  'accept-loss',
+  'verbose',
+];
+
+export async function runSave(
+  call: FlagCall<typeof SAVE_FLAGS>,
+  context: Context,
+): Promise<SaveReport | FetchReport> {
+  const { flags, given } = call;
+  const { 'data-dir': dataDir, output } = flags;
+  if (dataDir !== undefined && flags.endpoints.length === 0) {
+    const options = {
+      dataDir,
+      output,
+      walDir: flags['wal-dir'],
+      targetVersion: flags['target-version'],
+      isClusterIdIgnored: flags['ignore-cluster-id'],
+      keepsTail: flags['keep-tail'],
+      acceptsLoss: flags['accept-loss'],
+    };
+    const { saveSnapshot } = await import('../../ops/snapshot/save.ts');
+    return await saveSnapshot(options, context);
+  }
+  const server = dataDir === undefined ? onlyMember(await askedOrHostCluster(call, context)) : undefined;
+  if (server === undefined) {
+    throw new UsageError(
+      'usage.arguments',
+      `snapshot save takes either ${flagText('endpoints')} or ${flagText('data-dir')}`,
+      { hint: 'use the endpoint of a running server, or the data directory of a stopped one' },
+    );
+  }
+  const offline = OFFLINE_FLAGS.find((name) => given.has(name) && given.get(name) !== 'false');
+  if (offline)
+    throw new UsageError('usage.arguments', `${flagText(offline)} requires ${flagText('data-dir')}`);
+  const { fetchSnapshot } = await import('../../ops/snapshot/fetch.ts');
+  const { warnWithoutLeader } = await import('../../ops/backup/member.ts');
+  const report = await fetchSnapshot({ ...server, output }, context);
+  await warnWithoutLeader(server, context);
+  return report;
+}

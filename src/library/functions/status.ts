@@ -1,0 +1,17 @@
+/** The options of `status`, and its library function. */
+import type { StatusReport } from '../../ops/snapshot/status.ts';
+import { callFunction } from '../call.ts';
+import type { OptionsOf } from '../options.ts';
+
+/**
+ * Returns the hash, revision, key count and size in bytes of a backup or database. Throws `CorruptError` for unreadable
+ * pages or a wrong SHA-256, and `io.` errors.
+ */
+export function status(input: string, options: OptionsOf<{}> = {}): Promise<StatusReport> {
+  return callFunction({ flags: {}, inputs: [input], options }, async (_, context) => {
+    const { assertSealed, snapshotStatus } = await import('../../ops/snapshot/status.ts');
+    const report = await snapshotStatus(input, context);
+    assertSealed(report, input);
+    return report;
+  });
+}

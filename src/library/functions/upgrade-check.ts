@@ -1,0 +1,90 @@
+/** The options of `upgrade check`, and its library function. */
+import { describeLostFlags } from '../../host/settings/known-flags.ts';
+import type { ConfigVerdict } from '../../host/settings/version-check.ts';
+import type { Context } from '../../input/context.ts';
+import type { UpgradeReport } from '../../ops/inspect/upgrade/check.ts';
+import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
+import { callFunction } from '../call.ts';
+import { type FlagCall, type Flags, flagText } from '../flags.ts';
+import { hostOptionsOf } from '../host-flags.ts';
+import type { OptionsOf } from '../options.ts';
+import type { Plain } from '../plain.ts';
+import { HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+
+export const UPGRADE_CHECK_FLAGS = {
+  'target-version': {
+    kind: 'choice',
+    alias: 'to',
+    words: SUPPORTED_VERSIONS,
+    text: 'Check against this etcd version',
+    isRequired: true,
+  },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  'config-file': {
+    kind: 'text',
+    text: "Check this configuration file or static pod instead of the host's settings",
+  },
+  ...HOST_FLAGS,
+  'quota-backend-bytes': {
+    kind: 'integer',
+    text: 'Assume this quota; 0 is 2 GiB (default: from the settings, or 0)',
+  },
+  'max-learners': {
+    kind: 'integer',
+    text: 'Assume this learner limit (default: from the settings, or 1)',
+  },
+} as const satisfies Flags;
+
+/** The options of {@link upgradeCheck}. */
+export type UpgradeCheckOptions = OptionsOf<typeof UPGRADE_CHECK_FLAGS>;
+
+/**
+ * Checks whether another etcd version can start from the files. It can if no finding is more severe than a note. Throws
+ * `io.` errors and `kind.unknown`.
+ */
+export function upgradeCheck(input: string, options: UpgradeCheckOptions): Promise<Plain<UpgradeReport>> {
+  return callFunction({ flags: UPGRADE_CHECK_FLAGS, inputs: [input], options }, (call, context) =>
+    runUpgradeCheck(input, call, context),
+  );
+}
+
+const NO_FILE: ConfigVerdict = { findings: [], quotaBytes: undefined, learnersMax: undefined };
+
+/** Without an input, checks the etcd of this host. */
+export async function runUpgradeCheck(
+  input: string | undefined,
+  call: FlagCall<typeof UPGRADE_CHECK_FLAGS>,
+  context: Context,
+): Promise<UpgradeReport> {
+  const { flags } = call;
+  const to = flags['target-version'];
+  const { readUpgradeSubject } = await import('../../host/upgrade-subject.ts');
+  const asked = { ...hostOptionsOf(call), path: input, configFile: flags['config-file'], to };
+  const { path, walDir, source, release, config = NO_FILE } = readUpgradeSubject(asked);
+  if (source !== undefined) context.notice?.(`using the settings in ${source}`);
+  const options = {
+    to,
+    release,
+    walDir: flags['wal-dir'] ?? walDir,
+    quotaBytes: flags['quota-backend-bytes'] ?? config.quotaBytes ?? 0,
+    learnersMax: flags['max-learners'] ?? config.learnersMax ?? 1,
+  };
+  const { checkUpgrade } = await import('../../ops/inspect/upgrade/check.ts');
+  return withSettings(await checkUpgrade(path, options, context), config, config !== NO_FILE);
+}
+
+/**
+ * Adds the findings about the configuration file to the report. If no file was given, the report lists the settings as
+ * unchecked.
+ */
+function withSettings(report: UpgradeReport, { findings }: ConfigVerdict, isGiven: boolean): UpgradeReport {
+  if (isGiven)
+    return {
+      ...report,
+      findings: [...report.findings, ...findings],
+      checked: [...report.checked, 'settings'],
+    };
+  const lost = report.from && describeLostFlags(report.from, report.to);
+  const flags = lost ? `; on the command line, etcd ${report.to} rejects ${lost}` : '';
+  return { ...report, unseen: [...report.unseen, `settings (${flagText('config-file')}${flags})`] };
+}

@@ -1,0 +1,88 @@
+/** Reads the flags that select the etcd of a host, and takes connection settings from it. */
+import { basename } from 'node:path';
+import { ToolError, UsageError } from '../errors.ts';
+import type { hostConnectionOf } from '../host/certificates.ts';
+import type { MachineFacts } from '../host/doctor/machine.ts';
+import type { HostOptions } from '../host/find.ts';
+import { flagText, type FlagValues } from './flags.ts';
+import type { HOST_FLAGS } from './shared-flags.ts';
+
+export interface HostCall {
+  flags: FlagValues<typeof HOST_FLAGS>;
+  environment: Readonly<Record<string, string | undefined>>;
+}
+
+export function hostOptionsOf({ flags, environment }: HostCall): HostOptions {
+  return { root: flags.root ?? (environment['ETCDKIT_ROOT'] || undefined), installation: flags.installation };
+}
+
+/** Rejects the flags that select a host, for a command that writes to its etcd only with `--host`. */
+export function assertHostFlag(flags: HostCall['flags'] & { host: boolean }): void {
+  const name = (['root', 'installation'] as const).find((one) => flags[one] !== undefined);
+  if (name && !flags.host) throw new UsageError('usage', `${flagText(name)} needs ${flagText('host')}`);
+}
+
+export type HostConnection = ReturnType<typeof hostConnectionOf> & { source: string };
+
+/**
+ * Returns the endpoint and the TLS files of the host's etcd. With `needsEndpoint`, it fails unless the endpoint
+ * leads to the process of that etcd. Throws `host.` and `io.` errors.
+ */
+export async function readHostConnection(
+  call: HostCall,
+  { needsEndpoint = true } = {},
+): Promise<HostConnection> {
+  const { findHost } = await import('../host/find.ts');
+  const { hostConnectionOf: connectionOf } = await import('../host/certificates.ts');
+  const host = findHost(hostOptionsOf(call), { isClient: true });
+  // Its endpoint, such as 127.0.0.1, would lead to the etcd of this machine.
+  if (host.root.isForeign)
+    throw new UsageError(
+      'usage',
+      `${host.root.path} holds the files of another machine, so its etcd does not run here`,
+      {
+        hint: `leave out ${flagText('root')}, and pass ${flagText('endpoints')} with the TLS files`,
+      },
+    );
+  const { findOutdatedProcess, readMachine, readRunningHost, withLoadedPorts } =
+    await import('../host/doctor/machine.ts');
+  const machine = await readMachine(host);
+  const { leadsToProcess } = await import('../host/endpoint.ts');
+  const running = host.kind === 'process' ? host : findOutdatedProcess(host, machine);
+  const pid = running ? Number(basename(running.source)) : machine?.pid;
+  const connection = connectionOf(
+    withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
+  );
+  const { endpoint } = connection;
+  if (!needsEndpoint || (pid !== undefined && (await leadsToProcess(endpoint, pid))))
+    return { ...connection, source: host.source };
+  const message = `cannot show that ${endpoint} leads to the etcd of ${host.source}`;
+  throw new ToolError('host.unresolved', `${message}: ${describeObstacle(machine, pid)}`, {
+    hint: `pass ${flagText('endpoints')} with an address of that etcd; if it is down, run: etcdkit doctor`,
+  });
+}
+
+function describeObstacle(machine: MachineFacts | undefined, pid: number | undefined): string {
+  if (machine?.sharesNetwork === false)
+    return `process ${pid} has a network of its own, which nsenter can enter`;
+  const other = machine?.portHolders.find(({ isMember }) => isMember);
+  if (other) return `${other.description} has the port of ${other.url}, but not the data`;
+  if (pid === undefined) return 'it does not run, or its process is hidden from this user';
+  return `process ${pid} does not listen there, or another one does too`;
+}
+
+/**
+ * Returns the variables of etcdctl that still apply if the host is selected. An endpoint in a variable may be that of
+ * another cluster. It is dropped, and so are its TLS files if the host has its own. The output format is dropped too,
+ * because the commands that `doctor` prints depend on the default.
+ */
+export function environmentForHost(
+  environment: HostCall['environment'],
+  { certFile }: HostConnection,
+): HostCall['environment'] {
+  const targets = ['ETCDCTL_ENDPOINTS', 'ETCDCTL_DISCOVERY_SRV'];
+  const hasTarget = targets.some((name) => environment[name]);
+  const files = hasTarget && certFile !== undefined ? ['ETCDCTL_CACERT', 'ETCDCTL_CERT', 'ETCDCTL_KEY'] : [];
+  const dropped = [...targets, ...files, 'ETCDCTL_WRITE_OUT'];
+  return Object.fromEntries(Object.entries(environment).filter(([name]) => !dropped.includes(name)));
+}
