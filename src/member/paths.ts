@@ -1,5 +1,5 @@
 /** Determines the kind of input that a path names. */
-import { statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { entryAt, isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
 import { ioError } from '../bytes/disk/io-error.ts';
@@ -7,7 +7,7 @@ import { ToolError } from '../errors.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
-import { isBackup, mistakenDirectory } from './locate.ts';
+import { isBackup, isMemberPart, mistakenDirectory } from './locate.ts';
 
 /** A `log directory` holds only WAL segments. */
 export type InputKind = 'backup' | 'database' | 'data directory' | 'member directory' | 'log directory';
@@ -38,6 +38,19 @@ export interface RecogniseOptions {
 
 /** Returns the path of the database in a member directory. Unlike `InputPaths.database`, it never refers to a copy. */
 export const memberDatabaseOf = (memberDir: string): string => join(memberDir, 'snap', 'db');
+
+/** Returns whether the path is a WAL on its own, as on a separate disk: segments, and no other file. */
+export function isSeparateWal(path: string): boolean {
+  let names;
+  try {
+    names = isMemberPart(path) ? [] : readdirSync(path).filter((name) => name !== 'lost+found');
+  } catch {
+    // The caller opens the path, and reports the error then.
+    return false;
+  }
+  const isOfWal = (name: string): boolean => kindOfPath(join(WAL_DIRECTORY, name)) !== 'foreign';
+  return names.some((name) => parseSegmentName(name)) && names.every(isOfWal);
+}
 
 /** Returns the WAL input for a data directory, a member directory or a directory of segments. */
 export function recogniseWal(path: string, options: RecogniseOptions = {}): WalPaths {

@@ -13,7 +13,7 @@ import type { Context } from '../../input/context.ts';
 import { type GardenerFile, gardenerFilesOf, olderDeltasOf } from '../../input/gardener/files.ts';
 import { unreadableReport } from '../verdict.ts';
 import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
-import type { VerifySnapshotOptions } from './verify.ts';
+import { isWholeWal, type VerifySnapshotOptions } from './verify.ts';
 
 const SIGNS_OF_REMOVAL: readonly ErrorCode[] = ['io.not-found', 's3.changed'];
 
@@ -30,7 +30,9 @@ export async function listSeries(
   options: VerifySnapshotOptions & ListOptions,
   context: Context,
 ): Promise<BackupList[]> {
-  if (!isWalOnly(options)) return await listInputs(paths, options, context);
+  // A nightly check must not take a WAL for a backup.
+  const areWals = !options.isNightly && paths.every((path) => isWholeWal(path, options));
+  if (!areWals && !isWalOnly(options)) return await listInputs(paths, options, context);
   return paths.map((path) => ({ path, isFolder: false, backups: [{ path }], skipped: [] }));
 }
 

@@ -11,6 +11,7 @@ import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Context } from '../../input/context.ts';
 import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
 import { isBackupOfZip, isNamedAsBackup } from '../../input/layouts.ts';
+import { isSeparateWal } from '../../member/paths.ts';
 import { assertNotV2Backup } from '../../member/v2-backup.ts';
 import { checkFullBackup } from '../full-backup-check.ts';
 import {
@@ -45,9 +46,10 @@ export interface VerifySnapshotOptions
 /** Checks one backup, database, directory, archive or stream. Damage is returned in the report, not thrown. */
 export async function verifySnapshot(
   path: string,
-  options: VerifySnapshotOptions,
+  asked: VerifySnapshotOptions,
   context: Context,
 ): Promise<VerifyReport> {
+  const options: VerifySnapshotOptions = isWholeWal(path, asked) ? { ...asked, layers: ['WAL'] } : asked;
   const onFinding: LayerFindingSink = (finding) => options.onFinding?.(path, finding);
   try {
     using input = await openInput(
@@ -76,6 +78,11 @@ export async function verifySnapshot(
     const report = unreadableReport(path, error, onFinding);
     return withRecoverCommand(report, { path: displayNameOf(path), walDir: options.walDir });
   }
+}
+
+/** Returns whether all layers are asked for, and the input has only that of the WAL. */
+export function isWholeWal(path: string, { layers, isQuick }: VerifySnapshotOptions): boolean {
+  return layers === undefined && !isQuick && isSeparateWal(path);
 }
 
 /** Like `verifySnapshot`, for an input that is already open. */

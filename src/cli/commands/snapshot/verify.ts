@@ -53,7 +53,7 @@ export const verify = defineCommand({
     ['snapshot verify /backups -w prometheus -o etcdkit.prom', 'write metrics for the node exporter'],
     ['snapshot verify /backups/*.db --quick', 'check only the SHA-256 and size of many backups'],
     ['snapshot verify /var/lib/etcd --json', 'verify a stopped member and its WAL, and print JSON'],
-    ['snapshot verify /wal --layers WAL', 'verify a WAL alone, such as one on a separate disk'],
+    ['snapshot verify /wal', 'verify a WAL alone, such as one on a separate disk'],
     ['snapshot verify backup.db --endpoints 127.0.0.1:2379', 'show how far the backup is behind the cluster'],
   ],
   run,
