@@ -1,4 +1,4 @@
-/** The top-level help. It is a constant, so that printing it loads neither yargs nor a command. */
+/** The top-level help. It is a constant, so that printing it loads no command. */
 
 /** At most 30 lines of 100 columns. A test checks that it names every command word, and that the examples are valid. */
 export const OVERVIEW = `etcdkit <command> [flags]
