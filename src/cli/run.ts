@@ -74,8 +74,7 @@ async function runCommand(
   if (line.problem && !(style.compat && isUnknownVerb)) throw line.problem;
   const { command } = line;
   if (command === undefined || line.wantsHelp) {
-    if (line.path.length === 0 && !style.compat) writeOut((await import('./overview.ts')).OVERVIEW);
-    else writeOut(await (await import('./help.ts')).helpText(line, style.program));
+    await printHelp(line, style);
     return exitCodeOf('good', style);
   }
 
@@ -107,6 +106,17 @@ async function runCommand(
     : (await import('./output-names.ts')).withOutputs(outputs, line.operands, start));
   endOutput();
   return codeOf(ending ?? 'good', style, { command });
+}
+
+/** Throws `usage` if the line did not ask for help, so that a script does not take it for a success. */
+async function printHelp(line: CommandLine, style: Style): Promise<void> {
+  const text =
+    line.path.length === 0 && !style.compat
+      ? (await import('./overview.ts')).OVERVIEW
+      : await (await import('./help.ts')).helpText(line, style.program);
+  if (line.wantsHelp || style.compat) return writeOut(text);
+  writeError(`${text}\n`);
+  throw new UsageError('usage', `${[style.program, ...line.path].join(' ')} needs a command`);
 }
 
 function outputsOf(command: Command, values: Readonly<Record<string, unknown>>): NamedOutput[] {
