@@ -3,7 +3,7 @@ import type { Readable } from 'node:stream';
 import type { Context } from '../input/context.ts';
 import type { ExitStatus } from './exit.ts';
 import type { Flag, Flags, FlagValues } from '../library/flags.ts';
-import type { GLOBAL_FLAGS } from '../library/shared-flags.ts';
+import { CONNECTION_FLAGS, type GLOBAL_FLAGS } from '../library/shared-flags.ts';
 import type { Style } from './style.ts';
 
 export interface Invocation {
@@ -67,6 +67,8 @@ export interface Command {
   required?: readonly string[];
   /** Whether exit codes follow diff(1), where 1 means that the inputs differ. */
   isComparison?: boolean;
+  /** Whether the command accepts {@link IGNORED_FLAGS}. They never reach `run`. */
+  ignoresConnection?: boolean;
   /** Whether long flags also work with one dash, as in Go's `flag` package. */
   hasGoFlags?: boolean;
   /**
@@ -86,6 +88,15 @@ const INPUT_FLAG: Flag = {
   text: 'Read this input; the same as the first argument',
 };
 
+/** The connection flags of etcdctl. It has them for every command, so copied command lines have them too. */
+export const IGNORED_FLAGS: Flags = Object.fromEntries(
+  Object.entries({
+    ...CONNECTION_FLAGS,
+    'command-timeout': CONNECTION_FLAGS['dial-timeout'],
+    'insecure-transport': CONNECTION_FLAGS['insecure-skip-tls-verify'],
+  }).map(([name, flag]) => [name, { ...flag, isHidden: true }]),
+);
+
 /**
  * Adds `--data-dir` to a command that takes an input, unless it defines that flag itself. The signature makes the
  * compiler check that `run` reads only defined flags.
@@ -100,5 +111,6 @@ export function defineCommand<const F extends Flags>(
   const flags =
     hasInput && !('data-dir' in command.flags) ? { ...command.flags, 'data-dir': INPUT_FLAG } : command.flags;
   const required = Object.keys(command.flags).filter((name) => command.flags[name]!.isRequired);
-  return { ...command, flags, required } as Command;
+  const ignored = command.ignoresConnection ? IGNORED_FLAGS : {};
+  return { ...command, flags: { ...flags, ...ignored }, required } as Command;
 }

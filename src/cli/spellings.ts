@@ -1,6 +1,9 @@
 /** Rewrites the other spellings of a command line, so that a command reads each value from one place. */
 import { UsageError } from '../errors.ts';
 import type { CommandLine } from './argv.ts';
+import { IGNORED_FLAGS } from './command.ts';
+import { verbOf } from './commands.ts';
+import { writeNotice } from './output.ts';
 import { flagText, type GivenFlag } from '../library/flags.ts';
 
 function withFlags(line: CommandLine, flags: readonly GivenFlag[]): CommandLine {
@@ -10,7 +13,7 @@ function withFlags(line: CommandLine, flags: readonly GivenFlag[]): CommandLine 
 /** Throws `usage` if two spellings contradict each other. */
 export function withOneSpelling(line: CommandLine): CommandLine {
   if (!line.command || line.problem || line.wantsHelp) return line;
-  return [withJsonAsFormat, withDataDirAsOperand, withOperandAsFlag].reduce(
+  return [withJsonAsFormat, withDataDirAsOperand, withOperandAsFlag, withoutIgnoredFlags].reduce(
     (last, rewrite) => rewrite(last),
     line,
   );
@@ -45,4 +48,16 @@ function withOperandAsFlag(line: CommandLine): CommandLine {
       `${command!.name} takes either an argument or ${flagText(names.at(-1)!)}`,
     );
   return withFlags({ ...line, operands: [] }, [...line.flags, { name, value: operands[0]! }]);
+}
+
+/** Removes the flags with a notice, so that no printed command repeats a password. */
+function withoutIgnoredFlags(line: CommandLine): CommandLine {
+  const { name: command, ignoresConnection } = line.command!;
+  const ignored = Object.keys(IGNORED_FLAGS).filter((name) => line.given.has(name));
+  if (!ignoresConnection || ignored.length === 0) return line;
+  writeNotice(`${verbOf(command)} reads only the file, and ignores ${ignored.map(flagText).join(', ')}`);
+  return withFlags(
+    line,
+    line.flags.filter(({ name }) => !ignored.includes(name)),
+  );
 }

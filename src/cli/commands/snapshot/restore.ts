@@ -29,6 +29,7 @@ export const restore = defineCommand({
     'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty. A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost. If one run makes the whole cluster, the token is random, and the revision of Kubernetes data is raised by auto: to 1,000,000,000 above the highest revision of any input. One member of several, and --compat, keep the defaults of etcdutl. Without --all-members, --name and --initial-cluster, the result is one member on localhost. The printed steps are those of this host. On a server of k3s or RKE2, it checks the backup and the token, prints their commands, and exits with 4.',
   operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
+  ignoresConnection: true,
   isHashed: true,
   examples: [
     ['snapshot restore backup.db --all-members out', 'restore every member that the backup lists'],

@@ -3,27 +3,17 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { DIGEST_MISMATCH } from '../../../format/backup/trailer.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { type Flags, flagText } from '../../../library/flags.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
 import type { Item, Report } from '../../print/report.ts';
-import { CONNECTION_FLAGS } from '../../../library/shared-flags.ts';
 import { ETCDUTL_TRAITS, type Style } from '../../style.ts';
-
-/** People reuse their command line of etcdctl, which has these flags for every command. */
-const IGNORED_FLAGS: Flags = Object.fromEntries(
-  Object.entries({
-    ...CONNECTION_FLAGS,
-    'command-timeout': CONNECTION_FLAGS['dial-timeout'],
-    'insecure-transport': CONNECTION_FLAGS['insecure-skip-tls-verify'],
-  }).map(([name, flag]) => [name, { ...flag, isHidden: true }]),
-);
 
 export const status = defineCommand({
   name: 'snapshot status',
   summary: 'Print hash, revision, key count, size and version of a backup or database',
   detail: 'Reads the file once, without locking or changing it. A SHA-256 mismatch is damage (exit code 3).',
   operands: { usage: '<file>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
-  flags: IGNORED_FLAGS,
+  flags: {},
+  ignoresConnection: true,
   isHashed: true,
   examples: [
     ['snapshot status backup.db', 'summarize a backup'],
@@ -36,9 +26,6 @@ async function run(call: CommandCall): Promise<void> {
   const print = choosePrinter(call);
   const path = call.operands[0]!;
   const context = await call.context();
-  const ignored = Object.keys(IGNORED_FLAGS).filter((name) => call.given.has(name));
-  if (ignored.length > 0)
-    context.notice?.(`status reads only the file, and ignores ${ignored.map(flagText).join(', ')}`);
   const { assertSealed, snapshotStatus } = await import('../../../ops/snapshot/status.ts');
   const report = await snapshotStatus(path, context);
   const isChanged = report.digest === 'mismatch';
