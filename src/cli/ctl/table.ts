@@ -4,6 +4,7 @@ import { AUTH_COMMANDS } from './auth.ts';
 import type { CtlCommand } from './command.ts';
 import { COMPLETION_COMMAND } from './completion.ts';
 import { CONTEST_COMMANDS } from './concurrency.ts';
+import { DOWNGRADE_COMMANDS } from './downgrade.ts';
 import { ENDPOINT_COMMANDS } from './endpoint.ts';
 import { KV_COMMANDS } from './kv.ts';
 import { LEASE_COMMANDS } from './lease.ts';
@@ -21,6 +22,7 @@ export const CTL_COMMANDS: readonly CtlCommand[] = [
   ...MEMBER_COMMANDS,
   ...ENDPOINT_COMMANDS,
   ...MAINTENANCE_COMMANDS,
+  ...DOWNGRADE_COMMANDS,
   ...AUTH_COMMANDS,
   ...ROLE_COMMANDS,
   ...CONTEST_COMMANDS,
@@ -35,6 +37,7 @@ export const CTL_GROUPS: Readonly<Record<string, string>> = {
   endpoint: 'Check each endpoint',
   alarm: 'List and clear alarms',
   snapshot: 'Save a backup',
+  downgrade: 'Check, start and cancel a downgrade of the cluster',
   auth: 'Turn authentication on and off',
   user: 'Manage users',
   role: 'Manage roles and their permissions',
