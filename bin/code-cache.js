@@ -44,10 +44,16 @@ function run(program) {
   return script;
 }
 
+/** Returns whether a word may select a command of `ctl` that works on files, which only the full program has. */
+function mayNeedFiles(word, at, words) {
+  const isSnapshot = word !== '' && 'snapshot'.startsWith(word);
+  return (isSnapshot && words[at + 1] !== 'save') || word.startsWith('--data-dir');
+}
+
 exports.runProgram = () => {
   const name = basename(process.argv[1]);
   const isCtl = name.startsWith('etcdkit') ? process.argv[2] === 'ctl' : name === 'etcdctl';
-  run(join(FOLDER, isCtl ? 'ctl' : 'etcdkit'));
+  run(join(FOLDER, isCtl && !process.argv.some(mayNeedFiles) ? 'ctl' : 'etcdkit'));
 };
 
 // `node code-cache.js PROGRAM COMMAND...` writes the cache after a command, so that it includes the functions that ran.

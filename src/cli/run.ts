@@ -61,7 +61,7 @@ export async function run(invocation: Invocation): Promise<number> {
 async function runAsCtl(invocation: Invocation, program: 'etcdctl' | 'etcdkit ctl'): Promise<number> {
   const at = program === 'etcdctl' ? -1 : invocation.argv.findIndex((word) => /^ctl?$/.test(word));
   const { runCtl } = await import('./ctl/run.ts');
-  return runCtl({ ...invocation, argv: invocation.argv.filter((_, index) => index !== at) }, program);
+  return runCtl({ ...invocation, argv: invocation.argv.filter((_, index) => index !== at), run }, program);
 }
 
 async function runCommand(

@@ -39,6 +39,8 @@ export interface CtlCall<F extends Flags = typeof CTL_FLAGS> extends CtlArgument
   ): Promise<ResponseOf<M>>;
   /** Creates the context of an operation. From then on, Ctrl-C aborts its signal instead of ending the process. */
   context(): Promise<Context>;
+  /** Runs a command line of etcdkit in this process, and returns its exit code. */
+  runEtcdkit(argv: readonly string[]): Promise<number>;
 }
 
 export interface CtlOperands {

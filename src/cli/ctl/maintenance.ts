@@ -1,17 +1,16 @@
-/** The commands `alarm`, `defrag`, `snapshot save` and `version` of `ctl`. */
-import { formatDuration } from '../../bytes/text/duration.ts';
+/** The commands `alarm`, `snapshot save` and `version` of `ctl`. */
 import { ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_ACTION, ALARM_NAMES, type AlarmMember } from '../../format/proto/rpcpb.ts';
 import { API, type ResponseOf } from '../../rpc/api.ts';
 import { TRAITS } from '../../store/versions.ts';
-import { writeError, writeOut } from '../output.ts';
+import { writeOut } from '../output.ts';
 import { TOOLS_VERSION } from '../style.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import { clientOptions } from './connect.ts';
 import type { Display } from './display.ts';
 import { assertUtf8 } from './exact-arguments.ts';
-import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
+import { CtlError } from './exit.ts';
 import { fieldLines, lines } from './lines.ts';
 
 function showAlarms(display: Display, response: ResponseOf<'Alarm'>): void {
@@ -28,7 +27,7 @@ function showAlarms(display: Display, response: ResponseOf<'Alarm'>): void {
 }
 
 /** Returns the deadline of a command whose duration depends on the size of the database. It has none by default. */
-const explicitTimeoutMs = ({ flags, given }: CtlCall): number | undefined =>
+export const explicitTimeoutMs = ({ flags, given }: CtlCall): number | undefined =>
   given.has('command-timeout') ? flags['command-timeout'] : undefined;
 
 async function saveBackup(call: CtlCall, output: string): Promise<void> {
@@ -87,30 +86,6 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
         alarms.push(...(await client.call('Alarm', { ...alarm, action: ALARM_ACTION.deactivate })).alarms);
       // etcdctl's response has no header, which `fields` needs.
       showAlarms(call.display, call.display.format === 'fields' ? { ...active, alarms } : { alarms });
-    },
-  }),
-  defineCtlCommand({
-    name: 'defrag',
-    summary: 'Defragment the database of each endpoint',
-    operands: { usage: '', min: 0, max: 0 },
-    flags: {
-      cluster: { kind: 'boolean', text: 'Defragment every member, the leader last, and wait for each' },
-    },
-    examples: [['defrag --cluster', 'shrink the database of every member']],
-    async run(call) {
-      const client = await call.client({ defersLogin: call.flags.cluster });
-      const { defragEndpoints, defragMembers } = await import('../../client/defrag-members.ts');
-      const outcomes = call.flags.cluster
-        ? defragMembers(client, explicitTimeoutMs(call))
-        : defragEndpoints(client);
-      let hasFailed = false;
-      for await (const { endpoint, tookMs, error } of outcomes) {
-        const member = `etcd member[${endpoint}]. took ${formatDuration(tookMs)}`;
-        if (error === undefined) writeOut(`Finished defragmenting ${member}\n`);
-        else writeError(`Failed to defragment ${member}. (${ctlErrorText(error)})\n`);
-        hasFailed ||= error !== undefined;
-      }
-      return hasFailed ? CTL_EXIT.failed : CTL_EXIT.good;
     },
   }),
   defineCtlCommand({

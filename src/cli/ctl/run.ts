@@ -31,6 +31,11 @@ const REQUEST_SIZE_MAX = 2 << 20;
 
 type Arguments = CtlArguments<typeof CTL_FLAGS>;
 
+export interface CtlInvocation extends Invocation {
+  /** Runs the other commands of the program. The caller supplies it, because they import `ctl`. */
+  run: (invocation: Invocation) => Promise<number>;
+}
+
 /** etcdctl lacks the short form that all other commands have. */
 function withJsonAsFormat(argv: readonly string[]): string[] {
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
@@ -40,7 +45,7 @@ function withJsonAsFormat(argv: readonly string[]): string[] {
 }
 
 /** Runs the command and returns its exit code. Never throws. */
-export async function runCtl(invocation: Invocation, program: string): Promise<number> {
+export async function runCtl(invocation: CtlInvocation, program: string): Promise<number> {
   let isDebug = false;
   try {
     const environment = exactVariables(invocation.environment);
@@ -101,7 +106,7 @@ function hostAsFlags(
 async function runWithClient(
   command: CtlCommand,
   args: Arguments,
-  { environment, stdin: stream }: Invocation,
+  { environment, stdin: stream, run }: CtlInvocation,
   program: string,
 ): Promise<number | void> {
   const { flags } = args;
@@ -127,6 +132,7 @@ async function runWithClient(
       );
       return client.call(method, request, options);
     },
+    runEtcdkit: (argv) => run({ argv, programPath: 'etcdkit', environment }),
     async context() {
       const { makeContext } = await import('../context.ts');
       const logFlags = { 'log-level': flags.debug ? 'debug' : undefined, 'log-format': 'console' } as const;

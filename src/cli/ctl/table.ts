@@ -4,12 +4,14 @@ import { AUTH_COMMANDS } from './auth.ts';
 import type { CtlCommand } from './command.ts';
 import { COMPLETION_COMMAND } from './completion.ts';
 import { CONTEST_COMMANDS } from './concurrency.ts';
+import { DEFRAG_COMMAND } from './defrag.ts';
 import { DOWNGRADE_COMMANDS } from './downgrade.ts';
 import { ENDPOINT_COMMANDS } from './endpoint.ts';
 import { KV_COMMANDS } from './kv.ts';
 import { LEASE_COMMANDS } from './lease.ts';
 import { MAINTENANCE_COMMANDS } from './maintenance.ts';
 import { MEMBER_COMMANDS } from './member.ts';
+import { OFFLINE_COMMANDS } from './offline.ts';
 import { ROLE_COMMANDS } from './role.ts';
 import { TXN_COMMAND } from './txn.ts';
 import { WATCH_COMMAND } from './watch.ts';
@@ -21,7 +23,9 @@ export const CTL_COMMANDS: readonly CtlCommand[] = [
   ...LEASE_COMMANDS,
   ...MEMBER_COMMANDS,
   ...ENDPOINT_COMMANDS,
+  DEFRAG_COMMAND,
   ...MAINTENANCE_COMMANDS,
+  ...OFFLINE_COMMANDS,
   ...DOWNGRADE_COMMANDS,
   ...AUTH_COMMANDS,
   ...ROLE_COMMANDS,
@@ -36,7 +40,7 @@ export const CTL_GROUPS: Readonly<Record<string, string>> = {
   member: 'List and change the members of the cluster',
   endpoint: 'Check each endpoint',
   alarm: 'List and clear alarms',
-  snapshot: 'Save a backup',
+  snapshot: 'Save, summarize and restore backups',
   downgrade: 'Check, start and cancel a downgrade of the cluster',
   auth: 'Turn authentication on and off',
   user: 'Manage users',

@@ -91,7 +91,7 @@ describe('ctl', () => {
       /^Error: unknown command "wacth" for "etcdkit ctl"\n.*could be watch/,
     );
     assert.equal((await run('ctl txn', { input: 'mod("a") >= "1"\n\n\n\n' })).exitCode, 3);
-    assert.equal((await run('ctl snapshot restore backup.db')).exitCode, 1);
+    assert.equal((await run('ctl snapshot verify backup.db')).exitCode, 1);
     assert.equal((await run('ctl watch a b c')).exitCode, 128);
   });
 
