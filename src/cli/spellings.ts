@@ -55,7 +55,7 @@ function withoutIgnoredFlags(line: CommandLine): CommandLine {
   const { name: command, ignoresConnection } = line.command!;
   const ignored = Object.keys(IGNORED_FLAGS).filter((name) => line.given.has(name));
   if (!ignoresConnection || ignored.length === 0) return line;
-  writeNotice(`${verbOf(command)} reads only the file, and ignores ${ignored.map(flagText).join(', ')}`);
+  writeNotice(`${verbOf(command)} connects to no server, and ignores ${ignored.map(flagText).join(', ')}`);
   return withFlags(
     line,
     line.flags.filter(({ name }) => !ignored.includes(name)),

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { defragMembers } from '../../src/client/defrag-members.ts';
+import { defragMembers, defragWhileHealthy } from '../../src/client/defrag-members.ts';
 import { memberListResponse } from '../../src/format/proto/cluster-service.ts';
-import { rangeRequest } from '../../src/format/proto/rpcpb.ts';
+import { ALARM_TYPE, rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { statusResponse } from '../../src/format/proto/maintenance-service.ts';
+import { API } from '../../src/rpc/api.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import { clientOf, DOWN, EMPTY, fakeMember, NO_LEADER } from './fake-members.ts';
 
@@ -12,12 +13,14 @@ interface Script {
   leader: (calls: readonly string[]) => bigint;
   /** Errors by call, such as `defrag 2`. */
   failures?: Record<string, RpcError>;
+  /** Returns the active alarm, given the calls so far. If it is set, the run uses `defragWhileHealthy`. */
+  alarm?: (calls: readonly string[]) => number;
   /** Returns the client URLs that member 2 advertises. */
   secondUrls?: (urls: readonly string[]) => string[];
 }
 
 /** Defragments three members. Returns their calls in order, the messages of the outcomes, and the final error. */
-async function defragThree(t: TestContext, { leader, failures = {}, secondUrls }: Script) {
+async function defragThree(t: TestContext, { leader, failures = {}, alarm, secondUrls }: Script) {
   const calls: string[] = [];
   const urls: string[] = [];
   const ids = [1n, 2n, 3n];
@@ -33,6 +36,7 @@ async function defragThree(t: TestContext, { leader, failures = {}, secondUrls }
       MemberList: () =>
         memberListResponse.encode({ members: ids.map((id, at) => ({ id, clientUrls: urlsOf(at) })) }),
       Status: () => statusResponse.encode({ header: { memberId }, leader: leader(calls) }),
+      Alarm: () => API.Alarm.response.encode({ alarms: [{ memberId: 3n, alarm: alarm!(calls) }] }),
       Defragment: record(`defrag ${memberId}`),
       Range: (request) =>
         record(`${rangeRequest.decode(request).serializable ? 'local read' : 'read'} ${memberId}`)(),
@@ -40,8 +44,10 @@ async function defragThree(t: TestContext, { leader, failures = {}, secondUrls }
     urls.push(endpoint);
   }
   const outcomes: string[] = [];
+  const client = clientOf(t, [urls[0]!], { failsFast: true });
+  const { members } = await client.call('MemberList', {});
   try {
-    for await (const { error } of defragMembers(clientOf(t, [urls[0]!], { failsFast: true })))
+    for await (const { error } of alarm ? defragWhileHealthy(client, members) : defragMembers(client))
       outcomes.push(error ? 'failed' : 'done');
   } catch (error) {
     outcomes.push((error as Error).message.replace(/^\S+ /, ''));
@@ -104,4 +110,41 @@ test('defragments a member with several URLs once', async (t) => {
     secondUrls: (urls) => [DOWN, urls[1]!, urls[1]!],
   });
   assert.equal(calls, 'defrag 1, read 1, defrag 2, read 2, defrag 3, read 3');
+});
+
+const CHECK = 'read 1, read 2, read 3';
+const HEALTHY: Script = { leader: () => 1n, alarm: () => ALARM_TYPE.nospace };
+
+test('reads from every voter before each member, and accepts NOSPACE and a denied read', async (t) => {
+  const failures = { 'read 3': new RpcError(STATUS.permissionDenied, 'etcdserver: permission denied') };
+  assert.deepEqual(await defragThree(t, { ...HEALTHY, failures }), {
+    calls: [2, 3, 1].map((id) => `${CHECK}, defrag ${id}, read ${id}`).join(', '),
+    outcomes: ['done', 'done', 'done'],
+  });
+});
+
+test('stops once CORRUPT is raised', async (t) => {
+  const alarm = (calls: readonly string[]): number =>
+    calls.length > 0 ? ALARM_TYPE.corrupt : ALARM_TYPE.none;
+  assert.deepEqual(await defragThree(t, { ...HEALTHY, alarm }), {
+    calls: `${CHECK}, defrag 2, read 2`,
+    outcomes: ['done', 'alarm CORRUPT is active for member 3, so no further member is defragmented'],
+  });
+});
+
+test('starts on no member if a voter cannot read through the quorum', async (t) => {
+  assert.deepEqual(await defragThree(t, { ...HEALTHY, failures: { 'read 3': NO_LEADER } }), {
+    calls: CHECK,
+    outcomes: [
+      'cannot read through the quorum (etcdserver: no leader), so no further member is defragmented',
+    ],
+  });
+});
+
+test('stops at the first member that rejects the defragmentation, if it checks the health', async (t) => {
+  const failures = { 'defrag 2': new RpcError(STATUS.unknown, 'no space left on device') };
+  assert.deepEqual(await defragThree(t, { ...HEALTHY, failures }), {
+    calls: `${CHECK}, defrag 2`,
+    outcomes: ['failed'],
+  });
 });

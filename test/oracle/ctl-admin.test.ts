@@ -103,6 +103,7 @@ const MAINTENANCE: (GridRow | string)[] = [
     isCodeOnly: /^(move|snap)/.test(args),
   })),
   { args: 'defrag', mask: [TOOK] },
+  { args: 'defrag --endpoints=:{port}', mask: [TOOK] },
   { args: 'defrag --cluster -w json', mask: [TOOK] },
   'snapshot save {folder}/backup.db',
   'snapshot save {folder}/backup.db -w json',
@@ -114,6 +115,21 @@ const MAINTENANCE: (GridRow | string)[] = [
   ...inFormats('alarm disarm', {}, ['simple', 'json', 'protobuf', 'table']),
   'version',
   'version x -w json',
+];
+
+const DOWNGRADES: (GridRow | string)[] = [
+  // A row with `status` makes the grid wait for the version of the cluster.
+  'auth status',
+  ...inAllFormats('downgrade validate 3.5'),
+  ...['', ' 3.4', ' 3.6', ' x', ' 3.5 3.5'].flatMap((rest) => [
+    `downgrade validate${rest}`,
+    `downgrade enable${rest}`,
+  ]),
+  { args: ['downgrade', 'enable', ''] },
+  'downgrade cancel',
+  'downgrade enable 3.5',
+  // The version of the cluster now changes in the background.
+  { args: 'downgrade cancel x', mask: [/3\.[56]/] },
 ];
 
 const OVERFLOW: GridRow = { args: 'put big', input: 'x'.repeat(1_200_000) };
@@ -229,6 +245,7 @@ testGrid('one command of each service', { rows: SAMPLE, isSample: true });
 testGrid('leases', { rows: LEASES });
 testGrid('members', { rows: MEMBERS });
 testGrid('maintenance', { rows: MAINTENANCE });
+testGrid('downgrades', { rows: DOWNGRADES });
 testGrid('alarms', { rows: ALARMS, serverArgs: ['--quota-backend-bytes=1000000'] });
 testGrid('users and roles', { rows: ACCESS, serverArgs: ['--bcrypt-cost=4'] });
 testGrid('locks and elections', { rows: CONTESTS });

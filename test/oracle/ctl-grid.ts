@@ -29,7 +29,7 @@ const SAME_IDS = [
 ];
 
 export interface GridRow {
-  /** Arguments. A string is split at spaces. `{endpoint}`, `{folder}` and captured names are replaced. */
+  /** Arguments. A string is split at spaces. `{endpoint}`, `{port}`, `{folder}` and captured names are replaced. */
   args: string | readonly string[];
   /** Standard input, as `latin1`. */
   input?: string;
@@ -156,6 +156,8 @@ async function playRows(
     ['folder', folder],
   ]);
   const names = new Map([...values].map(([name, value]) => [value, name]));
+  values.set('port', new URL(server.endpoint).port);
+  names.set(`[:${values.get('port')}]`, 'port');
   const filled = (text: string): string =>
     text.replaceAll(/\{(\w+)\}/g, (all, name: string) => values.get(name) ?? all);
   const results: Result[] = [];
