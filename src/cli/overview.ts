@@ -1,4 +1,5 @@
 /** The top-level help. It is a constant, so that printing it loads no command. */
+import { proseWidth, wrapped } from './print/text.ts';
 
 /** At most 30 lines of 100 columns. A test checks that it names every command word, and that the examples are valid. */
 export const OVERVIEW = `etcdkit <command> [flags]
@@ -31,3 +32,17 @@ Examples:
 
 Run etcdkit <command> --help for flags and more examples. Other commands: version, completion.
 `;
+
+/** Column at which the descriptions begin. */
+const TEXT_COLUMN = 31;
+
+/** Returns the overview for the terminal. A long description wraps, and a long example loses its comment. */
+export function overviewText(): string {
+  const fit = (line: string): string => {
+    if (line.length <= proseWidth()) return `${line}\n`;
+    if (line.includes('#')) return `${line.replace(/ +#.*/, '')}\n`;
+    const at = line[TEXT_COLUMN - 1] === ' ' && line[TEXT_COLUMN - 2] === ' ' ? TEXT_COLUMN : 0;
+    return wrapped(line.slice(0, at), line.slice(at));
+  };
+  return OVERVIEW.trimEnd().split('\n').map(fit).join('');
+}

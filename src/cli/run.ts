@@ -112,7 +112,7 @@ async function runCommand(
 async function printHelp(line: CommandLine, style: Style): Promise<void> {
   const text =
     line.path.length === 0 && !style.compat
-      ? (await import('./overview.ts')).OVERVIEW
+      ? (await import('./overview.ts')).overviewText()
       : await (await import('./help.ts')).helpText(line, style.program);
   if (line.wantsHelp || style.compat) return writeOut(text);
   writeError(`${text}\n`);

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
 import { FIRST_WORDS } from '../../src/cli/commands.ts';
-import { OVERVIEW } from '../../src/cli/overview.ts';
+import { OVERVIEW, overviewText } from '../../src/cli/overview.ts';
+import { setTerminalWidth } from '../../src/cli/print/text.ts';
 
 const [, table = '', examples = '', footer = ''] = OVERVIEW.split('\n\n');
 const GROUP_WIDTH = 13;
@@ -40,4 +41,16 @@ test('has six valid examples', async () => {
       line,
     );
   }
+});
+
+test('fits a narrow terminal, and keeps each example on one line', (t) => {
+  assert.equal(overviewText(), OVERVIEW);
+  setTerminalWidth(80);
+  t.after(() => setTerminalWidth(100));
+  const lines = overviewText().split('\n');
+  assert.deepEqual(
+    lines.filter((line) => line.length > 80),
+    [],
+  );
+  assert.ok(lines.includes('  etcdkit recover /var/lib/etcd -o rescued.db'));
 });
