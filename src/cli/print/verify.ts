@@ -88,9 +88,13 @@ function checkedLines(report: VerifyReport): string {
   return labeledLine('checked', `${namesOf(true) || 'size'}${match}${rest}`) + uncoveredLine(report);
 }
 
-function startLines({ starts }: VerifyReport): string {
+function startLines({ starts, facts }: VerifyReport): string {
+  // A downgrade cannot skip a version, so none below a refusing one is offered.
+  const own = starts.findIndex(({ version }) => facts.clusterVersion?.startsWith(`${version}.`));
+  const refusing = starts.findLastIndex(({ obstacle }, at) => at < own && obstacle !== undefined);
+  const offered = starts.filter(({ obstacle }, at) => at >= refusing || obstacle !== undefined);
   const [able, unable] = [true, false].map((canStart) =>
-    starts
+    offered
       .filter(({ obstacle }) => (obstacle === undefined) === canStart)
       .map(({ version }) => version)
       .join(', '),
