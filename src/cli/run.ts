@@ -6,7 +6,7 @@ import { ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { localPathOf, streamSourceOf } from '../input/sources.ts';
-import { type CommandLine, readCommandLine, readCompletionRequest } from './argv.ts';
+import { type CommandLine, isSpelledOut, readCommandLine, readCompletionRequest } from './argv.ts';
 import type { Command, CommandCall, Invocation } from './command.ts';
 import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
 import { flagText, flagValues } from '../library/flags.ts';
@@ -39,7 +39,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const native = await readCommandLine(argv, 'etcdkit');
     if (native.path[0] === 'ctl') return await runAsCtl(invocation, 'etcdkit ctl');
     style = chooseStyle({ ...surroundings, flag: native.given.get('compat') });
-    line = style.compat ? await readCommandLine(argv, style.program) : native;
+    line = style.compat && !isSpelledOut(native) ? await readCommandLine(argv, style.program) : native;
     // etcdutl ignores the operands of some commands.
     if (style.compat && line.command?.operands.upstream === 'ignore' && line.given.has('data-dir'))
       line = { ...line, operands: [] };

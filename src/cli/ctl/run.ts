@@ -23,7 +23,7 @@ import { exactArguments, exactVariables } from './exact-arguments.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { CTL_FLAGS, ctlVariable, OWN_CTL_FLAGS, variablesAsFlags } from './global-flags.ts';
 import { ctlHelpText, printCtlCompletions } from './help.ts';
-import { checkCtlOperands, findCtlCommand, readCtlArguments } from './line.ts';
+import { checkCtlOperands, ctlArgumentsOf, findCtlCommand, readCtlArguments } from './line.ts';
 import { CtlInput } from './stdin.ts';
 import { CTL_COMMANDS } from './table.ts';
 
@@ -62,17 +62,17 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
       writeOut(await ctlHelpText(line, program));
       return CTL_EXIT.good;
     }
-    const read = (words: readonly string[]): Arguments =>
-      readCtlArguments(words, { ...CTL_FLAGS, ...command.flags }, line.path.length);
-    const { flags, given } = read(argv);
+    const accepted = { ...CTL_FLAGS, ...command.flags };
+    const read = (words: readonly string[]): Arguments => readCtlArguments(words, accepted, line.path.length);
+    const own = ctlArgumentsOf(line, accepted, line.path.length);
+    const { flags, given } = own;
     assertHostFlag(flags);
     const needsEndpoint = !given.has('endpoints');
     const host = flags.host ? await readHostConnection({ flags, environment }, { needsEndpoint }) : undefined;
-    const words = [
-      ...variablesAsFlags(host ? environmentForHost(environment, host) : environment, given),
-      ...argv,
-    ];
-    const args = read([...(host ? hostAsFlags(host, read(words).given) : []), ...words]);
+    const variables = variablesAsFlags(host ? environmentForHost(environment, host) : environment, given);
+    const words = [...variables, ...argv];
+    const added = host ? hostAsFlags(host, read(words).given) : [];
+    const args = host || variables.length > 0 ? read([...added, ...words]) : own;
     isDebug = args.flags.debug;
     if (isDebug) printSettings(args);
     checkCtlOperands(command.operands, args.operands);
