@@ -3,11 +3,11 @@
  * and the same sentence, whichever reader has met it first. The command line and the library pass each error through
  * this module, so an operation throws the error of its reader as it is.
  */
-import { isAbsolute, relative, sep } from 'node:path';
-import { isFile } from '../bytes/disk/directory.ts';
+import { relative, sep } from 'node:path';
+import { isFile, isThere } from '../bytes/disk/directory.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { CorruptError, type ErrorCode, ToolError } from '../errors.ts';
-import { kindOfPath } from '../format/datadir.ts';
+import { affectedBy, CorruptError, type ErrorCode, ToolError } from '../errors.ts';
+import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
 import { archiveOf } from '../input/archive.ts';
 import type { Context } from '../input/context.ts';
 import { findFileCause, withCause } from '../input/file-cause.ts';
@@ -45,17 +45,17 @@ export async function explainInputError(
 ): Promise<unknown> {
   if (!(error instanceof ToolError)) return error;
   const operand = operandOf(error, operands);
-  if (operand === undefined) return error;
-  const name = displayNameOf(operand);
   const isAboutInput = error instanceof CorruptError || UNRECOGNISED.includes(error.code);
-  if (!isAboutInput) return error;
+  if (operand === undefined || !isAboutInput) return classified(error);
+  const name = displayNameOf(operand);
   const cause = context.fileCauses?.get(name) ?? (await findLocalCause(error, operand, context));
-  const withHint = advised(error, name, walDir) as ToolError;
-  const explained = cause && explains(cause, error) ? withCause(withHint, cause) : withHint;
-  return isFailedWrite(explained)
-    ? new CorruptError(explained.code, explained.message, explained)
-    : explained;
+  if (!cause || !explains(cause, error)) return advised(classified(error), name, walDir);
+  const explained = withCause(advised(error, name, walDir) as ToolError, cause);
+  return advised(classified(explained), name, walDir);
 }
+
+const classified = (error: ToolError): ToolError =>
+  isFailedWrite(error) ? new CorruptError(error.code, error.message, error) : error;
 
 /** Returns whether the file is empty, or lacks the SHA-256 that its name promises. `verify` calls both damage. */
 function isFailedWrite({ code, where }: ToolError): boolean {
@@ -66,11 +66,11 @@ function isFailedWrite({ code, where }: ToolError): boolean {
 function operandOf({ where }: ToolError, operands: readonly string[]): string | undefined {
   const file = where?.file;
   if (file === undefined) return new Set(operands).size === 1 ? operands[0] : undefined;
-  return operands.find((operand) => {
-    const inner = relative(displayNameOf(operand), file);
-    return inner.split(sep)[0] !== '..' && !isAbsolute(inner);
-  });
+  return operands.find((operand) => firstNameBelow(displayNameOf(operand), file) !== '..');
 }
+
+/** Returns the first name on the way from `directory` to `path`: empty for the same path, and `..` for one outside. */
+const firstNameBelow = (directory: string, path: string): string => relative(directory, path).split(sep)[0]!;
 
 /** Returns the fault of a local path that is not an archive, or of the file below it that the error names. */
 async function findLocalCause(
@@ -87,19 +87,32 @@ async function findLocalCause(
     const isOfMember = path !== operand && kindOfPath(path) !== 'foreign';
     return await findFileCause({ path, isUnpacked: false, isOfMember }, new Pacer({ signal }));
   }
-  try {
-    recognise(path);
+  // Another missing path below the directory, such as that of an output, says nothing about the input.
+  if (
+    where?.file !== undefined &&
+    !['', MEMBER_DIRECTORY, SNAP_DIRECTORY].includes(firstNameBelow(operand, where.file))
+  )
     return undefined;
+  try {
+    const { database } = recognise(path);
+    const isAboutDatabase = [operand, database].includes(where?.file ?? operand);
+    return isAboutDatabase && !isThere(database) ? lostDatabase(database) : undefined;
   } catch (cause) {
     if (cause instanceof ToolError) return cause;
     throw cause;
   }
 }
 
+/** Every member has a database, so a directory without one is damaged. */
+const lostDatabase = (file: string): ToolError =>
+  new CorruptError('io.not-found', `open ${file}: no such file or directory`, { where: { file } });
+
 /** Returns whether the fault of the file is the reason for the error. */
 function explains(cause: ToolError, error: ToolError): boolean {
-  // The operation has recognised the path, and says which one to pass instead.
-  if (error.affects === 'path') return false;
+  // The operation has named the path to pass instead, or the fault of the archive that has caused that of its file.
+  if (['path', 'archive'].includes(affectedBy(error))) return false;
+  if (cause.code === 'io.not-found')
+    return error.code !== 'recover.nothing' && UNRECOGNISED.includes(error.code);
   if (!(cause instanceof CorruptError)) return UNRECOGNISED.includes(error.code);
   // These errors hold for an intact file too, or are the result of a search in the damaged one.
   return !['io.not-a-directory', 'kind.unknown', 'recover.nothing'].includes(error.code);

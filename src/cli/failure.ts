@@ -35,7 +35,9 @@ function inputsOf({ command, operands, given }: CommandLine): readonly string[] 
  * neither can an output file on stdout. stderr and the exit code then report the failure alone.
  */
 export async function writeJsonFailure(error: unknown, { command, given }: CommandLine): Promise<void> {
-  const format = given.get('json') === 'true' ? 'json' : given.get('write-out');
+  // As in kubectl, --output of `k8s get` names a format.
+  const kubectlFormat = command?.flags['output']?.kind === 'choice' ? given.get('output') : undefined;
+  const format = given.get('json') === 'true' ? 'json' : (given.get('write-out') ?? kubectlFormat);
   if (format !== 'jsonl' && (format !== 'json' || hasWrittenOutput())) return;
   const { formOf } = await import('../ops/output-name.ts');
   const outputs = [...given].filter(([name]) => command?.flags[name]?.writes);

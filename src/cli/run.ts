@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { trustForReading } from '../bytes/disk/resolution.ts';
 import { sh } from '../bytes/text/shell.ts';
-import { ToolError, UsageError } from '../errors.ts';
+import { type ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { localPathOf, streamSourceOf } from '../input/sources.ts';

@@ -34,9 +34,10 @@ export function openDatabase(path: string, report?: FindingSink, name = path): D
 }
 
 export function emptyFile(path: string): ToolError {
+  const isOfMember = /(?:^|\/)snap\/db$/.test(path);
   return new ToolError('kind.empty', `${path} is empty`, {
     where: { file: path },
-    hint: 'the backup was never written: check the job that creates it',
+    ...(!isOfMember && { hint: 'the backup was never written: check the job that creates it' }),
   });
 }
 

@@ -3,12 +3,14 @@
  * examples in the help, so a new command is tested without being listed.
  */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { copyFileSync, readFileSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { Command } from '../../src/cli/command.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
+import { BIN } from '../cli/program.ts';
 import { type CommandResult, runCommand } from '../support/command.ts';
 import { fixture, unpackInto } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
@@ -127,8 +129,12 @@ for (const command of commands) {
       assert.equal(text.exitCode, 0, text.stderr);
       const json = await run(t, undefined, ['--json']);
       assert.equal(json.exitCode, 0, json.stderr);
-      assert.equal((JSON.parse(json.raw.stdout.toString()) as JsonFailure).error, undefined);
-      assert.doesNotMatch(json.stdout, RETIRED_NAMES);
+      // The fields of a Kubernetes object are not ours.
+      const own = JSON.parse(json.raw.stdout.toString(), (name, value: unknown) =>
+        name === 'object' ? null : value,
+      ) as JsonFailure;
+      assert.equal(own.error, undefined);
+      assert.doesNotMatch(JSON.stringify(own), RETIRED_NAMES);
     });
 
     for (const [name, fault] of Object.entries(FAULTS)) {
@@ -176,6 +182,33 @@ test('names the fault of a file inside an archive', async (t) => {
   }
 });
 
+test('calls a member without a database damaged, and points to verify', async (t) => {
+  const directory = scratch(t);
+  rmSync(FORMS['member']!(directory)!);
+  for (const line of ['status', 'defrag', 'du', 'migrate --to 3.7', 'upgrade check --to 3.7', 'db hash']) {
+    const { exitCode, stderr } = await runCommand([...line.split(' '), INPUT], { directory });
+    assert.equal(exitCode, 3, line);
+    assert.match(
+      stderr,
+      /^Error: open input\/member\/snap\/db: no such file[^]*etcdkit verify input\n$/m,
+      line,
+    );
+  }
+});
+
+test('does not blame a folder of backups for an output that cannot be written in it', async (t) => {
+  const directory = scratch(t);
+  writeFileSync(join(directory, 'backup.db'), BACKUP);
+  const { stderr } = await runCommand(['verify', '.', '-w', 'prometheus', '-o', 'absent/a.prom'], {
+    directory,
+  });
+  assert.match(stderr, /^Error: .*absent.*no such file or directory/m);
+});
+
+test('calls an empty standard input damaged', () => {
+  assert.equal(spawnSync(process.execPath, [BIN, 'status', '-'], { input: '' }).status, 3);
+});
+
 test('prints a usage error as JSON, but never into an output file', async (t) => {
   const directory = scratch(t);
   const wrong = await runCommand(['status', '--json'], { directory });
@@ -183,6 +216,8 @@ test('prints a usage error as JSON, but never into an output file', async (t) =>
     [wrong.exitCode, (JSON.parse(wrong.stdout) as JsonFailure).error!.code],
     [2, 'usage.arguments'],
   );
+  const absent = await runCommand(['k8s', 'get', 'absent', 'cm', '-o', 'json'], { directory });
+  assert.equal((JSON.parse(absent.stdout) as JsonFailure).error!.code, 'io.not-found');
   const piped = await runCommand(['save', 'absent', '-o', '-', '--json'], { directory });
   assert.notEqual(piped.exitCode, 0);
   assert.equal(piped.stdout, '');
@@ -202,6 +237,7 @@ test('shows a value that does not decode by its bytes, never as empty', async (t
     return stdout + stderr;
   };
   assert.match(await run('k8s get bad.db cm app-config -n shop'), /^problem: .+\nstored: azhz/m);
+  assert.doesNotMatch(await run('k8s get bad.db cm -A'), /etcdkit verify/);
   assert.match(await run('k8s dump bad.db cm -n shop -w jsonl'), /"encoding":"protobuf","stored":"azhz/);
   assert.match(await run(`diff good.db bad.db --values --under ${key}`), /596 → 596 bytes/);
 });

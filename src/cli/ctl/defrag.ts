@@ -45,6 +45,11 @@ export const DEFRAG_COMMAND = defineCtlCommand({
 async function run(call: DefragCall): Promise<number> {
   const { cluster: isCluster, 'data-dir': dataDir } = call.flags;
   if (call.flags['min-free'] !== undefined || call.flags['dry-run']) return defragIfWorthwhile(call);
+  if (dataDir && isCluster)
+    throw new CtlError(
+      'badArguments',
+      `${flagText('cluster')} cannot be combined with ${flagText('data-dir')}`,
+    );
   if (dataDir) return runAsEtcdutl(call, 'defrag', { 'data-dir': dataDir });
   const client = await call.client({ defersLogin: isCluster });
   const { defragEndpoints, defragMembers } = await import('../../client/defrag-members.ts');

@@ -18,9 +18,10 @@ export class DamageReport {
   #hasDamagedFile = false;
 
   /** Prints a finding. Notes are printed too, but do not count as damage. */
-  readonly sink: FindingSink = ({ severity, code, message, where }) => {
+  readonly sink: FindingSink = (finding) => {
+    const { severity, code, message, where } = finding;
     if (countsAsDamage({ severity })) this.#damageCount++;
-    this.#hasDamagedFile ||= severity !== 'note' && affectedBy({ code }) !== 'call';
+    this.#hasDamagedFile ||= severity !== 'note' && affectedBy(finding) !== 'call';
     const isShown = (this.#shownCounts.get(code) ?? 0) < (severity === 'note' ? SHOWN_NOTES : 1);
     const counts = isShown ? this.#shownCounts : this.#hiddenCounts;
     counts.set(code, (counts.get(code) ?? 0) + 1);

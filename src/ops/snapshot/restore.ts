@@ -414,6 +414,7 @@ async function explain(error: unknown, { digest, signal }: Explained): Promise<u
     if (!(cause instanceof ToolError)) return error;
     if (!(error instanceof CorruptError && cause instanceof CorruptError)) return cause;
     // Other commands name the damaged page too. etcdutl checks the SHA-256 first.
-    return new CorruptError(error.code, error.message, { ...error, upstream: cause.upstream! });
+    const { code, message, where = {} } = error;
+    return new CorruptError(code, message, { where, upstream: cause.upstream!, cause });
   }
 }

@@ -70,7 +70,7 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   const { output } = options;
   if (files.walDir === undefined) {
     throw new UsageError('kind.unknown', `${dataDir} is a file, not the data directory of a member`, {
-      hint: 'pass the data directory, or copy the file as it is',
+      hint: 'pass the directory that contains member/',
     });
   }
   const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);

@@ -316,6 +316,8 @@ export class KubeObjects {
       severity: 'lossy',
       where: { file: path, field: key, ...(entry.valueAt < 0 ? {} : { offset: entry.valueAt }) },
       message: value.problem,
+      // A client can have stored these bytes, so `verify` does not object to them.
+      affects: 'call',
     });
     return value;
   }

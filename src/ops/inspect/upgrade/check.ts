@@ -124,7 +124,7 @@ async function checkOpened(
   ];
   // The remedies for the obstacles refuse damaged data.
   const isDamaged = faults.some((fault) => countsAsDamage(fault) && fault.code !== 'upgrade.engine');
-  const findings = [...faults, ...(isDamaged ? obstacles.map(({ hint: _, ...rest }) => rest) : obstacles)];
+  const findings = [...faults, ...(isDamaged ? obstacles.map(withoutHint) : obstacles)];
   return {
     path,
     kind: input.kind,
@@ -150,6 +150,13 @@ async function checkOpened(
     },
   };
 }
+
+const withoutHint = ({ code, severity, where, message }: Finding): Finding => ({
+  code,
+  severity,
+  where,
+  message,
+});
 
 function unreadable({ message, where = {}, hint }: ToolError, situation: Situation): Finding {
   return {

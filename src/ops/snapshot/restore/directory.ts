@@ -72,13 +72,19 @@ export function isInputDamage(error: unknown, path: string): error is ToolError 
   );
 }
 
-/** Adds the ways to restore a damaged file to the hint. `verify` shows whether they can save anything. */
+/** Adds the ways to restore a damaged file to the hint. */
 export function withRecoveryHint(error: ToolError, name: string): ToolError {
   if (!(error instanceof CorruptError)) return error;
-  const next = `to see what recover or --accept-loss can save: ${sh`etcdkit verify ${argument(name)}`}`;
-  return new CorruptError(error.code, error.message, {
-    ...error,
-    hint: error.hint ? `${error.hint}\n${next}` : next,
+  const next = `to see the damage: ${sh`etcdkit verify ${argument(name)}`}\nif any key is left, recover saves it, and --accept-loss restores it`;
+  const { code, message, where = {}, hint, upstream = message } = error;
+  return new CorruptError(code, message, {
+    where,
+    upstream,
+    hint: hint
+      ? `${hint}
+${next}`
+      : next,
+    cause: error,
   });
 }
 

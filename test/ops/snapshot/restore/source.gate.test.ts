@@ -77,7 +77,7 @@ describe('the digest', () => {
         // A change that a reader notices is named as the other commands name it.
         assert.match(error.code, /^(?:backup\.digest$|bolt\.|mvcc\.|schema\.)/, error.message);
         assert.equal(error.upstream, `expected sha256 ${list(bytes.subarray(-32))}, got ${list(actual)}`);
-        assert.equal(error.hint, `to see what recover or --accept-loss can save: etcdkit verify ${path}`);
+        assert.equal(error.hint!.split('\n')[0], `to see the damage: etcdkit verify ${path}`);
       }
     }
   });
