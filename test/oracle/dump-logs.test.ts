@@ -112,7 +112,7 @@ test('reads the WAL of a server under load', { skip: skipReason('3.6') }, async 
     ['dump', '--start-index', '1'],
     ['dump', '--raw'],
     ['ls'],
-    ['verify'],
+    ['verify', '--layers', 'WAL'],
   ];
   const runs: Array<{ name: string; ran: Ran }> = [];
   await serve('3.6', { dataDir, args: ['--snapshot-count=500'] }, async (server) => {
@@ -125,7 +125,10 @@ test('reads the WAL of a server under load', { skip: skipReason('3.6') }, async 
       load.finally(() => (isLoaded = false)).catch(() => {}); // awaited below
       while (isLoaded) {
         const command = commands[runs.length % commands.length]!;
-        runs.push({ name: command[0]!, ran: runProgram(['wal', ...command, dataDir]) });
+        runs.push({
+          name: command[0]!,
+          ran: runProgram([...(command[0] === 'verify' ? [] : ['wal']), ...command, dataDir]),
+        });
         // Yields so that this process can receive the load's events.
         await nextTurn();
       }
