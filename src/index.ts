@@ -2,62 +2,51 @@
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export type { DamageOptions, RunOptions } from './library/options.ts';
-export type { Plain } from './library/plain.ts';
 export type { StoredKey } from './library/stored-key.ts';
 
-export { backup, type BackupOptions } from './library/functions/backup.ts';
-export { bundleCreate, type BundleCreateOptions } from './library/functions/bundle-create.ts';
-export { checkV2store } from './library/functions/check-v2store.ts';
-export { compare } from './library/functions/compare.ts';
-export { convert, type ConvertOptions } from './library/functions/convert.ts';
-export { defrag, type DefragOptions } from './library/functions/defrag.ts';
+export { backup, type BackupOptions, type BackupResult } from './library/functions/backup.ts';
+export {
+  bundleCreate,
+  type BundleCreateOptions,
+  type BundleCreateResult,
+} from './library/functions/bundle-create.ts';
+export { checkV2store, type CheckV2storeResult } from './library/functions/check-v2store.ts';
+export { compare, type CompareResult } from './library/functions/compare.ts';
+export { convert, type ConvertOptions, type ConvertResult } from './library/functions/convert.ts';
+export { defrag, type DefragOptions, type DefragResult } from './library/functions/defrag.ts';
 export { diff, type ChangedKey, type DiffOptions } from './library/functions/diff.ts';
-export { doctor, type DoctorOptions } from './library/functions/doctor.ts';
-export { drill, type DrillOptions } from './library/functions/drill.ts';
-export { du, type DuOptions } from './library/functions/du.ts';
-export { edit, type EditOptions } from './library/functions/edit.ts';
-export { hashkv, type HashkvOptions } from './library/functions/hashkv.ts';
+export { doctor, type DoctorOptions, type DoctorResult } from './library/functions/doctor.ts';
+export { drill, type DrillOptions, type DrillResult } from './library/functions/drill.ts';
+export { du, type DuOptions, type DuResult } from './library/functions/du.ts';
+export { edit, type EditOptions, type EditResult } from './library/functions/edit.ts';
+export { hashkv, type HashkvOptions, type HashkvResult } from './library/functions/hashkv.ts';
 export { k8sDeleted, type K8sDeletedOptions } from './library/functions/k8s-deleted.ts';
-export { k8sExtract, type K8sExtractOptions } from './library/functions/k8s-extract.ts';
+export {
+  k8sExtract,
+  type K8sExtractOptions,
+  type K8sExtractResult,
+} from './library/functions/k8s-extract.ts';
 export { k8sGet, type K8sGetOptions, type KubeObject } from './library/functions/k8s-get.ts';
 export { kvEvents, type KeyEvent, type KvEventsOptions } from './library/functions/kv-events.ts';
 export { kvGet, type KvGetOptions } from './library/functions/kv-get.ts';
-export { kvRestore, type KvRestoreOptions } from './library/functions/kv-restore.ts';
-export { migrate, type MigrateOptions } from './library/functions/migrate.ts';
-export { recover, type RecoverOptions } from './library/functions/recover.ts';
-export { report, type ReportOptions } from './library/functions/report.ts';
-export { restore, type RestoreOptions } from './library/functions/restore.ts';
-export { save, type SaveOptions } from './library/functions/save.ts';
-export { status } from './library/functions/status.ts';
-export { upgradeCheck, type UpgradeCheckOptions } from './library/functions/upgrade-check.ts';
-export { verify, type VerifyOptions } from './library/functions/verify.ts';
+export { kvRestore, type KvRestoreOptions, type KvRestoreResult } from './library/functions/kv-restore.ts';
+export { migrate, type MigrateOptions, type MigrateResult } from './library/functions/migrate.ts';
+export { recover, type RecoverOptions, type RecoverResult } from './library/functions/recover.ts';
+export { report, type ReportOptions, type ReportResult } from './library/functions/report.ts';
+export { restore, type RestoreOptions, type RestoreResult } from './library/functions/restore.ts';
+export { save, type SaveOptions, type SaveResult } from './library/functions/save.ts';
+export { status, type StatusResult } from './library/functions/status.ts';
+export {
+  upgradeCheck,
+  type UpgradeCheckOptions,
+  type UpgradeCheckResult,
+} from './library/functions/upgrade-check.ts';
+export { verify, type VerifyOptions, type VerifyResult } from './library/functions/verify.ts';
 
-export { type Advice, adviceText } from './check/advice.ts';
-export type { Facts, Layer, VerifyReport, Verdict } from './check/report.ts';
-export type { Cause, CauseId } from './host/doctor/diagnosis.ts';
+export type { Facts, Layer, Verdict } from './check/report.ts';
+export type { CauseId } from './host/doctor/diagnosis.ts';
 export type { Log } from './input/context.ts';
-export type { BackupReport } from './ops/backup.ts';
-export type { CreateReport } from './ops/bundle/create.ts';
-export type { RestoreKeysReport } from './ops/cluster/restore-keys.ts';
-export type { DoctorReport } from './ops/doctor.ts';
-export type { DrillReport } from './ops/drill.ts';
-export type { CompareReport } from './ops/inspect/compare.ts';
-export type { SpaceReport } from './ops/inspect/du.ts';
-export type { HashKVReport } from './ops/inspect/hashkv.ts';
 export type { DeletedObject, Incident } from './ops/inspect/k8s/deleted.ts';
-export type { ExtractReport } from './ops/inspect/k8s/extract.ts';
-export type { UpgradeReport } from './ops/inspect/upgrade/check.ts';
-export type { ConvertReport } from './ops/maintenance/convert.ts';
-export type { DefragReport } from './ops/maintenance/defrag.ts';
-export type { EditReport } from './ops/maintenance/edit.ts';
-export type { MigrateReport } from './ops/maintenance/migrate.ts';
-export type { V2StoreReport } from './ops/maintenance/v2store.ts';
-export type { RecoverReport } from './ops/recover-summary.ts';
-export type { HtmlReport } from './ops/report/report.ts';
-export type { FetchReport } from './ops/snapshot/fetch.ts';
-export type { RestoreReport } from './ops/snapshot/restore/report.ts';
-export type { SaveReport } from './ops/snapshot/save.ts';
-export type { StatusReport } from './ops/snapshot/status.ts';
 export type { RecoveryVerdict } from './recovery/audit/audit.ts';
 
 export { Client, type ClientOptions } from './client/client.ts';

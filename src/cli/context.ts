@@ -17,7 +17,7 @@ import {
   writeProgress,
 } from './output.ts';
 import { encodeJson } from './print/json.ts';
-import type { ReportValue } from './print/report.ts';
+import type { ReportValue } from '../library/report-entry.ts';
 import { Progress } from './progress.ts';
 import type { Style } from './style.ts';
 

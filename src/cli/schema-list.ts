@@ -5,7 +5,7 @@ import type { CommandCall } from './command.ts';
 import type { ExitStatus } from './exit.ts';
 import { DamageReport } from './print/damage.ts';
 import { openLabeledList } from './print/list.ts';
-import type { ReportEntry } from './print/report.ts';
+import type { ReportEntry } from '../library/report-entry.ts';
 import type { SHARED_FLAGS } from '../library/shared-flags.ts';
 
 /** Reads the schema of the input and prints the entries that `entriesOf` returns for it. `noun` names one. */

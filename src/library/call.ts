@@ -14,7 +14,6 @@ import { type FlagCall, type Flags, flagValues } from './flags.ts';
 import { inputAccessOf, namedWalDir } from './input-access.ts';
 import { iterate } from './iterate.ts';
 import { asGivenFlags, type RunOptions, type DamageOptions, optionName } from './options.ts';
-import { type Plain, plainOf } from './plain.ts';
 import { ACCESS_FLAGS } from './shared-flags.ts';
 
 /** The arguments of one call. */
@@ -27,14 +26,16 @@ interface Request<F extends Flags, Options = RunOptions> {
   options: Options | undefined;
 }
 
-/** Calls `run`, and returns its report in a form that `JSON.stringify` accepts. */
+/** Calls `run` with the options as flags. Throws `usage` for an invalid argument. */
 export async function callFunction<F extends Flags, Report>(
   request: Request<F>,
   run: (call: FlagCall<F>, context: Context) => Promise<Report>,
-): Promise<Plain<Report>> {
+): Promise<Report> {
   const { inputs, words = [], options = {} } = request;
   if ([...inputs, ...words].some((one) => typeof one !== 'string'))
     throw new UsageError('usage', 'an input or a key is missing, or is not a string');
+  if (typeof options !== 'object' || options === null)
+    throw new UsageError('usage', 'the options must be an object');
   const { signal, log, notice, progress, ...flagOptions } = options;
   if (signal !== undefined && !(signal instanceof AbortSignal))
     throw new UsageError('usage', 'the option signal takes an AbortSignal');
@@ -49,7 +50,7 @@ export async function callFunction<F extends Flags, Report>(
   });
   new Pacer({ signal }).check();
   try {
-    return plainOf(await run(call as FlagCall<F>, context));
+    return await run(call as FlagCall<F>, context);
   } catch (error) {
     const { explainInputError } = await import('../check/input-error.ts');
     throw await explainInputError(
@@ -80,7 +81,7 @@ function readCall(
 export async function callLenient<F extends Flags, Report>(
   request: Request<F, RunOptions & DamageOptions>,
   run: (call: FlagCall<F>, context: Context, sink: FindingSink) => Promise<Report>,
-): Promise<Plain<Report>> {
+): Promise<Report> {
   const { onFinding, ...options } = request.options ?? {};
   return await callFunction({ ...request, options }, async (call, context) => {
     let first: Finding | undefined;

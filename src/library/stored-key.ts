@@ -1,6 +1,6 @@
 /** The form in which the library returns a key. */
+import { formatId } from '../format/ids.ts';
 import type { ShownKey } from '../ops/inspect/kv/shown-key.ts';
-import { plainOf } from './plain.ts';
 
 /** One version of a key. The buffers belong to the caller. */
 export interface StoredKey {
@@ -29,6 +29,6 @@ export function storedKeyOf({
     createRevision,
     modRevision,
     version,
-    lease: plainOf(lease),
+    lease: formatId(BigInt.asUintN(64, lease)),
   };
 }

@@ -1,9 +1,10 @@
 /** The report of a recovery, and the sentences about it that `recover`, `snapshot restore` and `snapshot verify` share. */
+import { isUtf8 } from 'node:buffer';
 import { plural } from '../bytes/text/humanize.ts';
 import type { Audit } from '../recovery/audit/audit.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
 import type { RecoveryPlan } from '../recovery/plan.ts';
-import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
+import { type AffectedGroup, type AffectedKey, LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
 import { countRevisions } from '../state/ranges.ts';
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
@@ -136,5 +137,30 @@ export function originOfResult(
     isLossy,
     doubt,
     isPastIndex: earlier?.isPastIndex,
+  };
+}
+
+/** Returns a key as JSON. Bytes that are not UTF-8 are also given as base64. */
+export function affectedJson({
+  key,
+  rangeEnd,
+  doubt,
+  revision,
+  index,
+}: AffectedKey): Record<string, string | number | undefined> {
+  return {
+    ...bytesJson('key', key),
+    ...(rangeEnd && bytesJson('rangeEnd', rangeEnd)),
+    doubt,
+    revision,
+    index,
+  };
+}
+
+function bytesJson(name: string, bytes: Uint8Array): Record<string, string> {
+  const buffer = Buffer.from(bytes);
+  return {
+    [name]: buffer.toString(),
+    ...(!isUtf8(buffer) && { [`${name}Base64`]: buffer.toString('base64') }),
   };
 }

@@ -1,5 +1,4 @@
 /** `recover`: writes a verified backup from damaged databases, data directories, backups and WALs. */
-import { isUtf8 } from 'node:buffer';
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -37,7 +36,7 @@ import type { SchemaState } from '../store/schema/state.ts';
 import { compareVersions, knownVersion, type Version } from '../store/versions.ts';
 import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
-import { originOfResult, type RecoverReport } from './recover-summary.ts';
+import { affectedJson, originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
 
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
@@ -370,29 +369,4 @@ function writeLost(losses: readonly Loss[], keys: Iterable<AffectedKey>, staged:
   }
   for (const key of keys) add(affectedJson(key));
   flush();
-}
-
-/** Returns a key as JSON. Bytes that are not UTF-8 are also given as base64. */
-export function affectedJson({
-  key,
-  rangeEnd,
-  doubt,
-  revision,
-  index,
-}: AffectedKey): Record<string, string | number | undefined> {
-  return {
-    ...bytesJson('key', key),
-    ...(rangeEnd && bytesJson('rangeEnd', rangeEnd)),
-    doubt,
-    revision,
-    index,
-  };
-}
-
-function bytesJson(name: string, bytes: Uint8Array): Record<string, string> {
-  const buffer = Buffer.from(bytes);
-  return {
-    [name]: buffer.toString(),
-    ...(!isUtf8(buffer) && { [`${name}Base64`]: buffer.toString('base64') }),
-  };
 }

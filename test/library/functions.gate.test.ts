@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { CorruptError, type Finding } from '../../src/errors.ts';
 import * as library from '../../src/index.ts';
 import { diff, k8sGet, kvEvents, kvGet, verify } from '../../src/index.ts';
+import { runCommand } from '../support/command.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { scratch } from '../support/scratch.ts';
@@ -88,40 +89,58 @@ test('does not report a missing file as damage', async (t) => {
   assert.deepEqual([(error as CorruptError).code, error instanceof CorruptError], ['io.not-found', false]);
 });
 
-test('every report survives JSON.stringify', async (t) => {
-  const folder = scratch(t);
+test('a function returns what its command prints with --json', async (t) => {
   const member = unpacked('kubernetes/k8s-small-datadir-3.6.tar.gz', 'k8s-small.etcd');
-  const output = (name: string): string => join(folder, name);
-  const reports = {
-    verify: await library.verify(member),
-    status: await library.status(BACKUP),
-    compare: await library.compare([member, BACKUP]),
-    upgradeCheck: await library.upgradeCheck(member, { targetVersion: '3.7' }),
-    restore: await library.restore(BACKUP, { allMembers: output('out') }),
-    recover: await library.recover(member, {
-      output: output('r.db'),
-      until: new Date('2026-03-02T09:01:42Z'),
-    }),
-    save: await library.save({ dataDir: member, output: output('s.db') }),
-    bundleCreate: await library.bundleCreate(BACKUP, { output: output('b.tar') }),
-    defrag: await library.defrag(BACKUP, { dryRun: true }),
-    edit: await library.edit(BACKUP, { compact: true, dryRun: true }),
-    migrate: await library.migrate(member, { targetVersion: '3.6', dryRun: true }),
-    du: await library.du(BACKUP),
-    report: await library.report(BACKUP, { output: output('r.html') }),
-    k8sExtract: await library.k8sExtract(BACKUP, { kind: 'ns', output: output('ns') }),
-    k8sDeleted: await collect(library.k8sDeleted(BACKUP)),
-    kvGet: await collect(kvGet(BACKUP, '/registry/events/', { prefix: true })),
+  const output = join(scratch(t), 'out.tar');
+  const folder = join(scratch(t), 'out');
+  const calls: Array<[argv: string[], call: () => Promise<unknown>]> = [
+    [['verify', BACKUP], () => library.verify(BACKUP)],
+    [['status', BACKUP], () => library.status(BACKUP)],
+    [['hashkv', BACKUP], () => library.hashkv(BACKUP)],
+    [['compare', member, BACKUP], () => library.compare([member, BACKUP])],
+    [['check', 'v2store', member], () => library.checkV2store(member)],
+    [
+      ['upgrade', 'check', BACKUP, '--to', '3.5'],
+      () => library.upgradeCheck(BACKUP, { targetVersion: '3.5' }),
+    ],
+    [
+      ['restore', BACKUP, '--data-dir', folder, '--initial-cluster-token', 't'],
+      () => library.restore(BACKUP, { dataDir: folder, initialClusterToken: 't' }),
+    ],
+    [['recover', member, '--until', '312'], () => library.recover(member, { until: 312 })],
+    [['save', member, '-o', folder], () => library.save({ dataDir: member, output: folder })],
+    [['bundle', 'create', BACKUP, '-o', output], () => library.bundleCreate(BACKUP, { output })],
+    [['defrag', BACKUP, '--dry-run'], () => library.defrag(BACKUP, { dryRun: true })],
+    [['edit', BACKUP, '--compact', '--dry-run'], () => library.edit(BACKUP, { compact: true, dryRun: true })],
+    [
+      ['migrate', member, '--to', '3.6', '--dry-run'],
+      () => library.migrate(member, { targetVersion: '3.6', dryRun: true }),
+    ],
+    [['du', BACKUP], () => library.du(BACKUP)],
+    [['report', BACKUP, '-o', folder], () => library.report(BACKUP, { output: folder })],
+    [
+      ['k8s', 'extract', BACKUP, 'ns', '-o', folder],
+      () => library.k8sExtract(BACKUP, { kind: 'ns', output: folder }),
+    ],
+  ];
+  /** Drops the values that differ between two runs, and the outputs. */
+  const settled = (json: string): unknown => {
+    for (const path of [output, folder]) rmSync(path, { recursive: true, force: true });
+    return JSON.parse(json, (name, value: unknown) =>
+      ['tookMs', 'diskFree', 'takenAt'].includes(name) ? 0 : value,
+    );
   };
-  // JSON.stringify throws for a bigint, but turns a set or a map into {} without an error.
-  const lossy: string[] = [];
-  JSON.stringify(reports, (name, value: unknown) => {
-    if (value instanceof Set || value instanceof Map || typeof value === 'function') lossy.push(name);
-    return value;
-  });
-  assert.deepEqual(lossy, []);
-  assert.match(reports.restore.clusterId, /^[0-9a-f]+$/);
-  assert.ok(Object.keys(reports.recover.replay!.counts).length > 0);
+  for (const [argv, call] of calls) {
+    const printed = settled((await runCommand([...argv, '--json'])).raw.stdout.toString());
+    assert.deepEqual(settled(JSON.stringify(await call())), printed, argv.join(' '));
+  }
+});
+
+test('JSON.stringify accepts the items of every list', async () => {
+  for (const list of [...Object.values(LISTS), library.k8sDeleted]) {
+    const items = await collect<unknown>(list(BACKUP));
+    assert.ok(JSON.stringify(items).length > '[]'.length);
+  }
 });
 
 test('a function rejects a bad input as its command does', async (t) => {

@@ -28,8 +28,8 @@ test('the package has few files, includes the docs, and provides the program and
 
   writeFileSync(
     join(cwd, 'use.mts'),
-    `import { status, type StatusReport } from 'etcdkit';
-    const report: StatusReport = await status('backup.db');
+    `import { status, type StatusResult } from 'etcdkit';
+    const report: StatusResult = await status('backup.db');
     export const wrong: string = report.hash;`,
   );
   const flags = [

@@ -3,14 +3,13 @@ import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
 import { formatId } from '../../format/ids.ts';
 import { locationOf } from '../../input/operand.ts';
-import { BACKUP_FLAGS, runBackup } from '../../library/functions/backup.ts';
+import { BACKUP_FLAGS, backupJobEntry, runBackup } from '../../library/functions/backup.ts';
 import type { BackupReport } from '../../ops/backup.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { type Flags } from '../../library/flags.ts';
 import { writeNotice, writeReport } from '../output.ts';
 import { formatOrMetrics, type Gauge, METRICS_FLAGS, metricsText } from '../print/metrics.ts';
 import { choosePrinter } from '../print/printer.ts';
-import type { ReportEntry } from '../print/report.ts';
 import { labeledLine } from '../print/text.ts';
 
 const FLAGS = {
@@ -58,7 +57,9 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
   for (const warning of report.warnings) writeNotice(`Warning: ${warning}`);
   if (format === 'simple' || file) writeReport(jobText(report));
   else if (format !== 'prometheus')
-    choosePrinter({ ...call, flags: { ...flags, 'write-out': format } })({ entries: [jobEntry(report)] });
+    choosePrinter({ ...call, flags: { ...flags, 'write-out': format } })({
+      entries: [backupJobEntry(report)],
+    });
   writeMetrics(report);
   if (report.failure) throw report.failure;
 }
@@ -74,23 +75,6 @@ function jobText(report: BackupReport): string {
     labeledLine('kept', `${plural(keptCount, 'backup')} of this cluster`),
     labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`),
   ].join('');
-}
-
-function jobEntry(report: BackupReport): ReportEntry {
-  const { sizeBytes } = report;
-  return [
-    { json: 'path', field: 'Path', column: 'path', value: report.path },
-    { json: 'endpoint', field: 'Endpoint', value: report.endpoint },
-    { json: 'clusterId', field: 'Cluster', value: formatId(report.clusterId) },
-    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
-    { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
-    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
-    { json: 'pruned', field: 'Pruned', value: report.pruned },
-    { json: 'kept', field: 'Kept', column: 'kept', value: report.keptCount },
-    { json: 'warnings', value: report.warnings },
-    { json: 'failure', field: 'Failure', value: report.failure?.code ?? null },
-    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-  ];
 }
 
 /** `report` is undefined if no good backup was stored. */

@@ -1,17 +1,14 @@
 /** Formats the report of `compare`: the member to keep, the comparison of the data, and each member. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
-import { formatId } from '../../format/ids.ts';
+import { rankedMembers } from '../../library/functions/compare.ts';
 import type { CompareReport, MemberDivergence } from '../../ops/inspect/compare.ts';
 import type { Agreement } from '../../ops/inspect/compare/agreement.ts';
 import type { Conflict } from '../../ops/inspect/compare/conflicts.ts';
-import type { DivergentKey } from '../../ops/inspect/compare/divergence.ts';
 import type { ComparedMember } from '../../ops/inspect/compare/member.ts';
 import { placeText } from '../../ops/inspect/compare/ranking.ts';
 import type { RecordChange } from '../../ops/inspect/compare/records.ts';
-import { entryValue } from '../print/json.ts';
-import { keyItems } from '../print/key-items.ts';
-import { keyText } from '../print/key-text.ts';
-import type { ReportEntry, Item, ReportValue, Report } from '../print/report.ts';
+import { keyText } from '../../library/key-text.ts';
+import type { Report } from '../../library/report-entry.ts';
 import { labeledLine as line, wrapped } from '../print/text.ts';
 
 /** Maximum number of divergent keys in the text report. */
@@ -134,94 +131,30 @@ function changeText(change: RecordChange | undefined): string {
     : `version ${change.version}, ${change.valueSize} bytes, CRC-32C ${change.digest.toString(16)}`;
 }
 
+/** Headings of the fields that a table shows. */
+const COLUMNS: Readonly<Record<string, string>> = {
+  rank: 'rank',
+  path: 'path',
+  verdict: 'verdict',
+  lastTerm: 'term',
+  lastIndex: 'last entry',
+  commit: 'commit',
+  consistentIndex: 'applied',
+  revision: 'revision',
+  compactRevision: 'compacted',
+  hashKv: 'hash',
+};
+
 /** Returns one entry per member for `table`, `fields` and `jsonl`, in ranking order. */
-export function comparisonEntries({ members, ranking, agreement }: CompareReport): Report {
-  const ranked = ranking.length > 0 ? ranking : members.map((member) => ({ member, rank: undefined }));
-  return { isList: true, entries: ranked.map(({ member, rank }) => memberEntry(member, rank, agreement)) };
+export function comparisonEntries(report: CompareReport): Report {
+  const entries = rankedMembers(report).map(({ reasons: _reasons, ...member }) =>
+    Object.entries(member).map(([name, value]) => ({
+      json: name,
+      field: name,
+      value,
+      cell: String(value ?? ''),
+      ...(COLUMNS[name] && { column: COLUMNS[name] }),
+    })),
+  );
+  return { isList: true, entries };
 }
-
-function memberEntry(
-  member: ComparedMember,
-  rank: number | undefined,
-  agreement: Agreement | undefined,
-): ReportEntry {
-  const { path, verdict, memberId, clusterId, last, applied, commit, revision, compactRevision } = member;
-  const hash = agreement?.groups.find((group) => group.members.includes(member))?.hash;
-  const item = (name: string, value: string | number | bigint | undefined, column?: string): Item => ({
-    json: name,
-    field: name,
-    value: value ?? null,
-    cell: value === undefined ? '' : String(value),
-    ...(column === undefined ? {} : { column }),
-  });
-  return [
-    item('rank', rank, 'rank'),
-    item('path', path, 'path'),
-    item('verdict', verdict, 'verdict'),
-    item('memberId', memberId && formatId(memberId)),
-    item('name', member.name),
-    item('clusterId', clusterId && formatId(clusterId)),
-    item('schemaVersion', member.schemaVersion),
-    item('lastTerm', last?.term, 'term'),
-    item('lastIndex', last?.index, 'last entry'),
-    item('commit', commit, 'commit'),
-    item('consistentIndex', applied?.index, 'applied'),
-    item('revision', revision || undefined, 'revision'),
-    item('compactRevision', revision ? compactRevision : undefined, 'compacted'),
-    item('hashKv', hash, 'hash'),
-  ];
-}
-
-/** Returns the whole report as one JSON document. */
-export function compareDocument(report: CompareReport): Report {
-  const { clusters, agreement, divergences, ranking, completeness } = report;
-  const paths = (members: readonly ComparedMember[]): ReportValue => members.map(({ path }) => path);
-  const inputs = (members: readonly ComparedMember[]): ReportValue => members.map(({ path }) => ({ path }));
-  const reasons = new Map(ranking.map((ranked) => [ranked.member, ranked.reasons]));
-  const members = comparisonEntries(report).entries.map((entry) => {
-    const value = entryValue(entry) as Record<string, ReportValue>;
-    const member = report.members.find(({ path }) => path === value['path'])!;
-    return { ...value, reasons: reasons.get(member) ?? [] };
-  });
-  return {
-    entries: [
-      [
-        { json: 'members', value: members },
-        { json: 'recommended', value: paths(report.recommended) },
-        { json: 'clusters', value: clusters.map(paths) },
-        {
-          json: 'data',
-          value: agreement
-            ? {
-                revision: agreement.revision,
-                compactRevision: agreement.compactRevision,
-                isAsServed: agreement.isAsServed,
-                groups: agreement.groups.map((group) => ({
-                  hashKv: group.hash,
-                  inputs: inputs(group.members),
-                })),
-                unknown: paths(agreement.leftOut),
-              }
-            : null,
-        },
-        {
-          json: 'conflicts',
-          value: report.conflicts.map(({ kind, members: pair }) => ({ kind, inputs: inputs(pair) })),
-        },
-        { json: 'partings', value: divergences.map(divergenceValue) },
-        { json: 'completeness', value: completeness ?? null },
-      ],
-    ],
-  };
-}
-
-function divergenceValue({ from, member, divergence }: MemberDivergence): ReportValue {
-  const { keys, ...rest } = divergence;
-  return { from: from.path, path: member.path, ...rest, keys: keys.map(divergentKeyValue) };
-}
-
-const divergentKeyValue = ({ key, ours, theirs }: DivergentKey): ReportValue => ({
-  ...(entryValue(keyItems(key)) as Record<string, ReportValue>),
-  from: ours ? { ...ours } : null,
-  here: theirs ? { ...theirs } : null,
-});

@@ -1,12 +1,15 @@
 /** The `compare` command. */
 import { UsageError } from '../../errors.ts';
+import { compareDocument } from '../../library/functions/compare.ts';
 import { isDirectoryKind } from '../../member/paths.ts';
 import type { CompareReport } from '../../ops/inspect/compare.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
+import { writeReport } from '../output.ts';
+import { encodeJson } from '../print/json.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
-import { compareDocument, comparisonEntries, compareText } from './compare-printer.ts';
+import { comparisonEntries, compareText } from './compare-printer.ts';
 
 export const compare = defineCommand({
   name: 'compare',
@@ -31,7 +34,8 @@ async function run(call: CommandCall): Promise<ExitStatus> {
   if (report.members.length === 1 && !isDirectoryKind(report.members[0]!.kind))
     throw new UsageError('usage.arguments', 'compare needs a second input');
   if (format === 'simple') writeVerdicts(call, compareText(report));
-  else print(format === 'json' ? compareDocument(report) : comparisonEntries(report));
+  else if (format === 'json') writeReport(`${encodeJson(compareDocument(report))}\n`);
+  else print(comparisonEntries(report));
   return exitStatusOf(report);
 }
 

@@ -1,11 +1,9 @@
 /** The `convert` command. */
-import { CONVERT_FLAGS, runConvert } from '../../library/functions/convert.ts';
-import type { ConvertReport } from '../../ops/maintenance/convert.ts';
+import { CONVERT_FLAGS, convertEntry, runConvert } from '../../library/functions/convert.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { writeReport } from '../output.ts';
-import { convertText, sizeItem } from '../print/maintenance.ts';
+import { convertText } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import type { Report } from '../print/report.ts';
 
 export const convert = defineCommand({
   name: 'convert',
@@ -32,27 +30,5 @@ async function run(call: CommandCall<typeof CONVERT_FLAGS>): Promise<void> {
   const print = choosePrinter(call);
   const report = await runConvert(call.operands[0]!, call, await call.context());
   if (formatOf(call) === 'simple') writeReport(convertText(report));
-  else print(describeConversion(report));
-}
-
-function describeConversion(report: ConvertReport): Report {
-  const { sizeBeforeBytes, sizeBytes, hashKv } = report;
-  return {
-    entries: [
-      [
-        { json: 'path', field: 'Path', column: 'path', value: report.path },
-        { json: 'output', field: 'Output', column: 'output', value: report.output },
-        { json: 'from', field: 'From', column: 'from', value: report.from },
-        { json: 'to', field: 'To', column: 'to', value: report.to },
-        { json: 'sizeBefore', field: 'Size before', column: 'before', ...sizeItem(sizeBeforeBytes) },
-        { json: 'sizeAfter', field: 'Size after', column: 'after', ...sizeItem(sizeBytes) },
-        { json: 'records', field: 'Records', column: 'records', value: report.recordCount },
-        { json: 'hash', field: 'Hash', value: report.hash },
-        { json: 'hashKv', field: 'HashKV', column: 'hashkv', value: hashKv.hash },
-        { json: 'hashRevision', field: 'Hash revision', value: hashKv.hashRevision },
-        { json: 'compactRevision', field: 'Compact revision', value: hashKv.compactRevision },
-        { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-      ],
-    ],
-  };
+  else print({ entries: [convertEntry(report)] });
 }

@@ -1,14 +1,12 @@
 /** The `defrag` command. */
-import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { ToolError, UsageError } from '../../errors.ts';
-import { DEFRAG_FLAGS, defragTargetOf, runDefrag } from '../../library/functions/defrag.ts';
-import type { DefragReport, DefragTarget } from '../../ops/maintenance/defrag.ts';
+import { DEFRAG_FLAGS, defragEntry, defragTargetOf, runDefrag } from '../../library/functions/defrag.ts';
+import type { DefragTarget } from '../../ops/maintenance/defrag.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
-import { defragText, sizeItem } from '../print/maintenance.ts';
+import { defragText } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import type { Report } from '../print/report.ts';
 import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
@@ -42,7 +40,7 @@ async function run(call: DefragCall): Promise<void> {
   // etcdutl prints nothing to stdout.
   if (call.style.compat && !report.isDryRun) return;
   if (formatOf(call) === 'simple') writeReport(defragText(report));
-  else print(describeDefrag(report));
+  else print({ entries: [defragEntry(call.flags['data-dir']!, report)] });
 }
 
 /** Wraps an error in the message that etcdutl uses for every failure on a data directory. */
@@ -62,41 +60,4 @@ function readTarget(call: DefragCall): DefragTarget {
   }
   if (style.compat && output === undefined && !isInPlace) return { dataDir: path };
   return defragTargetOf(path, call);
-}
-
-function describeDefrag(report: DefragReport): Report {
-  const { sizeBeforeBytes, sizeAfterBytes, freeBytes, isDryRun } = report;
-  const saved = sizeBeforeBytes - sizeAfterBytes;
-  return {
-    entries: [
-      [
-        { json: 'path', field: 'Path', column: 'path', value: report.path },
-        { json: 'output', field: 'Output', value: report.output },
-        {
-          json: 'dryRun',
-          field: 'Dry run',
-          column: 'status',
-          value: isDryRun,
-          cell: isDryRun ? 'would be' : 'done',
-        },
-        { json: 'sizeBefore', field: 'Size before', column: 'before', ...sizeItem(sizeBeforeBytes) },
-        { json: 'sizeAfter', field: 'Size after', column: 'after', ...sizeItem(sizeAfterBytes) },
-        {
-          json: 'freed',
-          field: 'Freed',
-          column: 'freed',
-          value: saved,
-          cell: saved < 0 ? `-${humanizeBytes(-saved)}` : humanizeBytes(saved),
-        },
-        { json: 'diskNeeded', field: 'Disk needed', column: 'disk needed', ...sizeItem(sizeAfterBytes) },
-        { json: 'diskFree', field: 'Disk free', column: 'disk free', ...sizeItem(freeBytes) },
-        ...(report.historyBytes === undefined
-          ? []
-          : [{ json: 'history', field: 'History', value: report.historyBytes }]),
-        { json: 'records', field: 'Records', value: report.recordCount },
-        { json: 'hash', field: 'Hash', value: report.hash },
-        { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-      ],
-    ],
-  };
 }

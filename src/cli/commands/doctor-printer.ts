@@ -3,7 +3,6 @@ import { plural } from '../../bytes/text/humanize.ts';
 import type { Cause } from '../../host/doctor/diagnosis.ts';
 import type { RemedyStep } from '../../host/doctor/remedies.ts';
 import type { DoctorReport } from '../../ops/doctor.ts';
-import type { ReportEntry, ReportValue } from '../print/report.ts';
 import { wrapped } from '../print/text.ts';
 
 /** Above this number, the text only counts the checks that could not run. JSON lists them all. */
@@ -74,40 +73,4 @@ export function doctorText(report: DoctorReport): string {
     return `${ids.length > LISTED_IDS_MAX ? `${ids.length} other causes` : ids.join(', ')}: ${reason}`;
   });
   return text + (lines.length > 0 ? `\n${labelled('not checked', lines)}` : '');
-}
-
-const causeJson = ({ id, summary, proof, steps, avoid }: Cause): ReportValue => ({
-  id,
-  summary,
-  proof,
-  steps: steps.map((one) => ({ ...one })),
-  avoid: avoid ?? null,
-});
-
-export function doctorEntry(report: DoctorReport): ReportEntry {
-  const { verdict, causes, warnings, notChecked, host, undecided } = report;
-  const idsOf = (list: ReadonlyArray<{ id: string }>): string => list.map(({ id }) => id).join(', ');
-  return [
-    { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
-    { json: 'causes', value: causes.map(causeJson) },
-    { json: 'warnings', value: warnings.map(causeJson) },
-    { json: 'notChecked', value: notChecked.map((one) => ({ ...one })) },
-    { field: 'Causes', column: 'causes', value: idsOf(causes) },
-    { field: 'Warnings', column: 'warnings', value: idsOf(warnings) },
-    { field: 'Not checked', column: 'not checked', value: idsOf(notChecked) },
-    {
-      json: 'host',
-      value: Object.fromEntries(Object.entries(host).map(([name, value]) => [name, value ?? null])),
-    },
-    { json: 'running', field: 'Running', value: report.isRunning ?? null },
-    { json: 'caughtUp', value: report.hasCaughtUp ?? null },
-    { json: 'memberId', field: 'Member', value: report.memberId ?? null },
-    { json: 'clusterId', field: 'Cluster', value: report.clusterId ?? null },
-    {
-      json: 'lastError',
-      field: 'Last error',
-      value: undecided?.lastError ?? report.unexplainedError ?? null,
-    },
-    { json: 'nextSteps', value: undecided?.steps.map((one) => ({ ...one })) ?? [] },
-  ];
 }

@@ -1,10 +1,10 @@
 /** The `doctor` command. */
-import { DOCTOR_FLAGS, runDoctor } from '../../library/functions/doctor.ts';
+import { DOCTOR_FLAGS, doctorEntry, runDoctor } from '../../library/functions/doctor.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
-import { doctorEntry, doctorText } from './doctor-printer.ts';
+import { doctorText } from './doctor-printer.ts';
 
 const EXIT_STATUS = { HEALTHY: 'good', 'CAUSE FOUND': 'damage', UNDECIDED: 'failed' } as const;
 

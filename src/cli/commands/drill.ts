@@ -1,12 +1,11 @@
 /** The `drill` command. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { DRILL_FLAGS, runDrill } from '../../library/functions/drill.ts';
+import { DRILL_FLAGS, drillEntry, runDrill } from '../../library/functions/drill.ts';
 import type { DrillReport } from '../../ops/drill.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import type { ReportEntry } from '../print/report.ts';
 import { labeledLine } from '../print/text.ts';
 import { writeVerdicts } from '../print/verdict-colours.ts';
 
@@ -56,29 +55,4 @@ function drillText(report: DrillReport): string {
     labeledLine('recovery', `${seconds(restoreMs + startMs)} (${times})`),
     output === undefined ? '' : labeledLine('kept', `${output}, with authentication off`),
   ].join('');
-}
-
-function drillEntry(report: DrillReport): ReportEntry {
-  const { restoreMs, startMs, readMs } = report;
-  return [
-    { json: 'path', field: 'Path', column: 'path', value: report.path },
-    { json: 'verdict', field: 'Verdict', value: 'COMES UP' },
-    { json: 'server', field: 'Server', column: 'server', value: report.server },
-    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
-    { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
-    { json: 'keysSha256', field: 'SHA-256 of keys', value: report.hash },
-    { json: 'alarms', field: 'Alarms', column: 'alarms', value: report.alarms },
-    { json: 'isLossy', field: 'Lossy', column: 'lossy', value: report.isLossy },
-    { json: 'notes', value: report.notes },
-    { json: 'output', field: 'Output', value: report.output ?? null },
-    {
-      json: 'recoveryMs',
-      field: 'Recovery ms',
-      column: 'recovery ms',
-      value: Math.round(restoreMs + startMs),
-    },
-    { json: 'restoreMs', field: 'Restore ms', value: Math.round(restoreMs) },
-    { json: 'startMs', field: 'Start ms', value: Math.round(startMs) },
-    { json: 'readMs', field: 'Read ms', value: Math.round(readMs) },
-  ];
 }

@@ -1,12 +1,13 @@
 /** Formats the report of `du`: rows that add up to the file size, and the size after a defragmentation. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes, withCommas } from '../../bytes/text/humanize.ts';
+import { sumsValue } from '../../library/functions/du.ts';
 import type { SpaceReport } from '../../ops/inspect/du.ts';
 import type { SpacePart } from '../../ops/inspect/space/parts.ts';
 import { bytesOf, type SpaceRow, type SpaceSums } from '../../ops/inspect/space/rows.ts';
 import { type BarRow, printBars } from '../print/bars.ts';
-import { keyText } from '../print/key-text.ts';
-import type { ReportEntry, Item, ReportValue, Report } from '../print/report.ts';
+import { keyText } from '../../library/key-text.ts';
+import type { ReportEntry, Item, Report } from '../../library/report-entry.ts';
 import { labeledLine as line } from '../print/text.ts';
 
 const partsText = (parts: readonly SpacePart[]): string =>
@@ -137,44 +138,3 @@ const nameItems = (name: string, bytes: number): Item[] => [
   { json: 'name', field: 'Name', column: 'name', value: name },
   { json: 'size', field: 'Size', column: 'size', value: bytes, cell: humanizeBytes(bytes) },
 ];
-
-function sumsValue(sums: SpaceSums): Record<(typeof NAMES)[number] | 'size', number> {
-  return {
-    size: bytesOf(sums),
-    live: sums.liveBytes,
-    history: sums.historyBytes,
-    tombstones: sums.tombstoneBytes,
-    keys: sums.keyCount,
-    revisions: sums.recordCount,
-  };
-}
-
-/** Returns the whole report as one JSON document, with sizes in bytes. */
-export function spaceDocument(report: SpaceReport): Report {
-  const { path, revision, compactRevision, sizeBytes, written, rows, others, total, levelBytes } = report;
-  const forecast = levelBytes === undefined ? report.forecast : undefined;
-  const partsValue = (parts: readonly SpacePart[]): ReportValue =>
-    parts.map(({ what, bytes }) => ({ what, bytes }));
-  const document: Record<string, ReportValue | undefined> = {
-    path,
-    revision,
-    compactRevision,
-    size: sizeBytes,
-    levelSize: levelBytes,
-    parts: partsValue(report.parts),
-    beside: partsValue(report.beside),
-    written: written && { fromRevision: written.from, toRevision: written.to },
-    rows: rows.map((row) => ({ name: keyText(row.name), ...sumsValue(row) })),
-    others: { rows: others.rowCount, ...sumsValue(others) },
-    total: sumsValue(total),
-    defrag: forecast && {
-      defragmented: forecast.defragmented,
-      compactRevision: forecast.compactRevision,
-      compacted: forecast.compacted,
-    },
-  };
-  const items = Object.entries(document).filter(
-    (item): item is [string, ReportValue] => item[1] !== undefined,
-  );
-  return { entries: [items.map(([json, value]) => ({ json, value }))] };
-}

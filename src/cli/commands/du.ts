@@ -1,14 +1,15 @@
 /** The `du` command. */
-import { DU_FLAGS, runDu } from '../../library/functions/du.ts';
+import { DU_FLAGS, runDu, spaceDocument } from '../../library/functions/du.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import { type Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { DamageReport } from '../print/damage.ts';
+import { encodeJson } from '../print/json.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
 import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import { terminalOf } from '../terminal.ts';
-import { spaceDocument, spaceRows, spaceText } from './du-printer.ts';
+import { spaceRows, spaceText } from './du-printer.ts';
 
 const FLAGS = {
   ...DU_FLAGS,
@@ -53,6 +54,7 @@ async function run(call: DuCall): Promise<ExitStatus> {
     writeReport(
       spaceText(report, { heading, isVerbose: flags.verbose, width: terminalOf(call.environment).width }),
     );
-  } else print(format === 'json' ? spaceDocument(report) : spaceRows(report));
+  } else if (format === 'json') writeReport(`${encodeJson(spaceDocument(report))}\n`);
+  else print(spaceRows(report));
   return damage.finish(path);
 }

@@ -1,16 +1,12 @@
 /** The `edit` command. */
 import { UsageError } from '../../errors.ts';
-import { EDIT_FLAGS, runEdit } from '../../library/functions/edit.ts';
-import type { EditReport } from '../../ops/maintenance/edit.ts';
+import { EDIT_FLAGS, editEntry, runEdit } from '../../library/functions/edit.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { readPassword } from '../password.ts';
-import { entryValue } from '../print/json.ts';
-import { keyItems } from '../print/key-items.ts';
-import { editText, sizeItem } from '../print/maintenance.ts';
+import { editText } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import type { ReportEntry } from '../print/report.ts';
 
 const FLAGS = {
   'data-dir': { kind: 'text', text: 'Read this data directory; the same as the argument' },
@@ -49,29 +45,4 @@ async function run(call: EditCall): Promise<void> {
   const report = await runEdit(path, call, askPassword, await call.context());
   if (formatOf(call) === 'simple') writeReport(editText(report));
   else print({ entries: [editEntry(report)] });
-}
-
-function editEntry(report: EditReport): ReportEntry {
-  return [
-    { json: 'path', field: 'Path', column: 'path', value: report.path },
-    { json: 'output', field: 'Output', value: report.output ?? null },
-    { json: 'dryRun', field: 'Dry run', value: report.isDryRun },
-    {
-      json: 'changes',
-      field: 'Changes',
-      column: 'changes',
-      value: report.changes,
-      cell: report.changes.join('; '),
-    },
-    { json: 'deletedKeys', value: report.deletedKeys.map((key) => entryValue(keyItems(key))) },
-    { json: 'deletedCount', field: 'Deleted keys', value: report.deletedCount },
-    { json: 'notes', field: 'Notes', value: report.notes },
-    { json: 'appliedIndex', field: 'Applied index', value: report.appliedIndex },
-    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
-    { json: 'sizeBefore', field: 'Size before', column: 'before', ...sizeItem(report.sizeBeforeBytes) },
-    { json: 'sizeAfter', field: 'Size after', column: 'after', ...sizeItem(report.sizeBytes) },
-    { json: 'hashKv', field: 'HashKV', value: report.hashKv },
-    { json: 'command', field: 'Command', value: report.next ?? null },
-    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-  ];
 }

@@ -3,13 +3,13 @@ import { HASHKV_FLAGS } from '../../library/functions/hashkv.ts';
 import type { HashKVReport } from '../../ops/inspect/hashkv.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import { choosePrinter } from '../print/printer.ts';
-import type { Report } from '../print/report.ts';
+import type { Report } from '../../library/report-entry.ts';
 
 export const hashkv = defineCommand({
   name: 'hashkv',
   summary: 'Print the hash of all keys and their history',
   detail:
-    'The hash equals that of `etcdctl endpoint hashkv` on a server with the same data. The file is not changed.',
+    'The hash equals that of `etcdctl endpoint hashkv` on a server with the same data. The file is not changed. Its SHA-256 is not checked; verify does that.',
   operands: { usage: '<file>', min: 1, max: 1, upstream: 'cobra' },
   flags: HASHKV_FLAGS,
   examples: [

@@ -1,12 +1,10 @@
 /** The `migrate` command. */
-import { MIGRATE_FLAGS, runMigrate } from '../../library/functions/migrate.ts';
-import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
+import { MIGRATE_FLAGS, migrateEntry, runMigrate } from '../../library/functions/migrate.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { Flags } from '../../library/flags.ts';
 import { writeReport } from '../output.ts';
 import { migrateText } from '../print/maintenance.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
-import type { Item, Report } from '../print/report.ts';
 import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 
 const FLAGS = {
@@ -40,40 +38,5 @@ async function run(call: MigrateCall): Promise<void> {
   // etcdutl prints nothing to stdout.
   if (call.style.compat && !report.isDryRun) return;
   if (formatOf(call) === 'simple') writeReport(migrateText(report));
-  else print(describeMigration(report));
-}
-
-function describeMigration(report: MigrateReport): Report {
-  const { steps, fixes, isDryRun } = report;
-  const isChanged = steps.length > 0 || fixes.length > 0;
-  const done = isDryRun ? 'would be changed' : 'changed';
-  const texts = (json: string, field: string, values: readonly string[]): Item[] => [
-    { json, value: values },
-    { field, value: values.join('; ') },
-  ];
-  return {
-    entries: [
-      [
-        { json: 'path', field: 'Path', column: 'path', value: report.path },
-        { json: 'from', field: 'From', column: 'from', value: report.from },
-        { json: 'to', field: 'To', column: 'to', value: report.to },
-        {
-          json: 'changed',
-          field: 'Changed',
-          column: 'status',
-          value: isChanged,
-          cell: isChanged ? done : 'as it was',
-        },
-        { json: 'dryRun', field: 'Dry run', value: isDryRun },
-        { json: 'forced', field: 'Forced', value: report.isForced },
-        ...texts('steps', 'Steps', steps),
-        ...texts('found', 'Found', report.found),
-        ...texts('fixes', 'Fixes', fixes),
-        { column: 'fixes', value: fixes.join('; ') || 'none' },
-        ...texts('remaining', 'Remaining', report.remaining),
-        ...texts('notes', 'Notes', report.notes),
-        { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-      ],
-    ],
-  };
+  else print({ entries: [migrateEntry(call.flags['data-dir'], report)] });
 }

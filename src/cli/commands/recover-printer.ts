@@ -10,12 +10,10 @@ import {
   lacksOnlyTail,
   type RecoverReport,
 } from '../../ops/recover-summary.ts';
-import { affectedJson } from '../../ops/recover.ts';
 import { freeName } from '../../ops/verdict.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
 import { flagText } from '../../library/flags.ts';
-import type { ReportEntry } from '../print/report.ts';
 import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../print/text.ts';
 
 interface RecoverTextOptions {
@@ -102,52 +100,4 @@ function nextStep(
     );
   const gaps = verdict === 'PARTIAL' ? 'Other members or backups as inputs may fill the gaps. ' : '';
   return stepLines(`${gaps}To write the backup`, sh`${command} ${output}`);
-}
-
-/** Returns the entry for `json`, `table` and `fields`. */
-export function recoverEntry(report: RecoverReport): ReportEntry {
-  const { base, replay, backup, losses, affected } = report;
-  const affectedCount = affected.reduce((sum, { count }) => sum + count, 0);
-  return [
-    { json: 'inputs', value: report.paths.map((path) => ({ path })) },
-    { field: 'Inputs', value: report.paths },
-    { json: 'verdict', field: 'Verdict', column: 'verdict', value: report.verdict },
-    { json: 'limits', value: report.limits },
-    { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },
-    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
-    { json: 'until', value: report.until ?? null },
-    { json: 'base', value: { ...base, index: base.index ?? null } },
-    { field: 'Base', column: 'base', value: base.kind },
-    { json: 'appliedIndex', field: 'Applied index', value: replay?.to ?? base.index ?? null },
-    { json: 'requests', value: Object.fromEntries(replay?.counts ?? []) },
-    {
-      json: 'sources',
-      value: report.sources.map(({ path, by, recordCount }) => ({ path, by, records: recordCount })),
-    },
-    {
-      json: 'losses',
-      value: losses.map(({ revisions, entries, ...loss }) => ({
-        ...loss,
-        entries: entries?.map((range) => ({ ...range })),
-        revisions: revisions?.map((range) => ({ ...range })),
-      })),
-    },
-    { field: 'Losses', column: 'losses', value: losses.length },
-    {
-      json: 'affected',
-      value: affected.map(({ examples, ...group }) => ({ ...group, examples: examples.map(affectedJson) })),
-    },
-    { field: 'Affected keys', column: 'affected keys', value: affectedCount },
-    { json: 'warnings', value: report.warnings },
-    {
-      json: 'output',
-      field: 'Output',
-      column: 'output',
-      value: backup?.path ?? null,
-      cell: backup?.path ?? '',
-    },
-    { json: 'size', field: 'Size', value: backup?.sizeBytes ?? null },
-    { json: 'sha256', field: 'SHA-256', value: backup ? Buffer.from(backup.sha256).toString('hex') : null },
-    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-  ];
 }

@@ -1,5 +1,5 @@
 /** The `recover` command. */
-import { RECOVER_FLAGS, runRecover } from '../../library/functions/recover.ts';
+import { RECOVER_FLAGS, recoverEntry, runRecover } from '../../library/functions/recover.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../../library/flags.ts';
@@ -35,7 +35,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
   const { flags, operands } = call;
   const print = choosePrinter(call);
   const until = readUntil(flags, writeNotice);
-  const { recoverEntry, recoverText } = await import('./recover-printer.ts');
+  const { recoverText } = await import('./recover-printer.ts');
   const context = await call.context();
   const report = await runRecover(operands, call, until, context);
   const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], until);

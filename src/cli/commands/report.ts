@@ -3,7 +3,7 @@ import { escapeControls } from '../../bytes/text/go-text.ts';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { describeVerifyVerdict } from '../../check/verdict-text.ts';
-import { REPORT_FLAGS, runReport } from '../../library/functions/report.ts';
+import { REPORT_FLAGS, reportedInputEntry, runReport } from '../../library/functions/report.ts';
 import { type CommandCall, defineCommand } from '../command.ts';
 import type { ExitStatus } from '../exit.ts';
 import { choosePrinter, formatOf } from '../print/printer.ts';
@@ -32,14 +32,6 @@ async function run(call: CommandCall<typeof REPORT_FLAGS>): Promise<ExitStatus> 
     const lines = inputs.map((input) => `${input.path}: ${describeVerifyVerdict(input)}`);
     lines.push(`wrote ${output} (${humanizeBytes(sizeBytes)})`);
     writeVerdicts(call, `${lines.map(escapeControls).join('\n')}\n`);
-  } else {
-    const entries = inputs.map(({ path, verdict, damageCount }) => [
-      { json: 'path', field: 'Path', column: 'path', value: path },
-      { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
-      { json: 'damageCount', field: 'Findings', column: 'findings', value: damageCount },
-      { json: 'output', field: 'Output', column: 'output', value: output },
-    ]);
-    print({ entries, isList: true });
-  }
+  } else print({ entries: inputs.map((input) => reportedInputEntry(input, output)), isList: true });
   return worstOutcome(inputs);
 }

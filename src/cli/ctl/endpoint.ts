@@ -7,7 +7,7 @@ import { ALARM_ACTION, ALARM_NAMES } from '../../format/proto/rpcpb.ts';
 import { API, type RequestOf, type ResponseOf, type UnaryMethod } from '../../rpc/api.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { writeError, writeOut } from '../output.ts';
-import type { ReportValue } from '../print/report.ts';
+import type { ReportValue } from '../../library/report-entry.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';

@@ -1,7 +1,7 @@
 /** Converts a message to the value that Go's `encoding/json` prints for its generated struct. */
 import type { Field, Message } from '../../format/proto/field.ts';
 import { jsonNamesOf, messageOf } from '../../format/proto/json-names.ts';
-import type { ReportValue } from '../print/report.ts';
+import type { ReportValue } from '../../library/report-entry.ts';
 
 /** Returns the fields under their schema names: bytes in base64, enums as numbers, and no zero values. */
 export function goStruct<V>(of: Message<V>, value: V): Record<string, ReportValue> {

@@ -5,7 +5,7 @@ import { type ResponseHeader, responseHeader } from '../../format/proto/kvpb.ts'
 import { API } from '../../rpc/api.ts';
 import { RpcError } from '../../rpc/status.ts';
 import { writeOut, writeBuffered } from '../output.ts';
-import type { ReportValue } from '../print/report.ts';
+import type { ReportValue } from '../../library/report-entry.ts';
 import { type CtlCommand, defineCtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CtlError, ctlErrorText } from './exit.ts';

@@ -1,7 +1,7 @@
 /** Builds the output of `ctl` commands that print lines, fields and tables. */
 import { encodeString, quote } from '../../bytes/text/go-text.ts';
 import { encodeJson } from '../print/json.ts';
-import { plainText, type ReportEntry, type ReportValue } from '../print/report.ts';
+import { plainText, type ReportEntry, type ReportValue } from '../../library/report-entry.ts';
 import { printSimple } from '../print/simple.ts';
 import { TextTable } from '../print/table.ts';
 import { TOOLS_VERSION } from '../style.ts';

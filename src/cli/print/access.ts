@@ -5,7 +5,7 @@ import { type Permission, PERMISSION_TYPE, type Role, type User } from '../../fo
 import { ROOT } from '../../store/apply/users.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { shownText } from './go-text.ts';
-import type { ReportEntry, Item, ReportValue } from './report.ts';
+import type { ReportEntry, Item, ReportValue } from '../../library/report-entry.ts';
 
 export interface AccessTextOptions {
   /** Whether to print password hashes. */

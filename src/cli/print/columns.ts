@@ -1,5 +1,5 @@
 /** Prints tables as kubectl does: uppercase headings, left-aligned cells and no borders. */
-import type { ReportEntry } from './report.ts';
+import type { ReportEntry } from '../../library/report-entry.ts';
 import { cellsOf, cut, displayWidth, type TableLayout, measure } from './table.ts';
 
 const GAP = '   ';

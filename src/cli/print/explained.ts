@@ -1,7 +1,7 @@
 /** Prints annotated bytes (offset, bytes, field, value, meaning), eight per line, within the terminal width. */
 import type { Note } from '../../format/bolt/annotate.ts';
 import type { Terminal } from '../terminal.ts';
-import type { ReportEntry } from './report.ts';
+import type { ReportEntry } from '../../library/report-entry.ts';
 import { displayWidth } from './table.ts';
 
 const BYTES_PER_LINE = 8;

@@ -1,5 +1,5 @@
 /** Prints `"Name" : value` lines with unquoted strings, as etcdutl does. */
-import { plainText, type Report } from './report.ts';
+import { plainText, type Report } from '../../library/report-entry.ts';
 
 export function printFields(report: Report): string {
   let text = '';

@@ -1,8 +1,7 @@
 /** Formats findings: each with its code, or grouped for a tired reader. */
 import { basename, relative } from 'node:path';
 import { plural } from '../../bytes/text/humanize.ts';
-import { describeCode, describeWhere, type Finding, labelWhere } from '../../errors.ts';
-import type { ReportValue } from './report.ts';
+import { describeCode, describeWhere, type Finding } from '../../errors.ts';
 import { hintLines, labeledLine } from './text.ts';
 
 const SHOWN_PAGES = 3;
@@ -49,9 +48,4 @@ export function groupFindings(
       text: placedMessage({ ...first, where }, path) + (count > 1 ? ` (and ${count - 1} like it)` : ''),
     };
   });
-}
-
-/** Returns a finding as JSON has it. */
-export function findingJson(finding: Finding): ReportValue {
-  return { ...finding, affects: undefined, where: labelWhere(finding.where) };
 }

@@ -1,5 +1,5 @@
 /** Encodes JSON on one line, byte for byte as Go's `encoding/json` does. */
-import type { ReportEntry, ReportValue, Report } from './report.ts';
+import { documentOf, type Report, type ReportValue } from '../../library/report-entry.ts';
 
 /** Spacing after commas and colons: none in `encoding/json`, one space in zap's console encoder. */
 export interface JsonSpacing {
@@ -7,20 +7,14 @@ export interface JsonSpacing {
 }
 
 export function printJson(report: Report): string {
-  const values = report.entries.map(entryValue);
+  const values = report.entries.map(documentOf);
   const value = report.isList || values.length !== 1 ? values : values[0]!;
   return `${encodeJson(value)}\n`;
 }
 
 /** Formats one JSON line per entry. */
 export function printJsonLines(report: Report): string {
-  return report.entries.map((entry) => `${encodeJson(entryValue(entry))}\n`).join('');
-}
-
-export function entryValue(entry: ReportEntry): ReportValue {
-  const fields: Record<string, ReportValue> = {};
-  for (const item of entry) if (item.json !== undefined) fields[item.json] = item.value;
-  return fields;
+  return report.entries.map((entry) => `${encodeJson(documentOf(entry))}\n`).join('');
 }
 
 export function encodeJson(value: ReportValue, spacing: JsonSpacing = {}): string {

@@ -10,7 +10,7 @@ import { encodeJson } from './json.ts';
 import { type HexOption, writeJsonKey, writeKeyFields, writeSimpleKey } from './key-value.ts';
 import { openList } from './list.ts';
 import type { Format } from './printer.ts';
-import type { ReportEntry } from './report.ts';
+import type { ReportEntry } from '../../library/report-entry.ts';
 
 export interface AnswerOptions extends HexOption {
   isValueOnly: boolean;

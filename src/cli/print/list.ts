@@ -7,9 +7,9 @@ import { writeBuffered, writeNotice } from '../output.ts';
 import { terminalOf } from '../terminal.ts';
 import { Columns } from './columns.ts';
 import { printFields } from './fields.ts';
-import { encodeJson, entryValue } from './json.ts';
+import { encodeJson } from './json.ts';
 import { type Format, formatOf } from './printer.ts';
-import type { ReportEntry } from './report.ts';
+import { documentOf, type ReportEntry } from '../../library/report-entry.ts';
 import { printSimple } from './simple.ts';
 import { type TableLayout, TextTable } from './table.ts';
 
@@ -59,7 +59,7 @@ type Opener = (call: Pick<CommandCall, 'style' | 'environment'>) => ListPrinter;
 const PRINTERS: Record<Format, Opener> = {
   simple: () => linesOf((entry) => printSimple({ entries: [entry] })),
   fields: () => linesOf((entry) => printFields({ entries: [entry] })),
-  jsonl: () => linesOf((entry) => `${encodeJson(entryValue(entry))}\n`),
+  jsonl: () => linesOf((entry) => `${encodeJson(documentOf(entry))}\n`),
   json: () => new JsonList(),
   table: ({ style, environment }) => {
     const { width } = terminalOf(environment);
@@ -75,7 +75,7 @@ class JsonList implements ListPrinter {
   #before = '[';
 
   add(entry: ReportEntry): boolean {
-    const isRead = writeBuffered(`${this.#before}${encodeJson(entryValue(entry))}`);
+    const isRead = writeBuffered(`${this.#before}${encodeJson(documentOf(entry))}`);
     this.#before = ',\n';
     return isRead;
   }

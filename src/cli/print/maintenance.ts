@@ -5,12 +5,8 @@ import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import type { DefragReport } from '../../ops/maintenance/defrag.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
 import type { MigrateReport } from '../../ops/maintenance/migrate.ts';
-import { keyText } from './key-text.ts';
-import type { Item } from './report.ts';
+import { keyText } from '../../library/key-text.ts';
 import { dataLine, labeledLine, stepLines, tookLine } from './text.ts';
-
-/** Returns an item with the size in bytes and a human-readable cell. */
-export const sizeItem = (bytes: number): Item => ({ value: bytes, cell: humanizeBytes(bytes) });
 
 export function convertText(report: ConvertReport): string {
   const { path, output, from, to, sizeBeforeBytes, sizeBytes, recordCount, hashKv } = report;

@@ -12,7 +12,7 @@ import type { Page } from '../../format/bolt/page.ts';
 import { elementsOf, freelistOf, type RawElement } from '../../format/bolt/raw-pages.ts';
 import type { ShownPage } from '../../ops/inspect/db/page.ts';
 import { type ByteFormat, formatBytes, formatText, quotedParts } from './byte-format.ts';
-import type { ReportEntry, ReportValue } from './report.ts';
+import type { ReportEntry, ReportValue } from '../../library/report-entry.ts';
 import type { Parts } from './rows.ts';
 
 export const PAGE_SEPARATOR = `${'='.repeat(47)}\n`;

@@ -8,7 +8,7 @@ import type { Style } from '../style.ts';
 import { terminalOf } from '../terminal.ts';
 import { printFields } from './fields.ts';
 import { printJson, printJsonLines } from './json.ts';
-import type { Report } from './report.ts';
+import type { Report } from '../../library/report-entry.ts';
 import { printLabeled, printSimple } from './simple.ts';
 import { printTable } from './table.ts';
 

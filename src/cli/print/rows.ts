@@ -4,7 +4,7 @@ import type { CommandCall } from '../command.ts';
 import { writeOut, writeBuffered } from '../output.ts';
 import { openList } from './list.ts';
 import { choosePrinter, formatOf } from './printer.ts';
-import type { ReportEntry } from './report.ts';
+import type { ReportEntry } from '../../library/report-entry.ts';
 
 /** Chunks of output. Byte chunks are written unchanged. */
 export type Parts = Iterable<string | Uint8Array>;

@@ -1,5 +1,5 @@
 /** Prints one line per entry, with values separated by a comma and a space. */
-import { cellText, type Report } from './report.ts';
+import { cellText, type Report } from '../../library/report-entry.ts';
 
 export function printSimple(report: Report): string {
   let text = '';

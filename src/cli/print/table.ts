@@ -6,7 +6,7 @@
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import type { SupportedVersion } from '../../store/versions.ts';
 import { ETCDUTL_TRAITS } from '../style.ts';
-import { cellText, type ReportEntry, type Report } from './report.ts';
+import { cellText, type ReportEntry, type Report } from '../../library/report-entry.ts';
 
 interface Borders {
   top: readonly [left: string, middle: string, right: string];

@@ -2,7 +2,7 @@
 import type { ValueChange } from '../../ops/inspect/value-diff/values.ts';
 import type { Colour, Terminal } from '../terminal.ts';
 import { encodeJson } from './json.ts';
-import type { Item, ReportValue } from './report.ts';
+import type { Item, ReportValue } from '../../library/report-entry.ts';
 
 type Paint = Terminal['paint'];
 

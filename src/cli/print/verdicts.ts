@@ -1,10 +1,11 @@
 /** Prints the results of verifying inputs. Text and JSON lines appear after each input, the other formats at the end. */
 import type { VerifyReport } from '../../check/report.ts';
+import { verifyJson } from '../../library/functions/verify.ts';
 import type { CommandCall } from '../command.ts';
 import { writeReport } from '../output.ts';
 import { choosePrinter } from './printer.ts';
 import { writeVerdicts } from './verdict-colours.ts';
-import { verifyEntry, verifyJson, verifyText } from './verify.ts';
+import { verifyEntry, verifyText } from './verify.ts';
 
 interface VerdictPrinter {
   add: (report: VerifyReport) => void;

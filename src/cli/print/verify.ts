@@ -8,8 +8,8 @@ import { describeCode } from '../../errors.ts';
 import { describeOrigin, type Origin } from '../../store/schema/origin.ts';
 import { VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../library/flags.ts';
-import { findingJson, findingLines, groupFindings } from './findings.ts';
-import type { ReportEntry } from './report.ts';
+import { findingLines, groupFindings } from './findings.ts';
+import type { ReportEntry } from '../../library/report-entry.ts';
 import { headLine, hintStepLines, labeledLine, stepLines } from './text.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
@@ -247,10 +247,4 @@ export function verifyEntry(report: VerifyReport): ReportEntry {
     ...(cluster ? [{ field: 'Cluster', column: 'cluster', value: describeCluster(cluster) }] : []),
     { field: 'Next', column: 'next', value: adviceText(next) },
   ];
-}
-
-/** Returns the report as JSON has it. JSON names the alarms in `facts`. */
-export function verifyJson(report: VerifyReport): object {
-  const { alarms: _alarms, receivedIndex: _receivedIndex, ...shown } = report;
-  return { ...shown, findings: report.findings.map(findingJson), next: adviceText(report.next) };
 }

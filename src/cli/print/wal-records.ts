@@ -13,7 +13,7 @@ import type { DumpedRecord } from '../../ops/inspect/wal/dump.ts';
 import type { EntryContent } from '../../ops/inspect/wal/entry.ts';
 import type { RecordContent } from '../../ops/inspect/wal/record.ts';
 import { encodeJson } from './json.ts';
-import type { ReportValue } from './report.ts';
+import type { ReportValue } from '../../library/report-entry.ts';
 
 /** Writes a record on one line. Skips a record that does not decode. */
 export function writeRawRecord(content: RecordContent, write: PartSink): void {

@@ -9,7 +9,7 @@ import type { LogSettings } from '../../server/config.ts';
 import type { ServerLog } from '../../server/log.ts';
 import { writeError, writeOut } from '../output.ts';
 import { encodeJson } from '../print/json.ts';
-import type { ReportValue } from '../print/report.ts';
+import type { ReportValue } from '../../library/report-entry.ts';
 
 type Write = (line: string) => void;
 

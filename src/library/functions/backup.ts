@@ -1,12 +1,14 @@
 /** The options of `backup`, and its library function. */
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { UsageError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../input/context.ts';
 import type { BackupReport } from '../../ops/backup.ts';
 import { callFunction } from '../call.ts';
 import { askedOrHostCluster } from '../connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { CONNECTION_FLAGS, HOST_FLAGS } from '../shared-flags.ts';
 
 export const BACKUP_FLAGS = {
@@ -22,11 +24,12 @@ export type BackupOptions = OptionsOf<typeof BACKUP_FLAGS>;
 
 /**
  * Stores a dated backup in a directory or at an `s3://` prefix, and prunes older ones. Throws `rpc.status`,
- * `backup.unhealthy`, `CorruptError` and `s3.` errors if no good backup was stored. A later failure is in `failure`.
+ * `backup.unhealthy`, `CorruptError` and `s3.` errors if no good backup was stored. `failure` is the code of a later one.
  */
-export function backup(destination: string, options: BackupOptions = {}): Promise<Plain<BackupReport>> {
-  return callFunction({ flags: BACKUP_FLAGS, inputs: [], words: [destination], options }, (call, context) =>
-    runBackup(destination, call, context),
+export function backup(destination: string, options: BackupOptions = {}): Promise<BackupResult> {
+  return callFunction(
+    { flags: BACKUP_FLAGS, inputs: [], words: [destination], options },
+    async (call, context) => documentOf(backupJobEntry(await runBackup(destination, call, context))),
   );
 }
 
@@ -50,4 +53,24 @@ export async function runBackup(
   const { keep, 'encrypt-to': recipients } = call.flags;
   const { takeBackup } = await import('../../ops/backup.ts');
   return await takeBackup({ ...server, destination, keep, recipients }, context);
+}
+
+/** The report of {@link backup}, as `--json` prints it. */
+export type BackupResult = DocumentOf<ReturnType<typeof backupJobEntry>>;
+
+export function backupJobEntry(report: BackupReport) {
+  const { sizeBytes } = report;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'endpoint', field: 'Endpoint', value: report.endpoint },
+    { json: 'clusterId', field: 'Cluster', value: formatId(report.clusterId) },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
+    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
+    { json: 'pruned', field: 'Pruned', value: report.pruned },
+    { json: 'kept', field: 'Kept', column: 'kept', value: report.keptCount },
+    { json: 'warnings', value: report.warnings },
+    { json: 'failure', field: 'Failure', value: report.failure?.code ?? null },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

@@ -1,5 +1,7 @@
 /** The options of `bundle create`, and its library function. */
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { UsageError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../input/context.ts';
 import type { Container, CreateReport } from '../../ops/bundle/create.ts';
 import type { Destination } from '../../ops/bundle/delivery.ts';
@@ -9,7 +11,7 @@ import { callFunction } from '../call.ts';
 import { askedServer } from '../connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 
 export const BUNDLE_CREATE_FLAGS = {
@@ -42,10 +44,15 @@ export type BundleCreateOptions = OptionsOf<typeof BUNDLE_CREATE_FLAGS>;
 export function bundleCreate(
   inputs: string | readonly string[],
   options: BundleCreateOptions,
-): Promise<Plain<CreateReport>> {
+): Promise<BundleCreateResult> {
   const paths = [inputs].flat();
-  return callFunction({ flags: BUNDLE_CREATE_FLAGS, inputs: paths, options }, (call, context) =>
-    runBundleCreate(paths, call, context),
+  return callFunction({ flags: BUNDLE_CREATE_FLAGS, inputs: paths, options }, async (call, context) =>
+    documentOf(
+      bundleEntry(
+        await runBundleCreate(paths, call, context),
+        call.flags.output ?? call.flags['to-command']!,
+      ),
+    ),
   );
 }
 
@@ -104,4 +111,45 @@ function readTarget(
   if (container !== undefined) return { to: { file: output }, container };
   const endings = CONTAINERS.map(([ending]) => ending).join(', ');
   throw new UsageError('usage', `${output} has an unknown extension: use one of ${endings}`);
+}
+
+/** The report of {@link bundleCreate}, as `--json` prints it. */
+export type BundleCreateResult = DocumentOf<ReturnType<typeof bundleEntry>>;
+
+export function bundleEntry(report: CreateReport, output: string) {
+  const { source, manifest, container, sizeBytes, sha256 } = report;
+  const { kind, clusterId, memberId, hashKv, log, parts, damage } = manifest;
+  const idOf = (id: bigint | undefined): string => (id === undefined ? '' : formatId(id));
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: source },
+    { json: 'output', field: 'Output', column: 'output', value: output },
+    { json: 'container', field: 'Container', value: container },
+    { json: 'kind', field: 'Kind', column: 'kind', value: kind },
+    { json: 'storageVersion', field: 'Storage version', value: manifest.storageVersion ?? '' },
+    { json: 'clusterVersion', field: 'Cluster version', value: manifest.clusterVersion ?? '' },
+    { json: 'clusterId', field: 'Cluster', value: idOf(clusterId) },
+    { json: 'memberId', field: 'Member', value: idOf(memberId) },
+    { json: 'memberName', field: 'Name', value: manifest.memberName ?? '' },
+    { json: 'revision', field: 'Revision', column: 'revision', value: manifest.revision ?? null },
+    { json: 'compactRevision', field: 'Compacted', value: manifest.compactRevision ?? null },
+    { json: 'consistentIndex', field: 'Applied index', value: manifest.consistentIndex ?? null },
+    { json: 'hashKv', field: 'HashKV', column: 'hashkv', value: hashKv?.hash ?? null },
+    { json: 'log', value: log ? { ...log } : null },
+    { json: 'takenAt', field: 'Taken at', value: manifest.takenAt },
+    {
+      json: 'parts',
+      value: parts.map(({ name, sizeBytes: size, sha256, cut }) => ({
+        name,
+        size,
+        sha256,
+        cut: cut && { ...cut },
+      })),
+    },
+    { field: 'Parts', column: 'parts', value: parts.length },
+    { json: 'damage', value: damage.map((one) => ({ ...one })) },
+    { field: 'Damage', value: damage.length },
+    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
+    { json: 'sha256', field: 'SHA-256', value: sha256.toString('hex') },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

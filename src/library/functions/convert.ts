@@ -4,6 +4,7 @@ import type { ConvertReport } from '../../ops/maintenance/convert.ts';
 import { callFunction } from '../call.ts';
 import type { FlagCall, Flags } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
+import { type DocumentOf, documentOf, type ReportEntry, sizeItem } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 export const CONVERT_FLAGS = {
@@ -16,9 +17,9 @@ export const CONVERT_FLAGS = {
 export type ConvertOptions = OptionsOf<typeof CONVERT_FLAGS>;
 
 /** Copies a database or a stopped member to the other storage engine. Sizes are in bytes. Throws `restore.target-exists` and `CorruptError`. */
-export function convert(input: string, options: ConvertOptions): Promise<ConvertReport> {
-  return callFunction({ flags: CONVERT_FLAGS, inputs: [input], options }, (call, context) =>
-    runConvert(input, call, context),
+export function convert(input: string, options: ConvertOptions): Promise<ConvertResult> {
+  return callFunction({ flags: CONVERT_FLAGS, inputs: [input], options }, async (call, context) =>
+    documentOf(convertEntry(await runConvert(input, call, context))),
   );
 }
 
@@ -32,4 +33,25 @@ export async function runConvert(
     { path, walDir: flags['wal-dir'], output: flags.output, to: flags.to },
     context,
   );
+}
+
+/** The report of {@link convert}, as `--json` prints it. */
+export type ConvertResult = DocumentOf<ReturnType<typeof convertEntry>>;
+
+export function convertEntry(report: ConvertReport) {
+  const { sizeBeforeBytes, sizeBytes, hashKv } = report;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'output', field: 'Output', column: 'output', value: report.output },
+    { json: 'from', field: 'From', column: 'from', value: report.from },
+    { json: 'to', field: 'To', column: 'to', value: report.to },
+    { json: 'sizeBefore', field: 'Size before', column: 'before', ...sizeItem(sizeBeforeBytes) },
+    { json: 'sizeAfter', field: 'Size after', column: 'after', ...sizeItem(sizeBytes) },
+    { json: 'records', field: 'Records', column: 'records', value: report.recordCount },
+    { json: 'hash', field: 'Hash', value: report.hash },
+    { json: 'hashKv', field: 'HashKV', column: 'hashkv', value: hashKv.hash },
+    { json: 'hashRevision', field: 'Hash revision', value: hashKv.hashRevision },
+    { json: 'compactRevision', field: 'Compact revision', value: hashKv.compactRevision },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

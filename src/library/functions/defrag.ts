@@ -1,5 +1,6 @@
 /** The options of `defrag`, and its library function. */
 import { isFile } from '../../bytes/disk/directory.ts';
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { argument, sh } from '../../bytes/text/shell.ts';
 import { UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
@@ -8,6 +9,7 @@ import { callFunction } from '../call.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import { contradiction } from '../key-range.ts';
 import type { OptionsOf } from '../options.ts';
+import { type DocumentOf, documentOf, type ReportEntry, sizeItem } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 export const DEFRAG_FLAGS = {
@@ -24,9 +26,9 @@ export type DefragOptions = OptionsOf<typeof DEFRAG_FLAGS>;
  * Rewrites a database without its free space. A data directory is replaced by default, and a file needs `output` or
  * `inPlace`. Sizes are in bytes. Throws `CorruptError`, and `RefusedError` if etcd runs on it.
  */
-export function defrag(input: string, options: DefragOptions = {}): Promise<DefragReport> {
-  return callFunction({ flags: DEFRAG_FLAGS, inputs: [input], options }, (call, context) =>
-    runDefrag(defragTargetOf(input, call), call, context),
+export function defrag(input: string, options: DefragOptions = {}): Promise<DefragResult> {
+  return callFunction({ flags: DEFRAG_FLAGS, inputs: [input], options }, async (call, context) =>
+    documentOf(defragEntry(input, await runDefrag(defragTargetOf(input, call), call, context))),
   );
 }
 
@@ -54,4 +56,38 @@ export function defragTargetOf(path: string, { flags }: FlagCall<typeof DEFRAG_F
       hint: `to write a new file: ${sh`etcdkit defrag ${argument(path)} -o small.db`}`,
     },
   );
+}
+
+/** The report of {@link defrag}, as `--json` prints it. */
+export type DefragResult = DocumentOf<ReturnType<typeof defragEntry>>;
+
+export function defragEntry(input: string, report: DefragReport) {
+  const { sizeBeforeBytes, sizeAfterBytes, freeBytes, isDryRun } = report;
+  const saved = sizeBeforeBytes - sizeAfterBytes;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: input },
+    { json: 'output', field: 'Output', value: report.output },
+    {
+      json: 'dryRun',
+      field: 'Dry run',
+      column: 'status',
+      value: isDryRun,
+      cell: isDryRun ? 'would be' : 'done',
+    },
+    { json: 'sizeBefore', field: 'Size before', column: 'before', ...sizeItem(sizeBeforeBytes) },
+    { json: 'sizeAfter', field: 'Size after', column: 'after', ...sizeItem(sizeAfterBytes) },
+    {
+      json: 'freed',
+      field: 'Freed',
+      column: 'freed',
+      value: saved,
+      cell: saved < 0 ? `-${humanizeBytes(-saved)}` : humanizeBytes(saved),
+    },
+    { json: 'diskNeeded', field: 'Disk needed', column: 'disk needed', ...sizeItem(sizeAfterBytes) },
+    { json: 'diskFree', field: 'Disk free', column: 'disk free', ...sizeItem(freeBytes) },
+    { json: 'history', field: 'History', value: report.historyBytes ?? null },
+    { json: 'records', field: 'Records', value: report.recordCount },
+    { json: 'hash', field: 'Hash', value: report.hash },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

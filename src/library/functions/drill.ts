@@ -5,6 +5,7 @@ import type { DrillReport } from '../../ops/drill.ts';
 import { callFunction } from '../call.ts';
 import type { FlagCall, Flags } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { readUntil } from '../until.ts';
 
@@ -27,9 +28,9 @@ export type DrillOptions = OptionsOf<typeof DRILL_FLAGS>;
  * Restores a backup, starts a server on it, and reads every key. Times are in milliseconds. Throws a `drill.` error if
  * the server does not come up or has other keys, and the errors of `restore`.
  */
-export function drill(input: string, options: DrillOptions = {}): Promise<DrillReport> {
-  return callFunction({ flags: DRILL_FLAGS, inputs: [input], options }, (call, context) =>
-    runDrill(input, call, context),
+export function drill(input: string, options: DrillOptions = {}): Promise<DrillResult> {
+  return callFunction({ flags: DRILL_FLAGS, inputs: [input], options }, async (call, context) =>
+    documentOf(drillEntry(await runDrill(input, call, context))),
   );
 }
 
@@ -53,4 +54,32 @@ export async function runDrill(
   };
   const operation = await import('../../ops/drill.ts');
   return await operation.drill(input, options, context);
+}
+
+/** The report of {@link drill}, as `--json` prints it. */
+export type DrillResult = DocumentOf<ReturnType<typeof drillEntry>>;
+
+export function drillEntry(report: DrillReport) {
+  const { restoreMs, startMs, readMs } = report;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'verdict', field: 'Verdict', value: 'COMES UP' },
+    { json: 'server', field: 'Server', column: 'server', value: report.server },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
+    { json: 'keysSha256', field: 'SHA-256 of keys', value: report.hash },
+    { json: 'alarms', field: 'Alarms', column: 'alarms', value: report.alarms },
+    { json: 'isLossy', field: 'Lossy', column: 'lossy', value: report.isLossy },
+    { json: 'notes', value: report.notes },
+    { json: 'output', field: 'Output', value: report.output ?? null },
+    {
+      json: 'recoveryMs',
+      field: 'Recovery ms',
+      column: 'recovery ms',
+      value: Math.round(restoreMs + startMs),
+    },
+    { json: 'restoreMs', field: 'Restore ms', value: Math.round(restoreMs) },
+    { json: 'startMs', field: 'Start ms', value: Math.round(startMs) },
+    { json: 'readMs', field: 'Read ms', value: Math.round(readMs) },
+  ] as const satisfies ReportEntry;
 }

@@ -2,8 +2,11 @@
 import { type FindingSink, UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import type { SpaceReport, TopOptions } from '../../ops/inspect/du.ts';
+import type { SpacePart } from '../../ops/inspect/space/parts.ts';
+import { bytesOf, type SpaceSums } from '../../ops/inspect/space/rows.ts';
 import { callLenient } from '../call.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
+import { keyText } from '../key-text.ts';
 import type { DamageOptions, OptionsOf } from '../options.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
@@ -42,9 +45,9 @@ export const DU_FLAGS = {
 export type DuOptions = OptionsOf<typeof DU_FLAGS> & DamageOptions;
 
 /** Measures what uses the space of a database, in bytes, and what a defragmentation would leave. Throws like `kvGet`. */
-export function du(input: string, options: DuOptions = {}): Promise<SpaceReport> {
-  return callLenient({ flags: DU_FLAGS, inputs: [input], options }, (call, context, report) =>
-    runDu(input, call, { report }, context),
+export function du(input: string, options: DuOptions = {}): Promise<DuResult> {
+  return callLenient({ flags: DU_FLAGS, inputs: [input], options }, async (call, context, report) =>
+    spaceDocument(await runDu(input, call, { report }, context)),
   );
 }
 
@@ -87,4 +90,42 @@ function checkTogether({ flags, given }: FlagCall<typeof DU_FLAGS>): void {
   if (flags['top-by'] !== 'churn') refuse(['from-rev', 'to-rev'], `needs ${flagText('top-by')} churn`);
   if (flags.by !== 'prefix') refuse(['depth'], `goes with ${flagText('by')} prefix`);
   else refuse(['registry-prefix'], `goes with ${flagText('by')} kind or namespace`);
+}
+
+/** The report of {@link du}, as `--json` prints it. */
+export type DuResult = ReturnType<typeof spaceDocument>;
+
+export function sumsValue(sums: SpaceSums) {
+  return {
+    size: bytesOf(sums),
+    live: sums.liveBytes,
+    history: sums.historyBytes,
+    tombstones: sums.tombstoneBytes,
+    keys: sums.keyCount,
+    revisions: sums.recordCount,
+  };
+}
+
+export function spaceDocument(report: SpaceReport) {
+  const { path, revision, compactRevision, sizeBytes, written, rows, others, total, levelBytes } = report;
+  const forecast = levelBytes === undefined ? report.forecast : undefined;
+  const partValue = ({ what, bytes }: SpacePart) => ({ what, bytes });
+  return {
+    path,
+    revision,
+    compactRevision,
+    size: sizeBytes,
+    levelSize: levelBytes,
+    parts: report.parts.map(partValue),
+    beside: report.beside.map(partValue),
+    written: written && { fromRevision: written.from, toRevision: written.to },
+    rows: rows.map((row) => ({ name: keyText(row.name), ...sumsValue(row) })),
+    others: { rows: others.rowCount, ...sumsValue(others) },
+    total: sumsValue(total),
+    defrag: forecast && {
+      defragmented: forecast.defragmented,
+      compactRevision: forecast.compactRevision,
+      compacted: forecast.compacted,
+    },
+  };
 }

@@ -4,8 +4,9 @@ import type { Context } from '../../input/context.ts';
 import type { EditReport } from '../../ops/maintenance/edit.ts';
 import { callFunction } from '../call.ts';
 import type { FlagCall, Flags } from '../flags.ts';
+import { keyDocument } from '../key-items.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, type ReportEntry, sizeItem } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 export const EDIT_FLAGS = {
@@ -55,12 +56,12 @@ export type EditOptions = OptionsOf<typeof FLAGS>;
  * Writes a changed backup of a backup or a stopped member. The result starts a new history, so all members must be
  * restored from it. Throws `edit.rejected`, `CorruptError`, and `recover.loss` unless `acceptLoss` is set.
  */
-export function edit(input: string, options: EditOptions): Promise<Plain<EditReport>> {
-  return callFunction({ flags: FLAGS, inputs: [input], options }, (call, context) => {
+export function edit(input: string, options: EditOptions): Promise<EditResult> {
+  return callFunction({ flags: FLAGS, inputs: [input], options }, async (call, context) => {
     const { password: user, 'new-password': password } = call.flags;
     if ((user === undefined) !== (password === undefined))
       throw new UsageError('usage', 'the options password and newPassword go together');
-    return runEdit(input, call, async () => password!, context);
+    return documentOf(editEntry(await runEdit(input, call, async () => password!, context)));
   });
 }
 
@@ -84,4 +85,32 @@ export async function runEdit(
   const changes = parseChanges(flags);
   if (user !== undefined) changes.password = { user, password: await askPassword(user) };
   return await editDatabase(input, { ...options, changes }, context);
+}
+
+/** The report of {@link edit}, as `--json` prints it. */
+export type EditResult = DocumentOf<ReturnType<typeof editEntry>>;
+
+export function editEntry(report: EditReport) {
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'output', field: 'Output', value: report.output ?? null },
+    { json: 'dryRun', field: 'Dry run', value: report.isDryRun },
+    {
+      json: 'changes',
+      field: 'Changes',
+      column: 'changes',
+      value: report.changes,
+      cell: report.changes.join('; '),
+    },
+    { json: 'deletedKeys', value: report.deletedKeys.map((key) => keyDocument(key)) },
+    { json: 'deletedCount', field: 'Deleted keys', value: report.deletedCount },
+    { json: 'notes', field: 'Notes', value: report.notes },
+    { json: 'appliedIndex', field: 'Applied index', value: report.appliedIndex },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'sizeBefore', field: 'Size before', column: 'before', ...sizeItem(report.sizeBeforeBytes) },
+    { json: 'sizeAfter', field: 'Size after', column: 'after', ...sizeItem(report.sizeBytes) },
+    { json: 'hashKv', field: 'HashKV', value: report.hashKv },
+    { json: 'command', field: 'Command', value: report.next ?? null },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

@@ -12,9 +12,13 @@ export const HASHKV_FLAGS = {
 export type HashkvOptions = OptionsOf<typeof HASHKV_FLAGS>;
 
 /** Returns the CRC-32C that a server with the same data answers to HashKV. Throws `mvcc.compacted`, `mvcc.future` and `CorruptError`. */
-export function hashkv(input: string, options: HashkvOptions = {}): Promise<HashKVReport> {
+export function hashkv(input: string, options: HashkvOptions = {}): Promise<HashkvResult> {
   return callFunction({ flags: HASHKV_FLAGS, inputs: [input], options }, async ({ flags }, context) => {
     const { hashKV } = await import('../../ops/inspect/hashkv.ts');
-    return await hashKV(input, { revision: flags.rev }, context);
+    const { hash, hashRevision, compactRevision } = await hashKV(input, { revision: flags.rev }, context);
+    return { hash, hashRevision, compactRevision };
   });
 }
+
+/** The report of {@link hashkv}, as `--json` prints it. */
+export type HashkvResult = Pick<HashKVReport, 'hash' | 'hashRevision' | 'compactRevision'>;

@@ -1,5 +1,6 @@
 /** The options of `k8s extract`, and its library function. */
 import { argument, sh } from '../../bytes/text/shell.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
 import { type FindingSink, UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import type { ExtractOptions, ExtractReport } from '../../ops/inspect/k8s/extract.ts';
@@ -7,6 +8,7 @@ import { callLenient } from '../call.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import { OBJECT_OPERANDS, objectsOptions } from '../object-flags.ts';
 import type { DamageOptions, OptionsOf } from '../options.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 export const K8S_EXTRACT_FLAGS = {
@@ -36,16 +38,22 @@ const FLAGS = { ...K8S_EXTRACT_FLAGS, ...OBJECT_OPERANDS };
 /** The options of {@link k8sExtract}. */
 export type K8sExtractOptions = OptionsOf<typeof FLAGS> & DamageOptions;
 
-/** Writes objects as manifests. The result is partial if `unreadable` is not empty. Throws `restore.target-exists`, and like `k8sGet`. */
-export function k8sExtract(input: string, options: K8sExtractOptions): Promise<ExtractReport> {
+/** Writes objects as manifests. Read `complete` before you use them. Throws `restore.target-exists`, and like `k8sGet`. */
+export function k8sExtract(input: string, options: K8sExtractOptions): Promise<K8sExtractResult> {
   return callLenient({ flags: FLAGS, inputs: [input], options }, async (call, context, sink) => {
     const { kind, name } = call.flags;
     const { extractObjects } = await import('../../ops/inspect/k8s/extract.ts');
-    return await extractObjects(
+    let isDamaged = false;
+    const note: FindingSink = (finding) => {
+      isDamaged ||= countsAsDamage(finding);
+      sink(finding);
+    };
+    const report = await extractObjects(
       input,
-      { ...readExtractOptions(input, call, sink, context), kind, name },
+      { ...readExtractOptions(input, call, note, context), kind, name },
       context,
     );
+    return documentOf(extractEntry(report, isDamaged || report.unreadable.length > 0));
   });
 }
 
@@ -66,4 +74,26 @@ export function readExtractOptions(
     isApplyReady: flags['apply-ready'],
     isOnlyDeleted: flags.deleted,
   };
+}
+
+/** The report of {@link k8sExtract}, as `--json` prints it. */
+export type K8sExtractResult = DocumentOf<ReturnType<typeof extractEntry>>;
+
+export function extractEntry(report: ExtractReport, isIncomplete: boolean) {
+  const { directory, revision, fileCount, leftOut, unreadable, keptVolumes } = report;
+  const encrypted = unreadable.filter(({ cause }) => cause === 'encrypted' || cause === 'kms');
+  const leftOutCount = leftOut.reduce((sum, { count }) => sum + count, 0);
+  return [
+    { json: 'output', field: 'Output', column: 'output', value: directory },
+    { json: 'revision', field: 'Revision', column: 'revision', value: revision },
+    { json: 'files', field: 'Files', column: 'files', value: fileCount },
+    { json: 'leftOut', value: leftOut.map((part) => ({ ...part })) },
+    { field: 'Left out', column: 'left out', value: leftOutCount },
+    { json: 'complete', field: 'Complete', value: !isIncomplete && fileCount > 0 },
+    { json: 'unreadable', value: unreadable.map((object) => ({ ...object })) },
+    { field: 'Unreadable', column: 'unreadable', value: unreadable.length },
+    { json: 'encryptedKeys', field: 'Encrypted keys', value: encrypted.map(({ key }) => key) },
+    { json: 'unknownFields', field: 'Unknown fields', value: report.unknownFields },
+    { json: 'keptVolumes', field: 'Kept volumes', value: keptVolumes },
+  ] as const satisfies ReportEntry;
 }

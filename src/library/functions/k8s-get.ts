@@ -4,7 +4,6 @@ import { callListing } from '../call.ts';
 import type { Flags } from '../flags.ts';
 import { OBJECT_OPERANDS, objectsOptions } from '../object-flags.ts';
 import type { DamageOptions, OptionsOf } from '../options.ts';
-import { plainOf } from '../plain.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 export const K8S_GET_FLAGS = {
@@ -48,7 +47,14 @@ export function k8sGet(input: string, options: K8sGetOptions = {}): AsyncIterabl
     const selection = { ...objectsOptions(call, sink, context), kind, name, showsManagedFields };
     const { eachServedObject } = await import('../../ops/inspect/k8s/get.ts');
     await eachServedObject(input, selection, context, ({ object }) =>
-      give(plainOf<unknown>(object, String) as KubeObject),
+      give(withSafeNumbers(object) as KubeObject),
     );
   });
+}
+
+/** `JSON.stringify` rejects a bigint. */
+function withSafeNumbers(object: JsonObject): unknown {
+  return JSON.parse(
+    JSON.stringify(object, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value)),
+  );
 }

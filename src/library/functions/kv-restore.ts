@@ -1,7 +1,9 @@
 /** The options of `kv restore`, and its library function. */
+import type { ShellText } from '../../bytes/text/shell.ts';
 import { UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import type { RestoreKeysOptions, RestoreKeysReport } from '../../ops/cluster/restore-keys.ts';
+import type { KeyAction } from '../../ops/cluster/restore-plan.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { callFunction } from '../call.ts';
 import { askedCluster, askedOrHostCluster } from '../connection-flags.ts';
@@ -9,7 +11,7 @@ import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import { assertHostFlag } from '../host-flags.ts';
 import { keyRangeOf } from '../key-range.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 import { readUntil } from '../until.ts';
 
@@ -48,17 +50,14 @@ export const KV_RESTORE_FLAGS = {
 /** The options of {@link kvRestore}. */
 export type KvRestoreOptions = OptionsOf<typeof KV_RESTORE_FLAGS>;
 
-/** Writes keys of a backup to a running cluster. Keys that were not written are in `missed`. Throws `rpc.status`, `kv.preview` and `CorruptError`. */
-export function kvRestore(
-  input: string,
-  key: string,
-  options: KvRestoreOptions,
-): Promise<Plain<RestoreKeysReport>> {
+/** Writes keys of a backup to a running cluster. Keys that were not written are in `missedKeys`. After a dry run, pass `clusterRevision` as `previewRev`. Throws `rpc.status`, `kv.preview` and `CorruptError`. */
+export function kvRestore(input: string, key: string, options: KvRestoreOptions): Promise<KvRestoreResult> {
   return callFunction(
     { flags: KV_RESTORE_FLAGS, inputs: [input], words: [key], options },
     async (call, context) => {
       const { restoreKeys } = await import('../../ops/cluster/restore-keys.ts');
-      return await restoreKeys(input, await readRestoreKeysOptions(key, call, context), context);
+      const own = await readRestoreKeysOptions(key, call, context);
+      return documentOf(restoredKeysEntry(await restoreKeys(input, own, context), own));
     },
   );
 }
@@ -88,4 +87,44 @@ export async function readRestoreKeysOptions(
     record: flags.record,
     isDryRun: flags['dry-run'],
   };
+}
+
+/** The report of {@link kvRestore}, as `--json` prints it. */
+export type KvRestoreResult = DocumentOf<ReturnType<typeof restoredKeysEntry>>;
+
+function keyFields(key: Uint8Array): { key: string; keyBase64: string } {
+  return { key: Buffer.from(key).toString(), keyBase64: Buffer.from(key).toString('base64') };
+}
+
+export function restoredKeysEntry(
+  report: RestoreKeysReport,
+  { record, isDryRun }: Pick<RestoreKeysOptions, 'record' | 'isDryRun'>,
+  next?: { command: ShellText; previewRevision: number | undefined },
+) {
+  const { preview, missed } = report;
+  const kept = preview.examples.filter(({ action }) => action === 'keep');
+  const counts = (Object.entries(preview.counts) as [KeyAction, number][]).map(([action, value]) => ({
+    json: action,
+    field: action,
+    column: action,
+    value,
+  }));
+  return [
+    { json: 'dryRun', field: 'Dry run', value: isDryRun },
+    { json: 'sourceRevision', field: 'Source revision', value: preview.sourceRevision },
+    { json: 'clusterRevision', field: 'Cluster revision', value: preview.clusterRevision },
+    ...counts,
+    { json: 'kubernetesObjects', field: 'Kubernetes objects', value: preview.kubernetesCount },
+    { json: 'written', field: 'Written', column: 'written', value: report.writtenCount },
+    { json: 'revision', field: 'Revision', value: report.revision },
+    { json: 'equal', field: 'Equal', value: report.equalCount },
+    { json: 'changedAfterWrite', field: 'Changed after write', value: report.changedCount },
+    { json: 'missed', field: 'Missed', column: 'missed', value: missed.length },
+    { json: 'complete', field: 'Complete', value: !isDryRun && missed.length === 0 },
+    { json: 'keptKeys', value: kept.map(({ key }) => keyFields(key)) },
+    { json: 'missedKeys', value: missed.map(({ key, reason }) => ({ ...keyFields(key), reason })) },
+    { json: 'record', field: 'Record', value: isDryRun ? null : record },
+    { json: 'previewRevision', field: 'Preview revision', value: next?.previewRevision ?? null },
+    { json: 'command', field: 'Command', value: next?.command ?? null },
+  ] as const satisfies ReportEntry;
 }

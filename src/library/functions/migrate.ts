@@ -5,6 +5,7 @@ import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { callFunction } from '../call.ts';
 import type { FlagCall, Flags } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 export const MIGRATE_FLAGS = {
@@ -28,9 +29,9 @@ export const MIGRATE_FLAGS = {
 export type MigrateOptions = OptionsOf<typeof MIGRATE_FLAGS>;
 
 /** Migrates a stopped member in place. Throws `migrate.blocked`, `migrate.diverges`, `CorruptError`, and `RefusedError` if etcd runs on it. */
-export function migrate(dataDir: string, options: MigrateOptions): Promise<MigrateReport> {
-  return callFunction({ flags: MIGRATE_FLAGS, inputs: [dataDir], options }, (call, context) =>
-    runMigrate(dataDir, call, context),
+export function migrate(dataDir: string, options: MigrateOptions): Promise<MigrateResult> {
+  return callFunction({ flags: MIGRATE_FLAGS, inputs: [dataDir], options }, async (call, context) =>
+    documentOf(migrateEntry(dataDir, await runMigrate(dataDir, call, context))),
   );
 }
 
@@ -52,4 +53,39 @@ export async function runMigrate(
   };
   const operation = await import('../../ops/maintenance/migrate.ts');
   return await operation.migrate(options, context);
+}
+
+/** The report of {@link migrate}, as `--json` prints it. */
+export type MigrateResult = DocumentOf<ReturnType<typeof migrateEntry>>;
+
+export function migrateEntry(dataDir: string, report: MigrateReport) {
+  const { steps, fixes, isDryRun } = report;
+  const isChanged = steps.length > 0 || fixes.length > 0;
+  const done = isDryRun ? 'would be changed' : 'changed';
+  const texts = <const Name extends string>(json: Name, field: string, values: readonly string[]) =>
+    [
+      { json, value: values },
+      { field, value: values.join('; ') },
+    ] as const;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: dataDir },
+    { json: 'from', field: 'From', column: 'from', value: report.from },
+    { json: 'to', field: 'To', column: 'to', value: report.to },
+    {
+      json: 'changed',
+      field: 'Changed',
+      column: 'status',
+      value: isChanged,
+      cell: isChanged ? done : 'as it was',
+    },
+    { json: 'dryRun', field: 'Dry run', value: isDryRun },
+    { json: 'forced', field: 'Forced', value: report.isForced },
+    ...texts('steps', 'Steps', steps),
+    ...texts('found', 'Found', report.found),
+    ...texts('fixes', 'Fixes', fixes),
+    { column: 'fixes', value: fixes.join('; ') || 'none' },
+    ...texts('remaining', 'Remaining', report.remaining),
+    ...texts('notes', 'Notes', report.notes),
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

@@ -1,11 +1,11 @@
 /** The options of `recover`, and its library function. */
 import type { Context } from '../../input/context.ts';
-import type { RecoverReport } from '../../ops/recover-summary.ts';
+import { affectedJson, type RecoverReport } from '../../ops/recover-summary.ts';
 import type { Until } from '../../state/until.ts';
 import { callFunction, inputListOf } from '../call.ts';
 import type { FlagCall, Flags } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 import { readUntil } from '../until.ts';
 
@@ -35,10 +35,10 @@ export type RecoverOptions = OptionsOf<typeof RECOVER_FLAGS>;
 export function recover(
   inputs: string | readonly string[],
   options: RecoverOptions = {},
-): Promise<Plain<RecoverReport>> {
+): Promise<RecoverResult> {
   const paths = inputListOf(inputs);
-  return callFunction({ flags: RECOVER_FLAGS, inputs: paths, options }, (call, context) =>
-    runRecover(paths, call, readUntil(call.flags, context.notice), context),
+  return callFunction({ flags: RECOVER_FLAGS, inputs: paths, options }, async (call, context) =>
+    documentOf(recoverEntry(await runRecover(paths, call, readUntil(call.flags, context.notice), context))),
   );
 }
 
@@ -60,4 +60,54 @@ export async function runRecover(
   };
   const operation = await import('../../ops/recover.ts');
   return await operation.recover(inputs, options, context);
+}
+
+/** The report of {@link recover}, as `--json` prints it. */
+export type RecoverResult = DocumentOf<ReturnType<typeof recoverEntry>>;
+
+export function recoverEntry(report: RecoverReport) {
+  const { base, replay, backup, losses, affected } = report;
+  const affectedCount = affected.reduce((sum, { count }) => sum + count, 0);
+  return [
+    { json: 'inputs', value: report.paths.map((path) => ({ path })) },
+    { field: 'Inputs', value: report.paths },
+    { json: 'verdict', field: 'Verdict', column: 'verdict', value: report.verdict },
+    { json: 'limits', value: report.limits },
+    { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'until', value: report.until ?? null },
+    { json: 'base', value: { ...base, index: base.index ?? null } },
+    { field: 'Base', column: 'base', value: base.kind },
+    { json: 'appliedIndex', field: 'Applied index', value: replay?.to ?? base.index ?? null },
+    { json: 'requests', value: Object.fromEntries(replay?.counts ?? []) },
+    {
+      json: 'sources',
+      value: report.sources.map(({ path, by, recordCount }) => ({ path, by, records: recordCount })),
+    },
+    {
+      json: 'losses',
+      value: losses.map(({ revisions, entries, ...loss }) => ({
+        ...loss,
+        entries: entries?.map((range) => ({ ...range })),
+        revisions: revisions?.map((range) => ({ ...range })),
+      })),
+    },
+    { field: 'Losses', column: 'losses', value: losses.length },
+    {
+      json: 'affected',
+      value: affected.map(({ examples, ...group }) => ({ ...group, examples: examples.map(affectedJson) })),
+    },
+    { field: 'Affected keys', column: 'affected keys', value: affectedCount },
+    { json: 'warnings', value: report.warnings },
+    {
+      json: 'output',
+      field: 'Output',
+      column: 'output',
+      value: backup?.path ?? null,
+      cell: backup?.path ?? '',
+    },
+    { json: 'size', field: 'Size', value: backup?.sizeBytes ?? null },
+    { json: 'sha256', field: 'SHA-256', value: backup ? Buffer.from(backup.sha256).toString('hex') : null },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

@@ -1,10 +1,11 @@
 /** The options of `report`, and its library function. */
+import type { VerifyReport } from '../../check/report.ts';
 import type { Context } from '../../input/context.ts';
 import type { HtmlReport } from '../../ops/report/report.ts';
 import { callFunction, inputListOf } from '../call.ts';
 import type { FlagCall, Flags } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { SHARED_FLAGS } from '../shared-flags.ts';
 
 export const REPORT_FLAGS = {
@@ -32,11 +33,12 @@ export type ReportOptions = OptionsOf<typeof REPORT_FLAGS>;
 export function report(
   inputs: string | readonly [string, string],
   options: ReportOptions,
-): Promise<Plain<HtmlReport>> {
+): Promise<ReportResult> {
   const paths = inputListOf(inputs);
-  return callFunction({ flags: REPORT_FLAGS, inputs: paths, options }, (call, context) =>
-    runReport(paths, call, context),
-  );
+  return callFunction({ flags: REPORT_FLAGS, inputs: paths, options }, async (call, context) => {
+    const { inputs: verified, output } = await runReport(paths, call, context);
+    return verified.map((input) => documentOf(reportedInputEntry(input, output)));
+  });
 }
 
 export async function runReport(
@@ -54,4 +56,16 @@ export async function runReport(
   };
   const { writeHtmlReport } = await import('../../ops/report/report.ts');
   return await writeHtmlReport(input!, options, context);
+}
+
+/** The report of {@link report}, as `--json` prints it. */
+export type ReportResult = DocumentOf<ReturnType<typeof reportedInputEntry>>[];
+
+export function reportedInputEntry({ path, verdict, damageCount }: VerifyReport, output: string) {
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: path },
+    { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
+    { json: 'damageCount', field: 'Findings', column: 'findings', value: damageCount },
+    { json: 'output', field: 'Output', column: 'output', value: output },
+  ] as const satisfies ReportEntry;
 }

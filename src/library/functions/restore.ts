@@ -1,5 +1,6 @@
 /** The options of `restore`, and its library function. */
 import { UsageError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../input/context.ts';
 import { parseOwner } from '../../ops/snapshot/restore/owner.ts';
 import type { RestoreReport } from '../../ops/snapshot/restore/report.ts';
@@ -8,7 +9,6 @@ import { callFunction } from '../call.ts';
 import { type FlagCall, type Flags, flagText, invalidValue } from '../flags.ts';
 import { hostOptionsOf } from '../host-flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
 import { repeatCommand } from '../repeat.ts';
 import { HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 import { readUntil } from '../until.ts';
@@ -74,12 +74,12 @@ export type RestoreOptions = OptionsOf<typeof RESTORE_FLAGS>;
  * bytes. Throws `CorruptError` for a damaged input, `restore.target-exists`, `restore.space`, `recover.loss` unless
  * `acceptLoss` is set, and `restore.handover` on a server of k3s or RKE2.
  */
-export function restore(input: string, options: RestoreOptions = {}): Promise<Plain<RestoreReport>> {
+export function restore(input: string, options: RestoreOptions = {}): Promise<RestoreResult> {
   return callFunction({ flags: RESTORE_FLAGS, inputs: [input], options }, async (call, context) => {
     const report = await runRestore(input, call, context);
     const { assertSpace } = await import('../../ops/snapshot/restore.ts');
     assertSpace(report.space);
-    return report;
+    return restoreJson(report);
   });
 }
 
@@ -164,4 +164,42 @@ function readAmount(text: string): number | 'auto' {
   if (!Number.isSafeInteger(amount))
     throw words('is beyond any revision etcd can count to', 'value out of range');
   return amount;
+}
+
+/** The report of {@link restore}, as `--json` prints it. */
+export type RestoreResult = ReturnType<typeof restoreJson>;
+
+export function restoreJson(report: RestoreReport) {
+  const { bump } = report;
+  return {
+    path: report.path,
+    dryRun: report.isDryRun,
+    clusterId: formatId(report.clusterId),
+    token: report.token,
+    members: report.members.map(({ id, ...member }) => ({ memberId: formatId(id), ...member })),
+    from: report.snapshotVersion,
+    to: report.targetVersion,
+    clusterVersion: report.clusterVersion ?? null,
+    clusterVersionBefore: report.clusterVersionBefore ?? null,
+    revision: report.revision,
+    bump: bump
+      ? { amount: bump.amount, newRevision: bump.newRevision, old: bump.old.map((one) => ({ ...one })) }
+      : null,
+    origin: report.origin ? { ...report.origin } : null,
+    sizeBefore: report.sourceBytes,
+    sizeAfter: report.databaseBytes,
+    records: report.recordCount ?? null,
+    hash: report.hash ?? null,
+    digest: report.digest,
+    verdict: report.verdict,
+    layout: report.layout,
+    trimmedMembers: report.trimmedMembers.map(({ id, name }) => ({ memberId: formatId(id), name })),
+    trimmedRemoved: report.trimmedRemovedCount,
+    alarms: report.alarms.map(({ memberId, alarm }) => ({ memberId: formatId(memberId), alarm })),
+    space: report.space.map((need) => ({ ...need })),
+    notes: report.notes,
+    warnings: report.warnings,
+    nextSteps: report.nextSteps.map((step) => ({ ...step })),
+    tookMs: Math.round(report.tookMs),
+  };
 }

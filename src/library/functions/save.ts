@@ -1,4 +1,5 @@
 /** The options of `save`, and its library function. */
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import type { FetchReport } from '../../ops/snapshot/fetch.ts';
@@ -7,7 +8,7 @@ import { callFunction } from '../call.ts';
 import { askedOrHostCluster, onlyMember } from '../connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
 import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 
 export const SAVE_FLAGS = {
@@ -31,12 +32,15 @@ export const SAVE_FLAGS = {
 export type SaveOptions = OptionsOf<typeof SAVE_FLAGS>;
 
 /**
- * Saves a backup of the stopped member in `dataDir`, or of a running server. `sizeBytes` is the size before compression.
+ * Saves a backup of the stopped member in `dataDir`, or of a running server. `size` is the size before compression.
  * Throws `rpc.status`, `restore.target-exists`, `CorruptError`, and `recover.loss` unless `acceptLoss` is set.
  */
-export function save(options: SaveOptions): Promise<Plain<SaveReport | FetchReport>> {
+export function save(options: SaveOptions): Promise<SaveResult> {
   const inputs = options?.dataDir === undefined ? [] : [options.dataDir];
-  return callFunction({ flags: SAVE_FLAGS, inputs, options }, runSave);
+  return callFunction({ flags: SAVE_FLAGS, inputs, options }, async (call, context) => {
+    const report = await runSave(call, context);
+    return 'endpoint' in report ? documentOf(fetchEntry(report)) : documentOf(saveEntry(report));
+  });
 }
 
 /** Flags that apply only to a stopped member. */
@@ -84,4 +88,49 @@ export async function runSave(
   const report = await fetchSnapshot({ ...server, output }, context);
   await warnWithoutLeader(server, context);
   return report;
+}
+
+/** The report of {@link save}, as `--json` prints it. */
+export type SaveResult = DocumentOf<ReturnType<typeof saveEntry>> | DocumentOf<ReturnType<typeof fetchEntry>>;
+
+export function saveEntry(report: SaveReport) {
+  const { from, to, lastIndex, counts, rejected, sizeBytes } = report;
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: report.path },
+    { json: 'output', field: 'Output', column: 'output', value: report.output },
+    { json: 'verdict', field: 'Verdict', value: report.verdict },
+    { json: 'limits', value: report.limits },
+    { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },
+    { json: 'base', field: 'Base', value: report.base },
+    { json: 'warnings', value: report.warnings },
+    { json: 'consistentIndex', field: 'Consistent index', column: 'database at', value: from },
+    { json: 'appliedIndex', field: 'Applied index', column: 'applied to', value: to },
+    { json: 'lastIndex', field: 'Last index', column: 'log ends at', value: lastIndex },
+    { json: 'databaseRevision', field: 'Database revision', value: report.revisionBefore },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'requests', field: 'Requests', value: Object.fromEntries(counts) },
+    {
+      json: 'rejected',
+      value: rejected.map(({ index, what, reason }) => ({ index, what, reason })),
+    },
+    { field: 'Without effect', value: rejected.length },
+    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
+    { json: 'hash', field: 'Hash', value: report.hash },
+    { json: 'sha256', field: 'SHA-256', value: Buffer.from(report.sha256).toString('hex') },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
+}
+
+export function fetchEntry(report: FetchReport) {
+  const { sizeBytes } = report;
+  return [
+    { json: 'endpoint', field: 'Endpoint', column: 'endpoint', value: report.endpoint },
+    { json: 'output', field: 'Output', column: 'output', value: report.output },
+    { json: 'serverVersion', field: 'Server version', column: 'version', value: report.serverVersion ?? '' },
+    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+    { json: 'keys', field: 'Keys', column: 'keys', value: report.keyCount },
+    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
+    { json: 'sha256', field: 'SHA-256', value: Buffer.from(report.sha256).toString('hex') },
+    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
+  ] as const satisfies ReportEntry;
 }

@@ -7,11 +7,15 @@ import type { OptionsOf } from '../options.ts';
  * Returns the hash, revision, key count and size in bytes of a backup or database. Throws `CorruptError` for unreadable
  * pages or a wrong SHA-256, and `io.` errors.
  */
-export function status(input: string, options: OptionsOf<{}> = {}): Promise<StatusReport> {
+export function status(input: string, options: OptionsOf<{}> = {}): Promise<StatusResult> {
   return callFunction({ flags: {}, inputs: [input], options }, async (_, context) => {
     const { assertSealed, snapshotStatus } = await import('../../ops/snapshot/status.ts');
     const report = await snapshotStatus(input, context);
     assertSealed(report, input);
-    return report;
+    const { hash, revision, totalKey, totalSize, version } = report;
+    return { hash, revision, totalKey, totalSize, version };
   });
 }
+
+/** The report of {@link status}, as `--json` prints it. */
+export type StatusResult = Omit<StatusReport, 'totalRecords' | 'digest'>;

@@ -1,4 +1,5 @@
 /** The options of `upgrade check`, and its library function. */
+import { countsAsDamage } from '../../check/outcome.ts';
 import { describeLostFlags } from '../../host/settings/known-flags.ts';
 import type { ConfigVerdict } from '../../host/settings/version-check.ts';
 import type { Context } from '../../input/context.ts';
@@ -8,7 +9,7 @@ import { callFunction } from '../call.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import { hostOptionsOf } from '../host-flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { type DocumentOf, documentOf, findingJson, type ReportEntry } from '../report-entry.ts';
 import { HOST_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 
 export const UPGRADE_CHECK_FLAGS = {
@@ -39,12 +40,12 @@ export const UPGRADE_CHECK_FLAGS = {
 export type UpgradeCheckOptions = OptionsOf<typeof UPGRADE_CHECK_FLAGS>;
 
 /**
- * Checks whether another etcd version can start from the files. It can if no finding is more severe than a note. Throws
+ * Checks whether another etcd version can start from the files. `verdict` is READY or NOT READY. Throws
  * `io.` errors and `kind.unknown`.
  */
-export function upgradeCheck(input: string, options: UpgradeCheckOptions): Promise<Plain<UpgradeReport>> {
-  return callFunction({ flags: UPGRADE_CHECK_FLAGS, inputs: [input], options }, (call, context) =>
-    runUpgradeCheck(input, call, context),
+export function upgradeCheck(input: string, options: UpgradeCheckOptions): Promise<UpgradeCheckResult> {
+  return callFunction({ flags: UPGRADE_CHECK_FLAGS, inputs: [input], options }, async (call, context) =>
+    documentOf(upgradeEntry(await runUpgradeCheck(input, call, context))),
   );
 }
 
@@ -87,4 +88,31 @@ function withSettings(report: UpgradeReport, { findings }: ConfigVerdict, isGive
   const lost = report.from && describeLostFlags(report.from, report.to);
   const flags = lost ? `; on the command line, etcd ${report.to} rejects ${lost}` : '';
   return { ...report, unseen: [...report.unseen, `settings (${flagText('config-file')}${flags})`] };
+}
+
+/** The report of {@link upgradeCheck}, as `--json` prints it. */
+export type UpgradeCheckResult = DocumentOf<ReturnType<typeof upgradeEntry>>;
+
+export const isReady = ({ findings }: UpgradeReport): boolean => !findings.some(countsAsDamage);
+
+export function upgradeEntry(report: UpgradeReport) {
+  const { path, kind, isRunning, from, to, findings, checked, unseen, facts } = report;
+  const messages = findings.map(({ severity, message }) => `${severity}: ${message}`).join('; ');
+  const verdict = isReady(report) ? 'READY' : 'NOT READY';
+  const list = findings.map(findingJson);
+  return [
+    { json: 'path', field: 'Path', column: 'path', value: path },
+    { json: 'kind', field: 'Kind', value: kind },
+    { json: 'running', field: 'Running', value: isRunning },
+    { json: 'from', field: 'From', column: 'from', value: from ?? '' },
+    { json: 'to', field: 'To', column: 'to', value: to },
+    { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
+    { json: 'findings', value: list },
+    { field: 'Findings', column: 'findings', value: messages || 'none' },
+    { json: 'checked', value: checked },
+    { field: 'Checked', value: checked.join(', ') },
+    { json: 'notChecked', value: unseen },
+    { field: 'Not checked', value: unseen.join(', ') },
+    { json: 'facts', value: facts },
+  ] as const satisfies ReportEntry;
 }

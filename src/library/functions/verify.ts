@@ -1,4 +1,5 @@
 /** The options of `verify`, and its library function. */
+import { adviceText } from '../../check/advice.ts';
 import { type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import type { verifySnapshot, VerifySnapshotOptions } from '../../ops/snapshot/verify.ts';
@@ -6,7 +7,7 @@ import { callFunction } from '../call.ts';
 import { askedCluster } from '../connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import type { OptionsOf } from '../options.ts';
-import type { Plain } from '../plain.ts';
+import { findingJson } from '../report-entry.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
 
 export const VERIFY_FLAGS = {
@@ -39,14 +40,14 @@ export type VerifyOptions = OptionsOf<typeof VERIFY_FLAGS>;
  * Verifies one backup, database or data directory. Damage is not an error: read `verdict` and `findings`. Sizes are in
  * bytes. Throws `io.not-found` if the input does not exist, and `rpc.status` if a given cluster does not answer.
  */
-export function verify(input: string, options: VerifyOptions = {}): Promise<Plain<VerifyReport>> {
+export function verify(input: string, options: VerifyOptions = {}): Promise<VerifyResult> {
   return callFunction({ flags: VERIFY_FLAGS, inputs: [input], options }, async (call, context) => {
     const verifyOne = await loadVerifier(call);
     const report = await verifyOne(input, readVerifyOptions(call), context);
     const absence = report.findings.find(({ code }) => code === 'io.not-found');
     if (absence && report.verdict === 'UNCHECKED')
       throw new ToolError(absence.code, absence.message, { where: absence.where });
-    return report;
+    return verifyJson(report);
   });
 }
 
@@ -80,4 +81,12 @@ export async function loadVerifier({
   if (!server) return (await import('../../ops/snapshot/verify.ts')).verifySnapshot;
   const { verifyAgainstCluster } = await import('../../ops/cluster/cluster-match.ts');
   return (path, options, context) => verifyAgainstCluster(path, { ...options, server }, context);
+}
+
+/** The report of {@link verify}, as `--json` prints it. */
+export type VerifyResult = ReturnType<typeof verifyJson>;
+
+export function verifyJson(report: VerifyReport) {
+  const { alarms: _alarms, receivedIndex: _receivedIndex, ...shown } = report;
+  return { ...shown, findings: report.findings.map(findingJson), next: adviceText(report.next) };
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Columns } from '../../../src/cli/print/columns.ts';
-import type { ReportEntry } from '../../../src/cli/print/report.ts';
+import type { ReportEntry } from '../../../src/library/report-entry.ts';
 
 const entry = (name: string, size: number): ReportEntry => [
   { column: 'name', value: name },

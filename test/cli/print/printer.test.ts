@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { flagValues } from '../../../src/library/flags.ts';
 import { printFields } from '../../../src/cli/print/fields.ts';
 import { choosePrinter } from '../../../src/cli/print/printer.ts';
-import type { Report } from '../../../src/cli/print/report.ts';
+import type { Report } from '../../../src/library/report-entry.ts';
 import { printSimple } from '../../../src/cli/print/simple.ts';
 import { GLOBAL_FLAGS } from '../../../src/library/shared-flags.ts';
 import { styleOf } from '../../../src/cli/style.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Report } from '../../../src/cli/print/report.ts';
+import type { Report } from '../../../src/library/report-entry.ts';
 import { displayWidth, printTable } from '../../../src/cli/print/table.ts';
 
 function report(columns: string[], ...rows: string[][]): Report {

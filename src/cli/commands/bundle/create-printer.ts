@@ -3,7 +3,6 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Manifest } from '../../../input/manifest.ts';
 import type { CreateReport } from '../../../ops/bundle/create.ts';
-import type { ReportEntry } from '../../print/report.ts';
 import { labeledLine as line, tookLine } from '../../print/text.ts';
 
 /** Returns the text report. `output` names the bundle's destination. */
@@ -45,43 +44,4 @@ function describeRevision({ revision, compactRevision = -1, hashKv }: Manifest):
   if (revision === undefined || !hashKv) return 'unknown, because the database is damaged';
   const compacted = compactRevision < 0 ? '' : ` (compacted at ${compactRevision})`;
   return `${revision}${compacted}, hashKV ${hashKv.hash}`;
-}
-
-/** Returns the entry for `json`, `table` and `fields`. */
-export function bundleEntry(report: CreateReport, output: string): ReportEntry {
-  const { source, manifest, container, sizeBytes, sha256 } = report;
-  const { kind, clusterId, memberId, hashKv, log, parts, damage } = manifest;
-  const idOf = (id: bigint | undefined): string => (id === undefined ? '' : formatId(id));
-  return [
-    { json: 'path', field: 'Path', column: 'path', value: source },
-    { json: 'output', field: 'Output', column: 'output', value: output },
-    { json: 'container', field: 'Container', value: container },
-    { json: 'kind', field: 'Kind', column: 'kind', value: kind },
-    { json: 'storageVersion', field: 'Storage version', value: manifest.storageVersion ?? '' },
-    { json: 'clusterVersion', field: 'Cluster version', value: manifest.clusterVersion ?? '' },
-    { json: 'clusterId', field: 'Cluster', value: idOf(clusterId) },
-    { json: 'memberId', field: 'Member', value: idOf(memberId) },
-    { json: 'memberName', field: 'Name', value: manifest.memberName ?? '' },
-    { json: 'revision', field: 'Revision', column: 'revision', value: manifest.revision ?? null },
-    { json: 'compactRevision', field: 'Compacted', value: manifest.compactRevision ?? null },
-    { json: 'consistentIndex', field: 'Applied index', value: manifest.consistentIndex ?? null },
-    { json: 'hashKv', field: 'HashKV', column: 'hashkv', value: hashKv?.hash ?? null },
-    { json: 'log', value: log ? { ...log } : null },
-    { json: 'takenAt', field: 'Taken at', value: manifest.takenAt },
-    {
-      json: 'parts',
-      value: parts.map(({ name, sizeBytes: size, sha256, cut }) => ({
-        name,
-        size,
-        sha256,
-        cut: cut && { ...cut },
-      })),
-    },
-    { field: 'Parts', column: 'parts', value: parts.length },
-    { json: 'damage', value: damage.map((one) => ({ ...one })) },
-    { field: 'Damage', value: damage.length },
-    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
-    { json: 'sha256', field: 'SHA-256', value: sha256.toString('hex') },
-    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-  ];
 }

@@ -1,10 +1,14 @@
 /** The `bundle create` command. */
-import { BUNDLE_CREATE_FLAGS, runBundleCreate } from '../../../library/functions/bundle-create.ts';
+import {
+  BUNDLE_CREATE_FLAGS,
+  bundleEntry,
+  runBundleCreate,
+} from '../../../library/functions/bundle-create.ts';
 import { formOf } from '../../../ops/output-name.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import { bundleEntry, bundleText } from './create-printer.ts';
+import { bundleText } from './create-printer.ts';
 
 type CreateCall = CommandCall<typeof BUNDLE_CREATE_FLAGS>;
 

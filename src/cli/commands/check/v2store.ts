@@ -1,6 +1,6 @@
 /** The `check v2store` command. */
 import { ToolError } from '../../../errors.ts';
-import { CHECK_V2STORE_FLAGS } from '../../../library/functions/check-v2store.ts';
+import { CHECK_V2STORE_FLAGS, v2storeEntry } from '../../../library/functions/check-v2store.ts';
 import type { V2StoreReport } from '../../../ops/maintenance/v2store.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { Flags } from '../../../library/flags.ts';
@@ -41,15 +41,7 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
     writeOut('No custom content found in both v2store and WAL records.\n');
     return;
   }
-  print({
-    entries: [
-      [
-        { json: 'snap', field: 'Snap', column: 'snap', value: report.snap ?? '' },
-        { json: 'storePaths', field: 'Store paths', column: 'store paths', value: storePaths.length },
-        { json: 'requests', field: 'Requests', column: 'requests', value: requestCount },
-      ],
-    ],
-  });
+  print({ entries: [v2storeEntry(report)] });
 }
 
 function foundError(

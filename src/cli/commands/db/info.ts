@@ -3,7 +3,7 @@ import type { DatabaseInfo } from '../../../ops/inspect/db/info.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { DamageReport } from '../../print/damage.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { chooseRowPrinter } from '../../print/rows.ts';
 
 export const info = defineCommand({

@@ -5,7 +5,7 @@ import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
 import { formatText, quotedParts } from '../../print/byte-format.ts';
 import { DamageReport } from '../../print/damage.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { openRows } from '../../print/rows.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 

@@ -6,7 +6,7 @@ import { formatTime } from '../../../bytes/text/time.ts';
 import type { DeletedObject, DeletedReport, Incident } from '../../../ops/inspect/k8s/deleted.ts';
 import { flagText } from '../../../library/flags.ts';
 import { Columns } from '../../print/columns.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { headLine, stepLines, wrapped } from '../../print/text.ts';
 
 /** Number of commands for the latest incidents, besides those for whole namespaces. */

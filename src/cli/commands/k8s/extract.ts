@@ -1,14 +1,17 @@
 /** The `k8s extract` command. */
 import { plural } from '../../../bytes/text/humanize.ts';
 import { argument, sh, type ShellText, withOperands } from '../../../bytes/text/shell.ts';
-import { K8S_EXTRACT_FLAGS, readExtractOptions } from '../../../library/functions/k8s-extract.ts';
+import {
+  extractEntry,
+  K8S_EXTRACT_FLAGS,
+  readExtractOptions,
+} from '../../../library/functions/k8s-extract.ts';
 import type { ExtractOptions, ExtractReport, Unreadable } from '../../../ops/inspect/k8s/extract.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { writeError } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { choosePrinter } from '../../print/printer.ts';
-import type { Report } from '../../print/report.ts';
 import { hintLines, labeledLine, stepLines } from '../../print/text.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { describeNothing, describeUnknownFields } from './absent.ts';
@@ -42,7 +45,7 @@ async function run(call: ExtractCall): Promise<ExitStatus> {
   if (isEmpty) writeError(describeNothing(report, path, options));
   writeError(describeUnknownFields(report.unknownFields));
   const isIncomplete = damage.finish(path) !== 'good' || unreadable.length > 0;
-  if (call.flags['write-out'] !== 'simple') print(describeExtract(report, isIncomplete));
+  if (call.flags['write-out'] !== 'simple') print({ entries: [extractEntry(report, isIncomplete)] });
   else if (!isEmpty) writeVerdicts(call, extractText(report, { ...options, isIncomplete }));
   for (const cause of new Set(unreadable.map((object) => object.cause))) writeError(hintLines(HINTS[cause]));
   if (isIncomplete) return 'damage';
@@ -85,26 +88,3 @@ function extractText(
 
 /** Arguments of `kubectl patch` that release a retained volume by removing the uid of its deleted claim. */
 const RELEASE = sh`--type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`;
-
-function describeExtract(report: ExtractReport, isIncomplete: boolean): Report {
-  const { directory, revision, fileCount, leftOut, unreadable, keptVolumes } = report;
-  const encrypted = unreadable.filter(({ cause }) => cause === 'encrypted' || cause === 'kms');
-  const leftOutCount = leftOut.reduce((sum, { count }) => sum + count, 0);
-  return {
-    entries: [
-      [
-        { json: 'output', field: 'Output', column: 'output', value: directory },
-        { json: 'revision', field: 'Revision', column: 'revision', value: revision },
-        { json: 'files', field: 'Files', column: 'files', value: fileCount },
-        { json: 'leftOut', value: leftOut.map((part) => ({ ...part })) },
-        { field: 'Left out', column: 'left out', value: leftOutCount },
-        { json: 'complete', field: 'Complete', value: !isIncomplete && fileCount > 0 },
-        { json: 'unreadable', value: unreadable.map((object) => ({ ...object })) },
-        { field: 'Unreadable', column: 'unreadable', value: unreadable.length },
-        { json: 'encryptedKeys', field: 'Encrypted keys', value: encrypted.map(({ key }) => key) },
-        { json: 'unknownFields', field: 'Unknown fields', value: report.unknownFields },
-        { json: 'keptVolumes', field: 'Kept volumes', value: keptVolumes },
-      ],
-    ],
-  };
-}

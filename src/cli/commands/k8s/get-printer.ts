@@ -2,7 +2,7 @@
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { KubeHead } from '../../../format/kube/value.ts';
 import type { ObjectRow } from '../../../ops/inspect/k8s/list.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 
 export function describeRow({ namespace, name, kind, head, modRevision, sizeBytes }: ObjectRow): ReportEntry {
   const { encoding, apiVersion, creationTimestamp, provider, keyName } = head;

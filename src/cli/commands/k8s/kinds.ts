@@ -7,7 +7,7 @@ import type { Flags } from '../../../library/flags.ts';
 import { writeNotice } from '../../output.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { openList } from '../../print/list.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { objectsOptions } from '../../../library/object-flags.ts';
 

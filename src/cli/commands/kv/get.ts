@@ -58,7 +58,7 @@ export const get = defineCommand({
   name: 'kv get',
   summary: 'Print keys and values, as etcdctl get does',
   detail:
-    'Reads a backup, a database, or a data directory including its WAL. Flags and output match `etcdctl get` on a server with the same data. -w jsonl prints one line per key, and -w table a summary of each. The input is not changed.',
+    'Reads a backup, a database, or a data directory including its WAL. Flags and output match `etcdctl get` on a server with the same data. -w jsonl prints one line per key, and -w table a summary of each. The input is not changed. Its SHA-256 is not checked; verify does that.',
   operands: { usage: '<file|dir> <key> [range_end]', min: 2, max: 3, areKeys: true, upstream: 'own' },
   flags: FLAGS,
   examples: [

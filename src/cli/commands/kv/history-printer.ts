@@ -2,11 +2,11 @@
 import type { HistoryEvent } from '../../../ops/inspect/kv/history.ts';
 import type { CommandCall } from '../../command.ts';
 import { writeBuffered } from '../../output.ts';
-import { keyItems } from '../../print/key-items.ts';
-import { keyText } from '../../print/key-text.ts';
+import { keyItems } from '../../../library/key-items.ts';
+import { keyText } from '../../../library/key-text.ts';
 import { type ListPrinter, openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
-import type { Item } from '../../print/report.ts';
+import type { Item } from '../../../library/report-entry.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeItems, valueChangeText } from '../../print/value-changes.ts';
 import { terminalOf } from '../../terminal.ts';
 

@@ -9,7 +9,7 @@ import { DamageReport } from '../../print/damage.ts';
 import { visibleText, shownText } from '../../print/go-text.ts';
 import { openList } from '../../print/list.ts';
 import { formatOf } from '../../print/printer.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { readUntil } from '../../../library/until.ts';
 

@@ -5,7 +5,6 @@ import { argument, sh, type ShellText } from '../../../bytes/text/shell.ts';
 import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from '../../../ops/cluster/restore-keys.ts';
 import type { KeyAction, KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { flagText } from '../../../library/flags.ts';
-import type { ReportEntry } from '../../print/report.ts';
 import { dataLine, labeledLine as line, stepLines, wrapped } from '../../print/text.ts';
 
 type Options = Pick<RestoreKeysOptions, 'server' | 'guard' | 'record' | 'isDryRun'>;
@@ -92,44 +91,6 @@ export function restoredKeysText(report: RestoreKeysReport, { record, guard }: O
   }
   if (missed.length === 0) return text;
   return `${text}PARTIAL: ${missed.length} of ${plural(keyCount, 'key')} not restored\n`;
-}
-
-function keyFields(key: Uint8Array): { key: string; keyBase64: string } {
-  return { key: Buffer.from(key).toString(), keyBase64: Buffer.from(key).toString('base64') };
-}
-
-/** Returns the entry for `json`, `table` and `fields`. `next` is set for a dry run. */
-export function restoredKeysEntry(
-  report: RestoreKeysReport,
-  { record, isDryRun }: Options,
-  next: NextRun | undefined,
-): ReportEntry {
-  const { preview, missed } = report;
-  const kept = preview.examples.filter(({ action }) => action === 'keep');
-  const counts = Object.entries(preview.counts).map(([action, value]) => ({
-    json: action,
-    field: action,
-    column: action,
-    value,
-  }));
-  return [
-    { json: 'dryRun', field: 'Dry run', value: isDryRun },
-    { json: 'sourceRevision', field: 'Source revision', value: preview.sourceRevision },
-    { json: 'clusterRevision', field: 'Cluster revision', value: preview.clusterRevision },
-    ...counts,
-    { json: 'kubernetesObjects', field: 'Kubernetes objects', value: preview.kubernetesCount },
-    { json: 'written', field: 'Written', column: 'written', value: report.writtenCount },
-    { json: 'revision', field: 'Revision', value: report.revision },
-    { json: 'equal', field: 'Equal', value: report.equalCount },
-    { json: 'changedAfterWrite', field: 'Changed after write', value: report.changedCount },
-    { json: 'missed', field: 'Missed', column: 'missed', value: missed.length },
-    { json: 'complete', field: 'Complete', value: !isDryRun && missed.length === 0 },
-    { json: 'keptKeys', value: kept.map(({ key }) => keyFields(key)) },
-    { json: 'missedKeys', value: missed.map(({ key, reason }) => ({ ...keyFields(key), reason })) },
-    { json: 'record', field: 'Record', value: isDryRun ? null : record },
-    { json: 'previewRevision', field: 'Preview revision', value: next?.previewRevision ?? null },
-    { json: 'command', field: 'Command', value: next?.command ?? null },
-  ];
 }
 
 /** Names the kept and missed keys, and the next command, for the formats that show only counts. */

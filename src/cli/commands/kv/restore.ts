@@ -8,7 +8,11 @@ import {
   withOperands,
 } from '../../../bytes/text/shell.ts';
 import { isLocalDirectory } from '../../../input/operand.ts';
-import { KV_RESTORE_FLAGS, readRestoreKeysOptions } from '../../../library/functions/kv-restore.ts';
+import {
+  KV_RESTORE_FLAGS,
+  readRestoreKeysOptions,
+  restoredKeysEntry,
+} from '../../../library/functions/kv-restore.ts';
 import type { KeysPreview } from '../../../ops/cluster/restore-plan.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
@@ -20,7 +24,6 @@ import {
   keysBesideTable,
   type NextRun,
   previewText,
-  restoredKeysEntry,
   restoredKeysText,
 } from './restore-printer.ts';
 

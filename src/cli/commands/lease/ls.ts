@@ -6,7 +6,7 @@ import type { Flags } from '../../../library/flags.ts';
 import { DamageReport } from '../../print/damage.ts';
 import { shownText } from '../../print/go-text.ts';
 import { openLabeledList } from '../../print/list.ts';
-import type { ReportEntry, Item } from '../../print/report.ts';
+import type { ReportEntry, Item } from '../../../library/report-entry.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 
 const FLAGS = {

@@ -4,7 +4,7 @@ import type { Member } from '../../../format/proto/member-json.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { printSchemaList } from '../../schema-list.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 

@@ -5,7 +5,7 @@ import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import type { Flags } from '../../../library/flags.ts';
 import { hexText } from '../../print/go-text.ts';
-import type { ReportEntry, Item } from '../../print/report.ts';
+import type { ReportEntry, Item } from '../../../library/report-entry.ts';
 import { printSchemaList } from '../../schema-list.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 

@@ -3,7 +3,7 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import { isObject, type Member } from '../../../format/proto/member-json.ts';
 import { type SnapReport, valuesIn } from '../../../ops/inspect/wal/snap-dump.ts';
-import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import type { ReportEntry, ReportValue } from '../../../library/report-entry.ts';
 import { dataLine, labeledLine as line } from '../../print/text.ts';
 import { confStateJson } from '../../print/wal-records.ts';
 

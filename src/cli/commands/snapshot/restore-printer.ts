@@ -5,7 +5,7 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { RestoreReport } from '../../../ops/snapshot/restore.ts';
 import { describeOrigin } from '../../../store/schema/origin.ts';
-import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { dataLine, labeledLine as line, tookLine, wrapped } from '../../print/text.ts';
 
 /** Returns the text report. */
@@ -85,42 +85,6 @@ function describeTrimmed({ trimmedMembers, trimmedRemovedCount }: RestoreReport)
   const names = trimmedMembers.map(({ id, name }) => `${name || '(unnamed)'} ${formatId(id)}`).join(', ');
   const removed = trimmedRemovedCount === 0 ? '' : `, ${trimmedRemovedCount} removed`;
   return `${trimmedMembers.length} old member${trimmedMembers.length === 1 ? '' : 's'}${names ? `: ${names}` : ''}${removed}`;
-}
-
-/** Returns the whole report as JSON, with ids in hex. */
-export function restoreJson(report: RestoreReport): ReportValue {
-  const { bump } = report;
-  return {
-    path: report.path,
-    dryRun: report.isDryRun,
-    clusterId: formatId(report.clusterId),
-    token: report.token,
-    members: report.members.map(({ id, ...member }) => ({ memberId: formatId(id), ...member })),
-    from: report.snapshotVersion,
-    to: report.targetVersion,
-    clusterVersion: report.clusterVersion ?? null,
-    clusterVersionBefore: report.clusterVersionBefore ?? null,
-    revision: report.revision,
-    bump: bump
-      ? { amount: bump.amount, newRevision: bump.newRevision, old: bump.old.map((one) => ({ ...one })) }
-      : null,
-    origin: report.origin ? { ...report.origin } : null,
-    sizeBefore: report.sourceBytes,
-    sizeAfter: report.databaseBytes,
-    records: report.recordCount ?? null,
-    hash: report.hash ?? null,
-    digest: report.digest,
-    verdict: report.verdict,
-    layout: report.layout,
-    trimmedMembers: report.trimmedMembers.map(({ id, name }) => ({ memberId: formatId(id), name })),
-    trimmedRemoved: report.trimmedRemovedCount,
-    alarms: report.alarms.map(({ memberId, alarm }) => ({ memberId: formatId(memberId), alarm })),
-    space: report.space.map((need) => ({ ...need })),
-    notes: report.notes,
-    warnings: report.warnings,
-    nextSteps: report.nextSteps.map((step) => ({ ...step })),
-    tookMs: Math.round(report.tookMs),
-  };
 }
 
 /** Returns one entry per member for `table` and `fields`. */

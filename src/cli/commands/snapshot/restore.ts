@@ -1,6 +1,6 @@
 /** The `snapshot restore` command. */
 import { UsageError } from '../../../errors.ts';
-import { RESTORE_FLAGS, runRestore } from '../../../library/functions/restore.ts';
+import { RESTORE_FLAGS, restoreJson, runRestore } from '../../../library/functions/restore.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags, flagText } from '../../../library/flags.ts';
 import { writeReport } from '../../output.ts';
@@ -8,7 +8,7 @@ import { encodeJson } from '../../print/json.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
 import { ETCDUTL_TRAITS } from '../../style.ts';
-import { restoreEntries, restoreJson, restoreText } from './restore-printer.ts';
+import { restoreEntries, restoreText } from './restore-printer.ts';
 
 const FLAGS = {
   ...RESTORE_FLAGS,

@@ -3,7 +3,6 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import { describeAssumption } from '../../../ops/recover-summary.ts';
 import type { SaveReport } from '../../../ops/snapshot/save.ts';
 import { BASE_NAMES } from '../../../state/member-replay.ts';
-import type { ReportEntry } from '../../print/report.ts';
 import { labeledLine as line, tookLine, wrapped } from '../../print/text.ts';
 
 /** Maximum number of rejected requests printed. The rest are only counted. */
@@ -39,33 +38,4 @@ export function saveText(report: SaveReport, { isVerbose }: { isVerbose: boolean
 
 function requestsText({ counts }: SaveReport): string {
   return [...counts].map(([what, count]) => `${count} ${what}`).join(', ');
-}
-
-/** Returns the entry for `json`, `table` and `fields`. */
-export function saveEntry(report: SaveReport): ReportEntry {
-  const { from, to, lastIndex, counts, rejected, sizeBytes } = report;
-  return [
-    { json: 'path', field: 'Path', column: 'path', value: report.path },
-    { json: 'output', field: 'Output', column: 'output', value: report.output },
-    { json: 'verdict', field: 'Verdict', value: report.verdict },
-    { json: 'limits', value: report.limits },
-    { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },
-    { json: 'base', field: 'Base', value: report.base },
-    { json: 'warnings', value: report.warnings },
-    { json: 'consistentIndex', field: 'Consistent index', column: 'database at', value: from },
-    { json: 'appliedIndex', field: 'Applied index', column: 'applied to', value: to },
-    { json: 'lastIndex', field: 'Last index', column: 'log ends at', value: lastIndex },
-    { json: 'databaseRevision', field: 'Database revision', value: report.revisionBefore },
-    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
-    { json: 'requests', field: 'Requests', value: Object.fromEntries(counts) },
-    {
-      json: 'rejected',
-      value: rejected.map(({ index, what, reason }) => ({ index, what, reason })),
-    },
-    { field: 'Without effect', value: rejected.length },
-    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
-    { json: 'hash', field: 'Hash', value: report.hash },
-    { json: 'sha256', field: 'SHA-256', value: Buffer.from(report.sha256).toString('hex') },
-    { json: 'tookMs', field: 'Took ms', value: Math.round(report.tookMs) },
-  ];
 }

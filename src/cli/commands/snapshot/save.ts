@@ -1,13 +1,13 @@
 /** The `snapshot save` command. */
-import { runSave, SAVE_FLAGS } from '../../../library/functions/save.ts';
+import { fetchEntry, runSave, SAVE_FLAGS, saveEntry } from '../../../library/functions/save.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { type Flags } from '../../../library/flags.ts';
 import { writeReport } from '../../output.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { saveEntry, saveText } from './save-printer.ts';
-import { fetchEntry, fetchText } from './save-server-printer.ts';
+import { saveText } from './save-printer.ts';
+import { fetchText } from './save-server-printer.ts';
 
 const FLAGS = {
   ...SAVE_FLAGS,

@@ -4,7 +4,7 @@ import { DIGEST_MISMATCH } from '../../../format/backup/trailer.ts';
 import type { StatusReport } from '../../../ops/snapshot/status.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
-import type { Item, Report } from '../../print/report.ts';
+import type { Item, Report } from '../../../library/report-entry.ts';
 import { ETCDUTL_TRAITS, type Style } from '../../style.ts';
 
 export const status = defineCommand({

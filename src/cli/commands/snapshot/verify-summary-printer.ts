@@ -2,7 +2,7 @@
 import { escapeControls } from '../../../bytes/text/go-text.ts';
 import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import { wrapped } from '../../print/text.ts';
 
 const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');

@@ -1,14 +1,9 @@
 /** Formats the report of `upgrade check`: obstacles, hints and a verdict. */
 import { humanizeBytes } from '../../../bytes/text/humanize.ts';
-import { countsAsDamage } from '../../../check/outcome.ts';
+import { isReady } from '../../../library/functions/upgrade-check.ts';
 import type { UpgradeReport } from '../../../ops/inspect/upgrade/check.ts';
-import { findingJson, findingLines } from '../../print/findings.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import { findingLines } from '../../print/findings.ts';
 import { headLine, labeledLine, stepLines, wrapped } from '../../print/text.ts';
-
-function isReady({ findings }: UpgradeReport): boolean {
-  return !findings.some(countsAsDamage);
-}
 
 export function upgradeText(report: UpgradeReport, { isVerbose }: { isVerbose: boolean }): string {
   const { path, findings, checked, unseen } = report;
@@ -47,26 +42,4 @@ function nextStep(report: UpgradeReport): string {
     return 'restore it, then start etcd on the result';
   if (report.facts['members'] === 1) return 'save a backup, then start the new version on these files';
   return 'save a backup, check the other members too, then replace them one by one';
-}
-
-export function upgradeEntry(report: UpgradeReport): ReportEntry {
-  const { path, kind, isRunning, from, to, findings, checked, unseen, facts } = report;
-  const messages = findings.map(({ severity, message }) => `${severity}: ${message}`).join('; ');
-  const verdict = isReady(report) ? 'READY' : 'NOT READY';
-  const list = findings.map(findingJson);
-  return [
-    { json: 'path', field: 'Path', column: 'path', value: path },
-    { json: 'kind', field: 'Kind', value: kind },
-    { json: 'running', field: 'Running', value: isRunning },
-    { json: 'from', field: 'From', column: 'from', value: from ?? '' },
-    { json: 'to', field: 'To', column: 'to', value: to },
-    { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
-    { json: 'findings', value: list },
-    { field: 'Findings', column: 'findings', value: messages || 'none' },
-    { json: 'checked', value: checked },
-    { field: 'Checked', value: checked.join(', ') },
-    { json: 'notChecked', value: unseen },
-    { field: 'Not checked', value: unseen.join(', ') },
-    { json: 'facts', value: facts },
-  ];
 }

@@ -1,13 +1,17 @@
 /** The `upgrade check` command. */
-import { countsAsDamage } from '../../../check/outcome.ts';
-import { runUpgradeCheck, UPGRADE_CHECK_FLAGS } from '../../../library/functions/upgrade-check.ts';
+import {
+  isReady,
+  runUpgradeCheck,
+  UPGRADE_CHECK_FLAGS,
+  upgradeEntry,
+} from '../../../library/functions/upgrade-check.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
 import type { ExitStatus } from '../../exit.ts';
 import { type Flags } from '../../../library/flags.ts';
 import { choosePrinter } from '../../print/printer.ts';
 import { writeVerdicts } from '../../print/verdict-colours.ts';
 import { SHARED_FLAGS } from '../../../library/shared-flags.ts';
-import { upgradeEntry, upgradeText } from './check-printer.ts';
+import { upgradeText } from './check-printer.ts';
 
 const FLAGS = {
   ...UPGRADE_CHECK_FLAGS,
@@ -38,5 +42,5 @@ async function run(call: UpgradeCall): Promise<ExitStatus> {
   const report = await runUpgradeCheck(call.operands[0], call, await call.context());
   if (flags['write-out'] === 'simple') writeVerdicts(call, upgradeText(report, { isVerbose: flags.verbose }));
   else print({ entries: [upgradeEntry(report)] });
-  return report.findings.some(countsAsDamage) ? 'damage' : 'good';
+  return isReady(report) ? 'good' : 'damage';
 }

@@ -12,7 +12,7 @@ import { internalRaftRequest } from '../../../format/proto/rpcpb.ts';
 import type { V2Request } from '../../../format/proto/v2pb.ts';
 import type { DumpedEntry, DumpHead } from '../../../ops/inspect/wal/dump.ts';
 import type { EntryContent } from '../../../ops/inspect/wal/entry.ts';
-import type { ReportEntry } from '../../print/report.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 
 const TERM_WIDTH = 4;
 const INDEX_WIDTH = 10;

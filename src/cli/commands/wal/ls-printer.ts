@@ -4,8 +4,7 @@ import { humanizeBytes } from '../../../bytes/text/humanize.ts';
 import type { EntryKind } from '../../../format/datadir.ts';
 import { formatId } from '../../../format/ids.ts';
 import { type WalReport, type SegmentReport, WALS_MAX } from '../../../ops/inspect/wal/ls.ts';
-import { entryValue } from '../../print/json.ts';
-import type { ReportEntry, ReportValue } from '../../print/report.ts';
+import { documentOf, type ReportEntry, type ReportValue } from '../../../library/report-entry.ts';
 import { wrapped } from '../../print/text.ts';
 
 const OTHERS: Partial<Record<EntryKind, string>> = {
@@ -77,7 +76,7 @@ export function logJson({ segments, others, metadata, ...log }: WalReport): Repo
   return {
     ...log,
     ...(metadata ? { memberId: formatId(metadata.nodeId), clusterId: formatId(metadata.clusterId) } : {}),
-    segments: segments.map((segment) => entryValue(segmentEntry(segment))),
+    segments: segments.map((segment) => documentOf(segmentEntry(segment))),
     others: others.map(({ name, kind, sizeBytes }) => ({ name, kind, size: sizeBytes })),
   };
 }

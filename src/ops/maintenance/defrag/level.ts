@@ -4,14 +4,8 @@ import { commit, stageDirectory, stagedList } from '../../../bytes/disk/staging.
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import type { Context } from '../../../input/context.ts';
 import { LevelView } from '../../../store/backend/level-files.ts';
-import {
-  type Converted,
-  levelDryRun,
-  levelSource,
-  levelTarget,
-  verifyWrittenLevel,
-} from '../../../store/level-copy.ts';
-import { rewrite, type RowSource } from '../../../store/rewrite.ts';
+import { levelDryRun, levelSource, levelTarget, verifyWrittenLevel } from '../../../store/level-copy.ts';
+import { type Converted, rewrite, type RowSource } from '../../../store/rewrite.ts';
 import { assertAbsent } from '../../output-path.ts';
 import { assertNoWriter } from '../rewrite/exclusive.ts';
 import { diskLike, rebuildLevel } from '../rewrite/level-rebuild.ts';

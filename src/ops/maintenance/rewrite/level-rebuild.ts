@@ -10,8 +10,8 @@ import { type StagedFile, stageFile } from '../../../bytes/disk/staging.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { RefusedError } from '../../../errors.ts';
 import { LevelView, numberedFiles } from '../../../store/backend/level-files.ts';
-import { type Converted, levelSource, levelTablesTarget } from '../../../store/level-copy.ts';
-import { type Edits, rewrite } from '../../../store/rewrite.ts';
+import { levelSource, levelTablesTarget } from '../../../store/level-copy.ts';
+import { type Converted, type Edits, rewrite } from '../../../store/rewrite.ts';
 import { replacementOptions } from './replacement.ts';
 
 export interface LevelRebuild {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fetchEntry, fetchText } from '../../../../src/cli/commands/snapshot/save-server-printer.ts';
+import { fetchText } from '../../../../src/cli/commands/snapshot/save-server-printer.ts';
+import { fetchEntry } from '../../../../src/library/functions/save.ts';
 
 const REPORT = {
   endpoint: 'http://127.0.0.1:2379',

@@ -1,4 +1,7 @@
-/** The format-independent report that commands pass to a printer. */
+/** The format-independent report that commands pass to a printer, and that the library returns as JSON. */
+import { humanizeBytes } from '../bytes/text/humanize.ts';
+import type { Layer } from '../check/report.ts';
+import { type Finding, labelWhere } from '../errors.ts';
 
 /** A value that `encodeJson` accepts. */
 export type ReportValue =
@@ -34,6 +37,23 @@ export interface Report {
   isLabeled?: boolean;
 }
 
+/** The JSON object of an entry: each item that has a `json` name, with the type of its value. */
+export type DocumentOf<Entry extends ReportEntry> = {
+  [One in Entry[number] as One extends { json: infer Name extends string } ? Name : never]: One['value'];
+};
+
+export function documentOf<Entry extends ReportEntry>(entry: Entry): DocumentOf<Entry> {
+  const fields: Record<string, ReportValue> = {};
+  for (const item of entry) if (item.json !== undefined) fields[item.json] = item.value;
+  return fields as DocumentOf<Entry>;
+}
+
+/** Returns the value of a size in bytes, and its text for a table. */
+export const sizeItem = (bytes: number): { value: number; cell: string } => ({
+  value: bytes,
+  cell: humanizeBytes(bytes),
+});
+
 /** Formats a value like Go's `fmt.Sprint`. */
 export function plainText(value: ReportValue): string {
   if (value === null) return '<nil>';
@@ -46,4 +66,9 @@ const idsAsText = (_key: string, value: unknown): unknown =>
 
 export function cellText(item: Item): string {
   return item.cell ?? plainText(item.value);
+}
+
+/** Returns a finding as JSON has it. */
+export function findingJson({ code, severity, where, message, hint, layer }: Finding & { layer?: Layer }) {
+  return { code, severity, where: labelWhere(where), message, hint, layer };
 }

@@ -1,5 +1,5 @@
 /** Formats a key for display. */
-import { showBytes } from '../../bytes/memory/order.ts';
+import { showBytes } from '../bytes/memory/order.ts';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const CONTROL = /\p{Cc}/u;

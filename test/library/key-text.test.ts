@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keyText } from '../../../src/cli/print/key-text.ts';
+import { keyText } from '../../src/library/key-text.ts';
 
 test('prints a key as text if it is valid text', () => {
   const latin1 = (text: string): string => Buffer.from(text).toString('latin1');
