@@ -4,6 +4,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { test } from 'node:test';
+import { scratch } from '../support/scratch.ts';
 import { BIN, runProgram } from './program.ts';
 
 test('stops writing to a closed pipe and keeps the exit code', async () => {
@@ -61,4 +62,13 @@ test('refuses a key argument that may not have been UTF-8', () => {
   const { exitCode, stderr } = runProgram(['kv', 'restore', 'backup.db', 'bad\ufffd', '--endpoints', 'h:1']);
   assert.equal(exitCode, 2);
   assert.match(stderr, /must be UTF-8/);
+});
+
+test('runs in a working directory that has been removed', (t) => {
+  const script = 'mkdir gone && cd gone && rmdir ../gone && exec "$0" "$1" version';
+  const { status, stderr } = spawnSync('sh', ['-c', script, process.execPath, BIN], {
+    cwd: scratch(t),
+    encoding: 'utf8',
+  });
+  assert.equal(status, 0, stderr);
 });

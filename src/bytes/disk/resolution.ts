@@ -40,7 +40,9 @@ let namedFiles = new Map<string, FileIdentity | undefined>();
 
 /** Allows reading through the links in paths that the operator has named, as long as they lead to the same file. */
 export function trustForReading(paths: readonly string[]): Disposable {
-  namedFiles = new Map(paths.map((path) => [resolve(path), identityIfVisible(path)]));
+  // A path that leads nowhere is not resolved, because that fails if the working directory has been removed.
+  const visible = paths.filter((path) => identityIfVisible(path) !== undefined);
+  namedFiles = new Map(visible.map((path) => [resolve(path), identityIfVisible(path)]));
   return onDispose(() => namedFiles.clear());
 }
 
