@@ -13,6 +13,7 @@ import {
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { adviceText } from '../../src/check/advice.ts';
+import { explainInputError } from '../../src/check/input-error.ts';
 import type { Verdict } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import type { ErrorCode } from '../../src/errors.ts';
@@ -98,25 +99,25 @@ const file =
 const INPUTS: readonly BadInput[] = [
   { name: 'nothing there', make() {}, verdict: 'UNCHECKED', code: 'io.not-found' },
   { name: 'an empty file', make: file(() => Buffer.alloc(0)), verdict: 'DAMAGED', code: 'kind.empty' },
-  { name: 'one byte', make: file(() => Buffer.from('x')), verdict: 'UNCHECKED', code: 'bolt.meta.none' },
+  { name: 'one byte', make: file(() => Buffer.from('x')), verdict: 'UNCHECKED', code: 'kind.unknown' },
   {
     name: '32 bytes: a trailer of nothing',
     make: file(() => Buffer.alloc(32, 7)),
     verdict: 'UNCHECKED',
-    code: 'bolt.meta.none',
+    code: 'kind.unknown',
   },
   {
     name: 'text',
     make: file(() => Buffer.from('apiVersion: v1\n'.repeat(1000))),
     verdict: 'UNCHECKED',
-    code: 'bolt.meta.none',
+    code: 'kind.unknown',
   },
   { name: 'zeros', make: file(() => Buffer.alloc(1 << 16)), verdict: 'DAMAGED', code: 'bolt.meta.none' },
   {
     name: 'random bytes',
     make: file(() => new Random(1).bytes(1 << 16)),
     verdict: 'UNCHECKED',
-    code: 'bolt.meta.none',
+    code: 'kind.unknown',
   },
   {
     name: 'a big-endian database',
@@ -129,8 +130,7 @@ const INPUTS: readonly BadInput[] = [
     make: file(() => withMetas(database(), { pageSize: 8192 })),
     verdict: 'DAMAGED',
     code: 'bolt.meta.invalid',
-    thrown: 'bolt.page.bounds',
-    thrownBy: { status: 'backup.size', hashkv: 'bolt.meta.invalid' },
+    thrown: 'backup.size',
   },
   {
     name: 'a page size of 3000',
@@ -143,7 +143,7 @@ const INPUTS: readonly BadInput[] = [
     make: file(() => database().subarray(0, 2 * PAGE_SIZE)),
     verdict: 'DAMAGED',
     code: 'bolt.page.bounds',
-    thrownBy: { status: 'backup.size' },
+    thrown: 'backup.size',
   },
   {
     name: 'a high-water mark of a petabyte',
@@ -158,7 +158,7 @@ const INPUTS: readonly BadInput[] = [
     make: file(() => withMetas(database(), { highWaterMark: 2 ** 38, root: 2 ** 37 })),
     verdict: 'DAMAGED',
     code: 'bolt.page.bounds',
-    thrownBy: { status: 'backup.size' },
+    thrown: 'backup.size',
   },
   {
     name: 'an empty directory',
@@ -171,7 +171,6 @@ const INPUTS: readonly BadInput[] = [
     make: (path) => directoryWith(path, () => {}),
     verdict: 'DAMAGED',
     code: 'io.not-found',
-    thrown: 'kind.unknown',
     thrownBy: { hashkv: 'wal.sequence' },
   },
   {
@@ -247,10 +246,15 @@ describe('bad input', () => {
       assert.ok(codes.includes(code), `expected ${code}, found ${codes.join(', ')}`);
       assert.ok(adviceText(report.next).length > 0);
 
+      const explain = async (error: unknown): Promise<never> => {
+        throw await explainInputError(error, { operands: [path] }, CONTEXT);
+      };
       const ends = {
-        status: await endOf('status', () => snapshotStatus(path, CONTEXT)),
-        hashkv: await endOf('hashkv', () => hashKV(path, { revision: 0 }, CONTEXT)),
-        defrag: await endOf('defrag', () => defragment({ file: path, output }, { timeoutMs: 1 }, CONTEXT)),
+        status: await endOf('status', () => snapshotStatus(path, CONTEXT).catch(explain)),
+        hashkv: await endOf('hashkv', () => hashKV(path, { revision: 0 }, CONTEXT).catch(explain)),
+        defrag: await endOf('defrag', () =>
+          defragment({ file: path, output }, { timeoutMs: 1 }, CONTEXT).catch(explain),
+        ),
       };
       for (const [verb, { error }] of Object.entries(ends)) {
         assert.equal(
