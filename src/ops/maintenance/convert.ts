@@ -23,7 +23,6 @@ import { assertStopped } from '../../member/assert-stopped.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
 import { changedWhileRead } from '../../store/database.ts';
-import {} from '../../store/level-copy.ts';
 import { type RevisionHash } from '../../store/mvcc/hash.ts';
 import { type Converted, rewrite } from '../../store/rewrite.ts';
 import { assertAbsent, assertOutside } from '../output-path.ts';
