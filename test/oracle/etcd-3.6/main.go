@@ -4,6 +4,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
@@ -13,6 +14,10 @@ import (
 )
 
 func main() {
+	// The hosts of test/hosts need programs with these names.
+	if name := filepath.Base(os.Args[0]); name == "etcd" || name == "etcdctl" {
+		os.Args = append([]string{os.Args[0], name}, os.Args[1:]...)
+	}
 	if len(os.Args) < 2 {
 		fmt.Fprintln(os.Stderr, "usage: oracle etcd|etcdctl|etcdutl|load|bench|linear|stall|kube|apicheck|authmatrix [arguments]")
 		os.Exit(2)
