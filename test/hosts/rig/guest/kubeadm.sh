@@ -1,0 +1,138 @@
+# Installs, controls and breaks a control plane node of kubeadm. These functions run on a host.
+source /rig/guest/member.sh
+
+DATA_DIR=/var/lib/etcd
+SETTINGS=/etc/kubernetes/manifests/etcd.yaml
+PKI=/etc/kubernetes/pki/etcd
+TLS_FLAGS=(--cacert "$PKI/ca.crt" --cert "$PKI/healthcheck-client.crt" --key "$PKI/healthcheck-client.key")
+
+# Installs containerd, the kubelet and the images.
+install_node() {
+  local files=/rig/guest/kubeadm
+  ln -s /rig/bin/{kubeadm,kubelet,kubectl,etcdctl} /usr/local/bin/
+  mkdir -p /etc/kubernetes/manifests ~/.kube
+  ln -s /etc/kubernetes/admin.conf ~/.kube/config
+  install -D -m 644 "$files/containerd.toml" /etc/containerd/config.toml
+  install -D -m 644 "$files/pods.conf" /etc/cni/net.d/pods.conf
+  sed "s/@ADDRESS@/$ADDRESS/" "$files/kubelet.service" >/etc/systemd/system/kubelet.service
+  systemctl -q enable kubelet
+  systemctl -q enable --now containerd
+  import_images /rig/images/*.tar
+  sed -e "s/@ADDRESS@/$ADDRESS/" \
+    -e "s/@KUBERNETES_TAG@/$(tag_of kube-apiserver)/" \
+    -e "s/@ETCD_TAG@/$(tag_of etcd)/" \
+    -e "s/@QUOTA_BYTES@/$QUOTA_BYTES/" \
+    "$files/kubeadm.yaml" >~/kubeadm.yaml
+}
+
+import_images() {
+  local image
+  for image; do
+    quietly ctr -n k8s.io images import "$image"
+  done
+}
+
+tag_of() {
+  ctr -n k8s.io images ls -q | sed -n "s|^localhost/$1:||p"
+}
+
+init_node() {
+  quietly kubeadm init --config ~/kubeadm.yaml
+}
+
+# Runs the given `kubeadm join` command for a node of the control plane.
+join_node() {
+  quietly "$@" --control-plane --skip-phases=preflight "--apiserver-advertise-address=$ADDRESS"
+}
+
+# Runs kubectl against the API server of this node.
+kube() {
+  kubectl --server "https://$ADDRESS:6443" --request-timeout 10s "$@"
+}
+
+# Succeeds if the API server lists the given ConfigMap and no other one of the tests, also from its cache.
+lists_only() {
+  local query names
+  for query in '' '?resourceVersion=0'; do
+    names=$(kube get --raw "/api/v1/namespaces/default/configmaps$query" | jq -r '.items[].metadata.name' | grep ^rig-)
+    echo "configmaps$query: $names"
+    [ "$names" = "$1" ] || return 1
+  done
+}
+
+kill_etcd() {
+  pkill -KILL -x etcd || true
+  wait_until is_down
+}
+
+# Stops the kubelet too, which would restart etcd.
+stop_etcd() {
+  systemctl stop kubelet
+  kill_etcd
+}
+
+# Starts the kubelet. It does not wait for etcd.
+start_etcd() {
+  touch /run/etcd-start
+  systemctl start kubelet
+}
+
+# Succeeds if etcd has run since start_etcd.
+has_started() {
+  find /var/log/pods/kube-system_etcd-* -name '*.log' -size +0 -newer /run/etcd-start | grep -q .
+}
+
+# Succeeds if the log of a unit has the given text since the last boot: has_logged UNIT TEXT
+has_logged() {
+  journalctl -b -u "$1" -o cat | grep -qF -- "$2"
+}
+
+add_bad_flag() {
+  sed -i 's/^\( *- \)etcd$/&\n\1--no-such-flag=1/' "$SETTINGS"
+}
+
+remove_bad_flag() {
+  sed -i /--no-such-flag/d "$SETTINGS"
+}
+
+# Adds a flag that Kubernetes 1.24 has removed.
+break_kubelet() {
+  sed -i 's/="/&--network-plugin=cni /' /var/lib/kubelet/kubeadm-flags.env
+}
+
+repair_kubelet() {
+  sed -i 's/--network-plugin=cni //' /var/lib/kubelet/kubeadm-flags.env
+}
+
+break_containerd() {
+  echo '[unclosed' >>/etc/containerd/config.toml
+}
+
+repair_containerd() {
+  sed -i '/^\[unclosed$/d' /etc/containerd/config.toml
+}
+
+# Removes the image of etcd under its name and under its id.
+remove_etcd_image() {
+  local images digest
+  images=$(ctr -n k8s.io images ls)
+  digest=$(awk '$1 ~ "^localhost/etcd:" { print $3 }' <<<"$images")
+  grep -F "$digest" <<<"$images" | cut -d' ' -f1 | xargs ctr -n k8s.io images rm
+}
+
+# Lets all certificates of kubeadm expire, as on the first birthday of a cluster.
+expire_certificates() {
+  sed 's/^kind: ClusterConfiguration/&\ncertificateValidityPeriod: 1s/' ~/kubeadm.yaml >~/short.yaml
+  quietly kubeadm certs renew all --config ~/short.yaml
+  wait_until has_expired "$PKI/server.crt"
+}
+
+has_expired() {
+  ! openssl x509 -checkend 0 -in "$1"
+}
+
+print_log() {
+  local newest
+  newest=$(ls -t /var/log/pods/kube-system_etcd-*/etcd/*.log | head -n 1)
+  tail -n 10 "$newest" | cut -d" " -f4- | cut -c-240
+}

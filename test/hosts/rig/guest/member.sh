@@ -1,0 +1,152 @@
+# Defines the probes and faults that are the same for each installation. These functions run on a host.
+# The file of the installation sets DATA_DIR and TLS_FLAGS, and defines stop_etcd, start_etcd and has_started.
+
+ADDRESS=$(hostname -i)
+# Quota of each member. It is small, so that a test can fill it without a restart.
+QUOTA_BYTES=$((32 * 1024 * 1024))
+# The kubelet takes up to 70 s to start etcd.
+WAIT_SECONDS=150
+
+# Repeats a command until it succeeds. Fails after WAIT_SECONDS, with the last output.
+wait_until() {
+  local deadline=$((SECONDS + WAIT_SECONDS)) output
+  until output=$("$@" 2>&1); do
+    if ((SECONDS > deadline)); then
+      echo "$HOSTNAME: \`$*\` still fails after $WAIT_SECONDS s: $output" >&2
+      return 1
+    fi
+    sleep 0.5
+  done
+}
+
+# Runs a command, and prints the end of its output only if it fails.
+quietly() {
+  local output
+  if ! output=$("$@" 2>&1); then
+    tail -n 20 <<<"$output" >&2
+    return 1
+  fi
+}
+
+# Runs etcd's own client against this member.
+ctl() {
+  /rig/bin/etcdctl "${TLS_FLAGS[@]}" --endpoints https://127.0.0.1:2379 "$@"
+}
+
+# Runs the transaction in the given file.
+commit() {
+  ctl txn <"$1"
+}
+
+# Succeeds if this member serves a read through its quorum.
+is_serving() {
+  ctl --command-timeout 2s get /probe
+}
+
+is_down() {
+  ! pidof -q etcd
+}
+
+# Succeeds if etcd has run and exited since start_etcd.
+has_failed() {
+  has_started && is_down
+}
+
+# Prints the SHA-256 of the database in each given member directory.
+hash_databases() {
+  local member
+  for member; do
+    sha256sum <"$member/snap/db"
+  done
+}
+
+# Overwrites each page of the database that holds the given key with zeros. etcd must be stopped.
+zero_pages() {
+  local database=$DATA_DIR/member/snap/db offsets offset
+  offsets=$(grep -obUaF "$1" "$database" | cut -d: -f1)
+  [ -n "$offsets" ]
+  for offset in $offsets; do
+    dd if=/dev/zero of="$database" bs=4096 seek=$((offset / 4096)) count=1 conv=notrunc status=none
+  done
+}
+
+# Drops all packets to the given hosts, until reconnect.
+disconnect() {
+  local name address
+  for name; do
+    read -r address _ < <(getent hosts "$name")
+    ip route add blackhole "$address"
+  done
+}
+
+reconnect() {
+  ip route flush type blackhole
+}
+
+# Makes this member the leader.
+take_leadership() {
+  local members id endpoints
+  members=$(ctl member list -w simple)
+  id=$(awk -F ', ' -v name="$HOSTNAME" '$3 == name { print $1 }' <<<"$members")
+  endpoints=$(awk -F ', ' '{ print $5 }' <<<"$members" | paste -sd,)
+  /rig/bin/etcdctl "${TLS_FLAGS[@]}" --endpoints "$endpoints" move-leader "$id"
+}
+
+# Deletes the data of this member. etcd must be stopped.
+wipe_member() {
+  rm -r "$DATA_DIR/member"
+}
+
+# Moves the data to a file system of its own, and fills that. etcd must be stopped.
+fill_disk() {
+  local free_bytes
+  mv /var/lib/etcd /var/lib/etcd.moved
+  mkdir /var/lib/etcd
+  mount -t tmpfs -o size=1g tmpfs /var/lib/etcd
+  cp -a /var/lib/etcd.moved/. /var/lib/etcd/
+  rm -r /var/lib/etcd.moved
+  rm -f "$DATA_DIR"/member/wal/*.tmp
+  free_bytes=$(df -B1 --output=avail /var/lib/etcd | tail -n 1)
+  fallocate -l $((free_bytes)) /var/lib/etcd/ballast
+}
+
+free_disk() {
+  rm /var/lib/etcd/ballast
+}
+
+# Moves the data back from the file system of fill_disk, which a power cut would lose. etcd must be stopped.
+restore_disk() {
+  cp -a /var/lib/etcd /var/lib/etcd.moved
+  umount /var/lib/etcd
+  mv -T /var/lib/etcd.moved /var/lib/etcd
+}
+
+# Overwrites one key until its history has filled the quota.
+fill_quota() {
+  until ctl alarm list | grep -q NOSPACE; do
+    head -c 1M /dev/zero | ctl put /ballast &>/dev/null || true
+  done
+}
+
+# Runs `member replace`, and kills it when it reports the start of the given step. Fails if it never does.
+kill_replace_at() {
+  local output pid line
+  exec {output}< <(exec etcdkit member replace --yes 2>&1)
+  pid=$!
+  while read -r line <&"$output"; do
+    echo "$line"
+    if [[ $line == "step $1:"* ]]; then
+      kill -KILL "$pid"
+      wait "$pid" || true
+      return 0
+    fi
+  done
+  return 1
+}
+
+# Prints the members, the checksum of the settings and the inodes of the data. A refusal must change none of these.
+print_fingerprint() {
+  ctl member list
+  sha256sum "$SETTINGS"
+  ls -di "$DATA_DIR"/* "$DATA_DIR/member/snap/db"
+}
