@@ -44,7 +44,7 @@ export {
 export { verify, type VerifyOptions, type VerifyResult } from './library/functions/verify.ts';
 
 export type { Facts, Layer, Verdict } from './check/report.ts';
-export type { CauseId } from './host/doctor/diagnosis.ts';
+export type { CauseId } from './host/doctor/causes.ts';
 export type { Log } from './input/context.ts';
 export type { DeletedObject, Incident } from './ops/inspect/k8s/deleted.ts';
 export type { RecoveryVerdict } from './recovery/audit/audit.ts';

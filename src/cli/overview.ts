@@ -5,6 +5,7 @@ import { proseWidth, wrapped } from './print/text.ts';
 export const OVERVIEW = `etcdkit <command> [flags]
 
 Recover      doctor            Explain why etcd is down on this host, and what to type next
+             member replace    Replace this host's member with a copy from the healthy others
              restore           Restore a backup to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups
              backup, save      Store and prune dated backups, or save one (also: snapshot save)
@@ -16,7 +17,7 @@ Check        verify, status    Verify backups and data directories, or summarize
 Look inside  report, du        Write an HTML report on verdict, space and writes, or show disk usage
              kv, k8s, diff     Read keys and Kubernetes objects at any revision, or compare backups
              db, wal, snap     Inspect pages, WAL entries and raft snapshots
-             member, auth, lease, alarm, meta
+             member ls, auth, lease, alarm, meta
 Upgrade      upgrade, check    Check whether another etcd version can start, or find v2 data
              migrate, convert  Change the etcd version or the storage engine of a stopped member
 Serve        serve             Serve etcd's v3 API from a data directory or a read-only backup

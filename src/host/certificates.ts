@@ -1,18 +1,16 @@
 /** Reads the certificates of a host, and chooses the files with which a client reaches its etcd. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { isFile, isReadDenied } from '../bytes/disk/directory.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { ToolError } from '../errors.ts';
-import { DER_TAG } from '../format/tls/der.ts';
 import { type KeyPair, readAuthorities, readKeyPair } from '../format/tls/files.ts';
 import { isForHost } from '../format/tls/names.ts';
 import { pemBlocks } from '../format/tls/pem.ts';
 import { readRevokedSerials, serialOf } from '../format/tls/revocation.ts';
 import { allowsUsage } from '../format/tls/trust.ts';
 import { addressOf } from '../format/urls.ts';
-import { dataDirOf, type Host, localPathIn, settingPath } from './host.ts';
+import { type Host, localPathIn, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { isSwitchedOn, settingList } from './settings/launch.ts';
 
@@ -33,22 +31,11 @@ export interface PairFile extends CertificateFile {
   /** The purpose of the pair. etcd calls its peers with `peer client`, and itself with `gateway`, if they are set. */
   role: 'server' | 'gateway' | 'peer' | 'peer client' | 'API server' | 'operator';
   keyPath: string;
-  /** Set for a pair that etcd has made itself. It is listed only if it does not load. */
-  isGenerated?: boolean;
   pem?: KeyPair;
-  /** The first certificate of the file, also if the key is unusable. */
-  leaf: X509Certificate | undefined;
   /** The CAs with which the user of the pair checks the other side. */
   authorities: CertificateFile | undefined;
-  /** The list with which etcd checks the other side. */
-  revocations?: RevocationList | undefined;
-}
-
-export interface RevocationList {
-  path: string;
-  format: 'DER' | 'PEM' | undefined;
-  /** Serial numbers, as `serialOf` writes them. Empty if the list does not parse. */
-  serials: ReadonlySet<string>;
+  /** The serial numbers that etcd rejects on the other side, as `serialOf` writes them. */
+  revokedSerials?: ReadonlySet<string> | undefined;
 }
 
 function readWith<T extends object>(
@@ -75,35 +62,21 @@ function readPairFile(
   const authorities = caPath
     ? { path: caPath, ...readWith([caPath], () => ({ certificates: readAuthorities(caPath) })) }
     : undefined;
-  const [leaf] = readWith([path], () => ({ certificates: readAuthorities(path) })).certificates;
-  return { role, path, keyPath, leaf, authorities, ...pair };
+  return { role, path, keyPath, authorities, ...pair };
 }
 
-/** Returns the first certificate in the `ca.crt` of a directory, if `ca.key` there is its key. */
-export const readSigningCa = (directory: string): X509Certificate | undefined =>
-  readPairFile('operator', [`${directory}/ca.crt`, `${directory}/ca.key`]).certificates[0];
-
-function serialsIn(der: Uint8Array): Set<string> {
+/** Returns undefined if the revocation list is missing, hidden or malformed. */
+function readRevocationList(path: string | undefined): Set<string> | undefined {
+  if (path === undefined || isReadDenied(path) || !isFile(path)) return undefined;
+  const bytes = readFileSync(path);
+  const body = /-----BEGIN X509 CRL-*([^-]*)/.exec(bytes.toString('latin1'))?.[1];
   try {
-    return readRevokedSerials(der);
+    return readRevokedSerials(body === undefined ? bytes : Buffer.from(body, 'base64'));
   } catch (error) {
-    if (error instanceof ToolError) return new Set();
+    if (error instanceof ToolError) return undefined;
     throw error;
   }
 }
-
-/** Returns undefined if there is no such file, or this process may not read it. */
-export function readRevocationList(path: string | undefined): RevocationList | undefined {
-  if (path === undefined || isReadDenied(path) || !isFile(path)) return undefined;
-  const bytes = readFileSync(path);
-  if (bytes[0] === DER_TAG.sequence) return { path, format: 'DER', serials: serialsIn(bytes) };
-  const body = /-----BEGIN X509 CRL-*([^-]*)/.exec(bytes.toString('latin1'))?.[1];
-  const format = body === undefined ? undefined : 'PEM';
-  return { path, format, serials: serialsIn(Buffer.from(body ?? '', 'base64')) };
-}
-
-export const isRevokedIn = (list: RevocationList | undefined, { certificates }: PairFile): boolean =>
-  certificates.some(({ serialNumber }) => list?.serials.has(serialOf(serialNumber)));
 
 /** Go parses only the leaf of a key pair. */
 function parseOrSkip(pem: string): X509Certificate[] {
@@ -116,28 +89,8 @@ function parseOrSkip(pem: string): X509Certificate[] {
 
 const isSecure = (url: string): boolean => addressOf(url).isSecure;
 
-export const listensWithTls = ({ settings }: Host, side: 'peer' | 'client'): boolean =>
+const listensWithTls = ({ settings }: Host, side: 'peer' | 'client'): boolean =>
   settingList(settings, `listen-${side}-urls`).some(isSecure);
-
-/** Returns the directories in which `auto-tls` and `peer-auto-tls` keep their pairs, if they are in use. */
-export function generatedPairDirectories(host: Host): Array<{ role: 'server' | 'peer'; path: string }> {
-  const sides = [
-    ['server', 'client', 'auto-tls', 'cert-file'],
-    ['peer', 'peer', 'peer-auto-tls', 'peer-cert-file'],
-  ] as const;
-  return sides
-    .filter(([, , automatic, file]) => isSwitchedOn(host.settings, automatic) && !settingPath(host, file))
-    .map(([role, name]) => ({ role, path: join(dataDirOf(host), 'fixtures', name) }));
-}
-
-/** etcd makes a new pair only if a file is missing. */
-function readBrokenGeneratedPairs(host: Host): PairFile[] {
-  return generatedPairDirectories(host).flatMap(({ role, path }) => {
-    const files = [join(path, 'cert.pem'), join(path, 'key.pem')] as const;
-    const pair = files.every(isFile) ? readPairFile(role, files) : undefined;
-    return pair?.problem === undefined ? [] : { ...pair, isGenerated: true };
-  });
-}
 
 /** Returns the key pairs that etcd and its local clients use. */
 export function readPairFiles(host: Host): PairFile[] {
@@ -145,21 +98,18 @@ export function readPairFiles(host: Host): PairFile[] {
     const [cert, ...others] = flags.map((flag) => settingPath(host, flag));
     if (cert === undefined) return [];
     const list = settingPath(host, role.startsWith('peer') ? 'peer-crl-file' : 'client-crl-file');
-    return [{ ...readPairFile(role, [cert, ...others]), revocations: readRevocationList(list) }];
+    return [{ ...readPairFile(role, [cert, ...others]), revokedSerials: readRevocationList(list) }];
   };
   const clients = host.clients.map(({ isApiServer, certFile, keyFile, caFile }) =>
     readPairFile(isApiServer ? 'API server' : 'operator', [certFile, keyFile, caFile]),
   );
   const server = pairOf('server', 'cert-file', 'key-file', 'trusted-ca-file');
-  const generated = readBrokenGeneratedPairs(host);
   const ofClients = [
     ...server,
-    ...generated.filter(({ role }) => role === 'server'),
     ...clients,
     ...(server.length > 0 ? pairOf('gateway', 'client-cert-file', 'client-key-file') : []),
   ];
   const ofPeers = [
-    ...generated.filter(({ role }) => role === 'peer'),
     ...pairOf('peer', 'peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'),
     ...pairOf('peer client', 'peer-client-cert-file', 'peer-client-key-file', 'peer-trusted-ca-file'),
   ];
@@ -207,11 +157,12 @@ export function chainTo(
 
 /** Returns the pairs for a request to a client port, best first. etcd's own pairs often work there too. */
 export function clientPairsOf(pairs: readonly PairFile[], nowMs: number): PairFile[] {
-  const { authorities, revocations } = pairs.find(({ role }) => role === 'server') ?? {};
+  const { authorities, revokedSerials } = pairs.find(({ role }) => role === 'server') ?? {};
   const isAccepted = (pair: PairFile): boolean => {
     const { certificates } = pair;
     const chain = authorities ? chainTo(certificates, authorities.certificates, nowMs) : certificates;
-    return chain?.every((one) => isValidAt(one, nowMs)) === true && !isRevokedIn(revocations, pair);
+    const isRevoked = certificates.some(({ serialNumber }) => revokedSerials?.has(serialOf(serialNumber)));
+    return chain?.every((one) => isValidAt(one, nowMs)) === true && !isRevoked;
   };
   const rankOf = (pair: PairFile): number =>
     2 * Number(!isAccepted(pair)) + Number(!['operator', 'API server', 'gateway'].includes(pair.role));

@@ -1,135 +1,112 @@
 /**
- * Builds the commands that change settings of a stopped etcd. Each command is derived from the text that its file has
- * now. If any setting cannot be changed with certainty, there are no commands at all.
+ * Changes settings of etcd in the files that hold them. Each change is derived from the text that its file has now. If
+ * any setting cannot be changed with certainty, nothing is changed.
  */
-import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
+import { basename, dirname } from 'node:path';
+import { isThere, realPathOf } from '../bytes/disk/directory.ts';
+import type { Disk } from '../bytes/disk/disk.ts';
+import { fileAttributesOf } from '../bytes/disk/ownership.ts';
+import { stageFile } from '../bytes/disk/staging.ts';
 import { firstDocumentOf } from '../format/yaml.ts';
-import { type Host, isRancher, type Service } from './host.ts';
+import { type Host, isPackagedUnit, isRancher, type Service } from './host.ts';
 import { type ServeFlag, variableOf } from './settings/flags.ts';
-import type { EtcdSettings } from './settings/launch.ts';
 
-/** New values by flag name. Undefined removes a setting. */
-export type SettingChanges = ReadonlyMap<ServeFlag, string | undefined>;
+export type SettingChanges = ReadonlyMap<ServeFlag, string>;
 
-type TextFile = Service['files'][number] & { text: string };
-
-/** Values that need no quoting in YAML, in a unit and in sed. */
-const PLAIN_VALUE = /^[\w=,:/.[\]-]+$/;
-
-/** Returns the commands, or undefined if the operator must edit the files. */
-export function editCommands(host: Host, changes: SettingChanges): ShellText[] | undefined {
-  const { service, root, settings } = host;
-  // With an error, a setting can be both a flag and a variable.
-  if (!service || isRancher(host) || settings.errors.length > 0) return undefined;
-  const files = service.files.map((file) => ({
-    ...file,
-    text: (root.read(file.path) ?? '').replaceAll(/^\s*#.*$/gm, ''),
-  }));
-  const commands: ShellText[] = [];
-  // A new flag of a pod is placed beside an old one, so removals come last.
-  for (const [name, value] of [...changes].sort(
-    ([, a], [, b]) => Number(a === undefined) - Number(b === undefined),
-  )) {
-    const isFlag = settings.flags.has(name) && !settings.file;
-    const old = isFlag ? settings.flags.get(name) : settings.values.get(name)?.text;
-    if (old === value) continue;
-    // An earlier use would take the place of the changed one.
-    if (isFlag && settings.replacedFlags?.some(([one]) => one === name)) return undefined;
-    if (value !== undefined && !PLAIN_VALUE.test(value)) return undefined;
-    // A newline would end the command of sed.
-    if (isFlag && old?.includes('\n')) return undefined;
-    const found = isFlag
-      ? changeFlag(files, { name, old: old!, value })
-      : settings.file
-        ? changeKey(host, name, value)
-        : changeOther(files, settings, { name, old, value });
-    if (found.length === 0) return undefined;
-    commands.push(...found);
-  }
-  return commands;
-}
+/** The whole text of each file, by its path. */
+export type FileTexts = Map<string, string>;
 
 interface Change {
   name: ServeFlag;
-  old: string | undefined;
-  value: string | undefined;
+  value: string;
 }
 
-const sed = (script: string, file: Pick<TextFile, 'stoppedPath'>): ShellText =>
-  sh`sed -i ${argument(script)} ${argument(file.stoppedPath)}`;
+/** Returns the text of a file, with the earlier changes. */
+type Read = (path: string) => string;
+type Edit = readonly [path: string, text: string] | undefined;
 
-const append = (line: string, file: Pick<TextFile, 'stoppedPath'>): ShellText =>
-  sh`printf '\\n%s\\n' ${argument(line)} >> ${argument(file.stoppedPath)}`;
+/** Values that need no quoting in YAML and in a unit. */
+const PLAIN_VALUE = /^[\w=,:/.[\]-]+$/;
+const DROP_IN = 'zz-etcdkit.conf';
 
-const literal = (text: string): string => text.replaceAll(/[[\]*^$\\#]/g, '\\$&');
-
-function changeFlag(files: readonly TextFile[], { name, old, value }: Change): ShellText[] {
-  const forms = ['=', ' '].flatMap((gap) =>
-    ['', '"', "'"].map((quote) => `--${name}${gap}${quote}${old}${quote}`),
-  );
-  return files.flatMap((file) => {
-    const words = [...forms, ...(old === 'true' ? [`--${name}`] : [])];
-    const [written, other] = words.filter((word) =>
-      file.text
-        .split(word)
-        .slice(1)
-        .some((rest) => /^(?:["'\s]|$)/.test(rest)),
-    );
-    // A second use can be that of another container, or the one that counts.
-    const isRepeated = other !== undefined && other !== `--${name}`;
-    if (
-      written === undefined ||
-      isRepeated ||
-      (file.form === 'manifest' && file.text.split(written).length > 2)
-    )
-      return [];
-    if (value !== undefined) return sed(`s#${literal(written)}#--${name}=${value}#`, file);
-    if (file.form !== 'manifest') return sed(`s#${literal(written)}##`, file);
-    return isListItem(file, written) ? sed(`\\#${literal(written)}#d`, file) : [];
-  });
-}
-
-/** Returns whether a word is the only item of its line in a YAML list. */
-const isListItem = ({ text }: TextFile, word: string): boolean =>
-  text.split('\n').some((line) => /^\s*- +(["']?)(.*?)\1\s*$/.exec(line)?.[2] === word);
-
-function changeKey({ root, settings }: Host, name: ServeFlag, value: string | undefined): ShellText[] {
-  const file = { stoppedPath: settings.file! };
-  const text = root.read(settings.file!) ?? '';
-  const isOneLine = new RegExp(`^${name}: +[^\\s>|].*\\n(?![ \\t]+[^\\s#])`, 'm').test(`${text}\n`);
-  const isUnindentedBlock = /^["'\w]/.test(
-    text.split('\n').find((line) => !/^\s*(?:#|---|$)/.test(line)) ?? name,
-  );
-  // etcd also reads the key in quotes and in capitals.
-  const useCount = text.match(new RegExp(`^["']?${name}["']? *:`, 'gim'))?.length ?? 0;
-  if (useCount > 1) return [];
-  // A line at the end of the file would be outside of the first document.
-  if (!isUnindentedBlock || firstDocumentOf(text) !== text || (settings.values.has(name) && !isOneLine))
-    return [];
-  return [sed(`/^${name}:/d`, file), ...(value === undefined ? [] : [append(`${name}: ${value}`, file)])];
-}
-
-/** Changes a variable, or adds a setting. */
-function changeOther(
-  files: readonly TextFile[],
-  { flags }: EtcdSettings,
-  { name, old, value }: Change,
-): ShellText[] {
-  const last = files.at(-1)!;
-  const variable = variableOf(name);
-  if (last.form === 'manifest') {
-    // Only a flag of etcd that occurs once cannot be in another container of the pod.
-    const anchor = ['data-dir', 'name']
-      .filter((flag) => flags.has(flag) && last.text.split(`--${flag}`).length === 2)
-      .map((flag) => `--${flag}=`)
-      .find((start) => new RegExp(`^\\s*- +["']?${start}`, 'm').test(last.text));
-    if (old !== undefined || anchor === undefined || last.text.includes(variable)) return [];
-    return [sed(`s#^\\( *- *\\).*${anchor}.*#&\\n\\1--${name}=${value}#`, last)];
+/** Returns the new texts of the files that change, or undefined if the operator must edit them. */
+export function editSettings(host: Host, changes: SettingChanges): FileTexts | undefined {
+  const { service, root, settings } = host;
+  // With an error, a setting can be both a flag and a variable.
+  if (!service || isRancher(host) || settings.errors.length > 0) return undefined;
+  const texts: FileTexts = new Map();
+  const read: Read = (path) => texts.get(path) ?? root.read(path) ?? '';
+  for (const [name, value] of changes) {
+    if (settings.values.get(name)?.text === value) continue;
+    const edit = PLAIN_VALUE.test(value) ? editSetting(host, { name, value }, read) : undefined;
+    if (!edit) return undefined;
+    texts.set(...edit);
   }
-  // The last assignment wins, and etcd ignores an empty variable.
-  const line = `${variable}=${value ?? ''}`;
-  return [
-    append(last.form === 'unit' ? '[Service]' : line, last),
-    ...(last.form === 'unit' ? [append(`Environment=${line}`, last)] : []),
-  ];
+  return texts;
 }
+
+/** Replaces each file atomically, and keeps its owner and its mode. */
+export function writeEdits(disk: Disk, texts: FileTexts): void {
+  for (const [path, text] of texts) {
+    if (!isThere(dirname(path))) disk.makeDirectory(dirname(path), 0o755);
+    const attributes = isThere(path) ? fileAttributesOf(path) : { mode: 0o644 };
+    using file = stageFile(disk, realPathOf(path), attributes);
+    file.write(Buffer.from(text), 0);
+    file.commit();
+  }
+}
+
+function editSetting(host: Host, change: Change, read: Read): Edit {
+  const { file, flags, values } = host.settings;
+  const { files } = host.service!;
+  if (file !== undefined) return editKey(file, change, read);
+  if (flags.has(change.name)) return editFlag(files, { ...change, old: flags.get(change.name)! }, read);
+  if (files[0]!.form !== 'manifest') return editVariable(host, change, read);
+  return values.has(change.name) ? undefined : addPodFlag(host, change, read);
+}
+
+const escaped = (text: string): string => text.replaceAll(/[^\w\s]/g, '\\$&');
+
+/** Replaces the only use of a flag. A second use can be that of another container, or the one that counts. */
+function editFlag(files: Service['files'], { name, value, old }: Change & { old: string }, read: Read): Edit {
+  const use = new RegExp(`(?<!^\\s*#.*)--${name}(?:=| +)(["']?)${escaped(old)}\\1(?=["'\\s]|$)`, 'gm');
+  const holders = files.flatMap(({ path }) => Array.from(read(path).matchAll(use), () => path));
+  const [path] = holders;
+  return holders.length === 1 ? [path!, read(path!).replace(use, `--${name}=${value}`)] : undefined;
+}
+
+/** Adds a line below that of a flag which only etcd's container has. */
+function addPodFlag({ source: path, settings }: Host, { name, value }: Change, read: Read): Edit {
+  const text = read(path);
+  const anchor = [...settings.flags.keys()]
+    .map((flag) => `--${flag}=`)
+    .find((one) => text.split(one).length === 2);
+  const line = new RegExp(`^( *- +)["']?${anchor}.*$`, 'm');
+  return anchor && line.test(text) ? [path, text.replace(line, `$&\n$1--${name}=${value}`)] : undefined;
+}
+
+/** Appends an assignment, because the last one wins. An environment file overrides all units. */
+function editVariable({ service, root }: Host, { name, value }: Change, read: Read): Edit {
+  const assignment = `${variableOf(name)}=${value}`;
+  const last = service!.files.at(-1)!;
+  if (last.form === 'variables') {
+    const earlier = new RegExp(`^${variableOf(name)}=(["']?)[^\\s"'\\\\]*\\1(?:\\n|$)`, 'gm');
+    return [last.path, withLine(read(last.path).replace(earlier, ''), assignment)];
+  }
+  const dropIn = root.resolve(`/etc/systemd/system/${basename(service!.files[0]!.path)}.d/${DROP_IN}`);
+  const path = isPackagedUnit(last.path) ? dropIn : last.path;
+  return [path, withLine(read(path), `[Service]\nEnvironment=${assignment}`)];
+}
+
+function editKey(path: string, { name, value }: Change, read: Read): Edit {
+  const text = read(path);
+  const line = new RegExp(`^${name}: +[^\\s>|].*\\n(?![ \\t]+[^\\s#])`, 'm');
+  const rest = withLine(text, '').replace(line, '');
+  const firstKey = text.split('\n').find((one) => !/^\s*(?:#|---|$)/.test(one)) ?? name;
+  // etcd also reads the key in quotes and in capitals, and ignores a line after the first document.
+  const isStillSet = new RegExp(`^["']?${name}["']? *:`, 'im').test(rest);
+  const isPlain = /^["'\w]/.test(firstKey) && firstDocumentOf(text) === text;
+  return isPlain && !isStillSet ? [path, withLine(rest, `${name}: ${value}`)] : undefined;
+}
+
+const withLine = (text: string, line: string): string => `${`${text.trimEnd()}\n${line}`.trim()}\n`;

@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { isAbsolute } from 'node:path';
 import { isSameFile } from '../bytes/disk/open-file-holders.ts';
 import { addressOf } from '../format/urls.ts';
-import { isUnspecified, listInterfaces } from './doctor/machine.ts';
+import { isUnspecified, listInterfaces } from './machine.ts';
 import { listOpenFiles, listSockets, readProcessFile, type SocketEnd } from './processes.ts';
 
 /** Returns whether only that process can receive a connection from here. Returns false if that is hidden. */

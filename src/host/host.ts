@@ -3,7 +3,6 @@ import { statSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
 import { isDirectory, isReadDenied, listNames } from '../bytes/disk/directory.ts';
 import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
-import { type ShellText } from '../bytes/text/shell.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
@@ -24,8 +23,6 @@ export interface Mount {
 export interface ClientFiles {
   /** Set if the API server uses the files. Other files are for operators. */
   isApiServer?: boolean;
-  /** Set if the caller has named the files, and not the host. */
-  isGiven?: boolean;
   caFile: string | undefined;
   certFile: string;
   keyFile: string;
@@ -40,16 +37,20 @@ export type ManifestFault =
   /** `isCertain` is false if another manifest may have the current data. `dataDirs` has the directory of each other one. */
   | { kind: 'doubled'; others: string[]; dataDirs: string[]; isCertain: boolean };
 
-/** The commands that control etcd. */
+/** The means by which etcd is stopped and started. `service.ts` builds the commands. */
+export type ServiceControl =
+  | { kind: 'unit'; unit: string }
+  /** The unit of RKE2 leaves the pod of etcd running. */
+  | { kind: 'rke2'; unit: string }
+  /** The kubelet runs etcd while its manifest is at `manifest`. A stop moves that file to `parkedPath`. */
+  | { kind: 'pod'; manifest: string; parkedPath: string; isParked: boolean; hasDirectory: boolean };
+
 export interface Service {
-  stop: ShellText[];
-  start: ShellText[];
+  control: ServiceControl;
   /** A directive of the service that can undo or override a change of the settings at each start. */
   override?: string | undefined;
-  /** The files that hold flags or variables, each with the path that it has after `stop`. */
-  files: Array<{ path: string; stoppedPath: string; form: 'manifest' | 'unit' | 'variables' }>;
-  /** The files of settings that it requires, and that do not exist. */
-  missingPaths?: readonly string[];
+  /** The files that hold flags or variables, in the order in which they apply. */
+  files: Array<{ path: string; form: 'manifest' | 'unit' | 'variables' }>;
 }
 
 export interface Host {
@@ -67,8 +68,6 @@ export interface Host {
   account: Account | undefined;
   /** A directory that systemd gives to that user, with its content, if it has another owner. */
   stateDirectory?: string | undefined;
-  /** Whether the service can create further directories before it starts etcd. */
-  mayCreateDirectories?: boolean;
   /** Files that systemd reads as root, and passes to etcd. */
   credentialFiles?: readonly string[];
   clients: ClientFiles[];
@@ -76,13 +75,9 @@ export interface Host {
   service: Service | undefined;
   /** The log of a static pod, or that of a unit. */
   log: { podDirectory: string } | { unit: string } | undefined;
-  /** The URLs of the probes whose failure makes the kubelet stop etcd. */
-  probeUrls?: string[] | undefined;
   manifestFault?: ManifestFault | undefined;
   /** A sentence for each configuration file of k3s or RKE2 that does not parse. */
   configFaults?: readonly string[];
-  /** Whether a server of k3s or RKE2 has run before, and neither joins another one nor has a datastore besides etcd. */
-  isFormerFounder?: boolean;
   /** Set if the caller has selected this installation, so that printed commands must select it too. */
   isSelected?: boolean;
   /** The reason why only a running process shows the settings, such as `takes NODE from the kubelet`. */
@@ -141,6 +136,19 @@ export const isRancher = ({ kind }: Pick<Host, 'kind'>): boolean => kind === 'k3
 /** Returns whether only the data directory is known, until k3s or RKE2 writes the settings again at its next start. */
 export const lacksSettings = (host: Host): boolean =>
   isRancher(host) && host.settings.fileFault !== undefined;
+
+/** Returns whether a package owns a unit file, so that its next upgrade would undo an edit. */
+export const isPackagedUnit = (path: string): boolean => /\/lib\/systemd\/system\//.test(path);
+
+/** Returns the place where the operator changes a setting. */
+export function settingsPlace(host: Host): string {
+  const { kind, root, service, settings } = host;
+  if (isRancher(host)) return `etcd-arg in ${root.resolve(`/etc/rancher/${kind}/config.yaml`)}`;
+  if (settings.file !== undefined) return settings.file;
+  if (!service) return 'the command that starts etcd';
+  const editable = service.files.map(({ path }) => path).filter((path) => !isPackagedUnit(path));
+  return editable.join(' or ') || 'a drop-in of its unit';
+}
 
 /** Returns a sentence for each setting whose path lies only in the container of a pod, which is new at each start. */
 export function unmountedPaths({ view, settings }: Host, names: readonly ServeFlag[]): string[] {

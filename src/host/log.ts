@@ -6,6 +6,7 @@ import { isFile } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError } from '../errors.ts';
 import { type Host, localPathIn, mountOf } from './host.ts';
+import type { Root } from './root.ts';
 import { settingList } from './settings/launch.ts';
 
 const TAIL_BYTES = 4 << 20;
@@ -23,12 +24,6 @@ export interface LoggedRun {
   lastError: string | undefined;
   /** Whether `lastError` has ended the run. */
   isFatal: boolean;
-  /** Whether systemd has ended the run because etcd did not become ready. */
-  hasTimedOut?: boolean;
-  /** Time of the last request from a member of another cluster, even one with the same id, or NaN. */
-  foreignRequestMs: number;
-  /** The last request for a vote, unless a leader was elected since. The time is as in `startedMs`. */
-  voteRequest?: { memberId: bigint; sentMs: number };
   /** Number of earlier starts of the pod's container. The kubelet keeps only the last logs. */
   restartCount?: number | undefined;
 }
@@ -47,10 +42,6 @@ const UNIT_FAILURE =
 const UNIT_EXIT = /^\S+\.service: Main process exited/;
 const UNIT_TIMEOUT = /^\S+\.service: start operation timed out/i;
 const UNIT_END = /^\S+\.service: (?:Failed with result|Deactivated successfully|Succeeded)/;
-/** A request in the member's own name comes from `doctor`. */
-const FOREIGN_REQUEST =
-  /request cluster ID mismatch|failed to find (?:remote peer|member \w+) in cluster(?!.*local-member-id": ?("\w+").*id-from": ?\1)/;
-const ELECTION = /sent Msg(?:Pre)?Vote request to ([\da-f]+) at term|elected leader/;
 /** A sound etcd also warns of the mode of its directory, and of its storage version. */
 const ERROR =
   /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version|Failed to detect schema version)).*"error":"|db file is flocked|level=error| E \| /;
@@ -69,27 +60,26 @@ export async function readRuns(host: Host, timeoutMs: number): Promise<LoggedRun
   }
 }
 
-/** Drops the last run of a crash loop if it began after a time, and has not logged its end yet. */
-export function withoutPendingRun(runs: readonly LoggedRun[], sinceMs: number): LoggedRun[] {
-  const [previous, last] = runs.slice(-2);
-  const isPending =
-    previous?.isFatal &&
-    last &&
-    last.startedMs > sinceMs &&
-    !last.isFatal &&
-    last.stoppedAfterMs === undefined;
-  return runs.slice(0, isPending ? -1 : undefined);
-}
-
 /** Returns the existing files in `log-outputs`. */
-export const logFilesOf = (host: Host): string[] => logPathsOf(host).filter(isFile);
-
-/** Returns the paths of this machine in `log-outputs`. */
-export function logPathsOf({ settings, view }: Host): string[] {
+function logFilesOf({ settings, view }: Host): string[] {
   return settingList(settings, 'log-outputs')
     .filter((output) => output.includes('/') && !/^(?:\/dev|\/proc|systemd|file:)\//.test(output))
     .filter((output) => view.mounts.length === 0 || mountOf(view, output))
-    .map((output) => localPathIn(view, output));
+    .map((output) => localPathIn(view, output))
+    .filter(isFile);
+}
+
+/** Returns the end of a unit's journal, or an empty text. With `ageMs`, only the lines since then. */
+export function readJournal(
+  root: Root,
+  unit: string,
+  { timeoutMs, ageMs }: { timeoutMs: number; ageMs?: number },
+): Promise<string> {
+  const args = ['-u', unit, '-o', 'cat', '-n', `${JOURNAL_LINES}`, '--no-pager'];
+  if (ageMs !== undefined) args.push(`--since=-${ageMs}ms`);
+  if (root.path !== '/') args.push(`--root=${root.path}`);
+  const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 16 * TAIL_BYTES } as const;
+  return new Promise((resolve) => execFile('journalctl', args, limits, (_, stdout) => resolve(stdout)));
 }
 
 async function textsOf(
@@ -101,16 +91,7 @@ async function textsOf(
   const tail = file && tailOf(file);
   if (tail) return [{ text: tail }];
   if (!log) return [];
-  if ('unit' in log) {
-    const args = ['-u', log.unit, '-o', 'cat', '-n', `${JOURNAL_LINES}`, '--no-pager'];
-    if (root.path !== '/') args.push(`--root=${root.path}`);
-    const limits = { timeout: timeoutMs, killSignal: 'SIGKILL', maxBuffer: 16 * TAIL_BYTES } as const;
-    return [
-      await new Promise((resolve) =>
-        execFile('journalctl', args, limits, (_, stdout) => resolve({ text: stdout })),
-      ),
-    ];
-  }
+  if ('unit' in log) return [{ text: await readJournal(root, log.unit, { timeoutMs }) }];
   const pods = root.list(log.podDirectory).filter((name) => name.startsWith('kube-system_etcd-'));
   const folders = pods.map((name) => join(log.podDirectory, name, 'etcd'));
   const logsIn = (folder: string): string[] =>
@@ -148,7 +129,7 @@ function splitRuns(lines: readonly string[]): string[][] {
   );
   const parts = starts.map((at, i) => lines.slice(at, starts[i + 1]));
   const hasStart = lines.some((line) => START.test(line));
-  const signs = [START, FATAL, UNIT_FAILURE, UNIT_EXIT, ...(hasStart ? [] : [ERROR, FOREIGN_REQUEST])];
+  const signs = [START, FATAL, UNIT_FAILURE, UNIT_EXIT, ...(hasStart ? [] : [ERROR])];
   return parts.filter((part, at) =>
     at === 0 ? !hasStart || START.test(part[0]!) : part.some((line) => signs.some((sign) => sign.test(line))),
   );
@@ -168,23 +149,20 @@ function summaryOf(lines: readonly string[]): LoggedRun {
       .slice(0, signalAt < 0 ? undefined : signalAt + 1)
       .findLast((line) => ERROR.test(line) || SIGNAL.test(line)) ??
     lastOf(UNIT_EXIT);
-  const election = lastOf(ELECTION) ?? '';
-  const voter = ELECTION.exec(election)?.[1];
   return {
     startedMs: START.test(lines[0]!) ? timeOfLine(lines[0]!) : Number.NaN,
     stoppedAfterMs: isStopped ? timeOfLine(lines[signalAt]!) - timeOfLine(lines[0]!) : undefined,
-    lastError: error && withoutSecrets(messageOf(error)).slice(0, ERROR_LENGTH_MAX),
+    lastError: error && quoteLogLine(error),
     isFatal: fatal !== undefined,
-    ...(timeout !== undefined && { hasTimedOut: true }),
-    ...(voter !== undefined && {
-      voteRequest: { memberId: BigInt(`0x${voter}`), sentMs: timeOfLine(election) },
-    }),
-    foreignRequestMs: timeOfLine(lastOf(FOREIGN_REQUEST) ?? ''),
   };
 }
 
 const timeOfLine = (line: string): number =>
   Date.parse(/\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-]\d\d:?\d\d)?/.exec(line)?.[0] ?? '');
+
+/** Returns the message of a line, shortened and without secrets. */
+export const quoteLogLine = (line: string): string =>
+  withoutSecrets(messageOf(line)).slice(0, ERROR_LENGTH_MAX);
 
 function messageOf(line: string): string {
   try {

@@ -2,6 +2,9 @@
 import { basename, join } from 'node:path';
 import { isFile, realPathOf } from '../bytes/disk/directory.ts';
 import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
+import { MEMBER_DIRECTORY } from '../format/datadir.ts';
+import { memberDatabaseOf } from '../member/paths.ts';
+import { dataDirOf, type Host, hostWalDirOf } from './host.ts';
 import { readProcessFile } from './processes.ts';
 import type { Root } from './root.ts';
 
@@ -78,6 +81,12 @@ export function findMissingMount(root: Root, paths: readonly string[]): MissingM
       return { ...one, point, source, isOccupied: true };
   }
   return undefined;
+}
+
+/** Returns the first mount that the database or the WAL of a host needs and lacks. */
+export function findUnmounted(host: Host): MissingMount | undefined {
+  const database = memberDatabaseOf(join(dataDirOf(host), MEMBER_DIRECTORY));
+  return findMissingMount(host.root, [database, hostWalDirOf(host)]);
 }
 
 /** Returns a clause, such as `/var/lib/etcd is not mounted`. */

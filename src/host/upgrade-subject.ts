@@ -2,9 +2,8 @@
 import { resolve } from 'node:path';
 import { ToolError, UsageError } from '../errors.ts';
 import type { Version } from '../store/versions.ts';
-import { settingsPlace } from './doctor/remedies.ts';
 import { assertDataReachable, findHost, type HostOptions, hostUsing } from './find.ts';
-import { dataDirOf, type Host, isRancher, localPathIn, settingPath } from './host.ts';
+import { settingsPlace, dataDirOf, type Host, isRancher, localPathIn, settingPath } from './host.ts';
 import { readPodProgram } from './readers/static-pod.ts';
 import { defaultRootPath, Root } from './root.ts';
 import { readLaunch } from './settings/launch.ts';

@@ -2,7 +2,7 @@
 import { basename } from 'node:path';
 import { ToolError, UsageError } from '../errors.ts';
 import type { hostConnectionOf } from '../host/certificates.ts';
-import type { MachineFacts } from '../host/doctor/machine.ts';
+import type { MachineFacts } from '../host/machine.ts';
 import type { HostOptions } from '../host/find.ts';
 import { flagText, type FlagValues } from './flags.ts';
 import type { HOST_FLAGS } from './shared-flags.ts';
@@ -45,7 +45,7 @@ export async function readHostConnection(
       },
     );
   const { findOutdatedProcess, readMachine, readRunningHost, withLoadedPorts } =
-    await import('../host/doctor/machine.ts');
+    await import('../host/machine.ts');
   const machine = await readMachine(host);
   const { leadsToProcess } = await import('../host/endpoint.ts');
   const running = host.kind === 'process' ? host : findOutdatedProcess(host, machine);

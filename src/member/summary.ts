@@ -44,8 +44,6 @@ export interface MemberSummary {
   isBehindSnapshot?: boolean;
   /** The reason why this process may not read a file. */
   accessError?: string;
-  /** The error of a read that has failed in the device or its file system. */
-  deviceError?: string;
 }
 
 /** Never throws for bad data. The member may be running. */
@@ -63,8 +61,6 @@ export function readMemberSummary({
     } catch (error) {
       if (!(error instanceof ToolError)) throw error;
       if (error.code === 'io.permission') summary.accessError = error.message;
-      if ((error.cause as NodeJS.ErrnoException | undefined)?.code === 'EIO')
-        summary.deviceError = error.message;
     }
   }
   if (!summary.schema && summary.accessError === undefined)
@@ -99,40 +95,26 @@ export async function withRaftMembers(
   return { ...summary, schema: { ...schema, members: [...members], removedMembers: [...removedMembers] } };
 }
 
-interface PastMember extends Member {
-  /** Whether the files have its removal. That entry need not be committed. */
-  isRemoved?: boolean;
-}
-
 /**
  * Returns the members in the raft snapshots and in the WAL, also former ones, some repeatedly. It reads the whole WAL, and
  * is meant for a member whose database is lost.
  */
-export function listPastMembers({ memberDir, walDir }: { memberDir: string; walDir: string }): PastMember[] {
+export function listPastMembers({ memberDir, walDir }: { memberDir: string; walDir: string }): Member[] {
   const members: Member[] = [];
-  const removed: bigint[] = [];
   unlessDamaged(() => {
-    for (const { store } of readUsableSnaps(join(memberDir, SNAP_DIRECTORY), { warn() {} }).snaps) {
+    for (const { store } of readUsableSnaps(join(memberDir, SNAP_DIRECTORY), { warn() {} }).snaps)
       members.push(...(store?.members ?? []));
-      removed.push(...(store?.removedMembers ?? []));
-    }
   });
   unlessDamaged(() => {
     for (const event of new WalReader(listSegments(walDir).segments, { findings() {} }).events())
       if (event.kind === 'entry' && event.type === ENTRY_TYPE.confChange)
         unlessDamaged(() => {
-          const { type, nodeId, context } = confChange.decode(event.data);
-          if (type === CONF_CHANGE_TYPE.removeNode) removed.push(nodeId);
-          else members.push(decodeMemberChange(context ?? new Uint8Array()));
+          const { type, context } = confChange.decode(event.data);
+          if (type !== CONF_CHANGE_TYPE.removeNode)
+            members.push(decodeMemberChange(context ?? new Uint8Array()));
         });
   });
-  return members.map((member) => ({ ...member, isRemoved: removed.includes(member.id) }));
-}
-
-/** Returns whether removals have left exactly one of the members. */
-export function hasShrunkToOne(members: readonly PastMember[]): boolean {
-  const left = members.filter(({ isRemoved }) => !isRemoved);
-  return left.length < members.length && new Set(left.map(({ id }) => id)).size === 1;
+  return members;
 }
 
 /**

@@ -1,21 +1,21 @@
-/** Runs the commands, and reads the settings again. */
+/** Writes the edits, and reads the settings again. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { chmodSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { editCommands, type SettingChanges } from '../../src/host/edit.ts';
+import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { editSettings, type SettingChanges, writeEdits } from '../../src/host/edit.ts';
 import { findHost } from '../../src/host/find.ts';
 import { hostTree, podManifest } from '../support/host-trees.ts';
-import { needsLinux } from '../support/needs.ts';
 
 const OLD = 'a=https://[::1]:2380';
 const NEW = `${OLD},b=https://10.0.0.2:2380`;
 const CHANGES: SettingChanges = new Map([
   ['initial-cluster', NEW],
   ['initial-cluster-state', 'existing'],
-  ['force-new-cluster', undefined],
 ]);
 const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
-const FLAGS = ['--name=a', `--initial-cluster=${OLD}`, '--initial-cluster-token=t', '--force-new-cluster'];
+const FLAGS = ['--name=a', `--initial-cluster=${OLD}`, '--initial-cluster-token=t'];
 const unit = (lines: string): Record<string, string> => ({
   'etc/systemd/system/etcd.service': `[Service]\n${lines}\n[Install]\n`,
 });
@@ -33,31 +33,37 @@ const TREES: Record<string, Record<string, string>> = {
     `ExecStart=/bin/etcd \\\n  ${FLAGS.map((flag) => flag.replace('=', ' ')).join(' \\\n  ')}`,
   ),
   'variables in a unit': unit(
-    `Environment=ETCD_NAME=a ETCD_INITIAL_CLUSTER=${OLD} ETCD_INITIAL_CLUSTER_TOKEN=t ETCD_FORCE_NEW_CLUSTER=1\nExecStart=/bin/etcd`,
+    `Environment=ETCD_NAME=a ETCD_INITIAL_CLUSTER=${OLD} ETCD_INITIAL_CLUSTER_TOKEN=t\nExecStart=/bin/etcd`,
   ),
+  'the unit of a package': {
+    'etc/systemd/system/.keep': '',
+    'lib/systemd/system/etcd.service': `[Service]\nExecStart=/bin/etcd --name=a --initial-cluster-token=t\n`,
+  },
+  'variables in an environment file': {
+    ...unit('EnvironmentFile=/e\nExecStart=/bin/etcd'),
+    e: `ETCD_NAME=a\nETCD_INITIAL_CLUSTER="${OLD}"\nETCD_INITIAL_CLUSTER_TOKEN=t`,
+  },
   'flags in an environment file': {
     ...unit('EnvironmentFile=/e\nExecStart=/bin/etcd $ARGS'),
     e: `ARGS="${FLAGS.join(' ')}"`,
   },
   'a configuration file beside flags that etcd ignores': {
-    ...unit('ExecStart=/bin/etcd --config-file=/c --force-new-cluster'),
-    c: `name: a\ninitial-cluster: '${OLD}'\ninitial-cluster-token: t\nforce-new-cluster: true`,
+    ...unit('ExecStart=/bin/etcd --config-file=/c --initial-cluster-state=new'),
+    c: `name: a\ninitial-cluster: '${OLD}'\ninitial-cluster-token: t`,
   },
   'a configuration file': {
     ...unit('ExecStart=/bin/etcd --config-file=/c'),
-    c: `name: a\ninitial-cluster: '${OLD}'\ninitial-cluster-token: t\nforce-new-cluster: true`,
+    c: `name: a\ninitial-cluster: '${OLD}'\ninitial-cluster-token: t`,
   },
 };
 
 for (const [title, files] of Object.entries(TREES))
-  test(`changes, adds and removes settings in ${title}`, needsLinux('bash', 'sed'), (t) => {
+  test(`changes and adds settings in ${title}`, (t) => {
     const root = hostTree(t, files);
-    const host = findHost({ root });
-    const { stop, start } = host.service!;
-    execFileSync('bash', [
-      '-ec',
-      ['systemctl() { :; }', ...stop, ...editCommands(host, CHANGES)!, ...start].join('\n'),
-    ]);
+    const texts = editSettings(findHost({ root }), CHANGES)!;
+    assert.ok([...texts.keys()].every((path) => !path.includes('/lib/systemd/')));
+    writeEdits(realDisk(), texts);
+    assert.equal(editSettings(findHost({ root }), CHANGES)?.size, 0);
     const { values, errors } = findHost({ root }).settings;
     assert.deepEqual(errors, []);
     assert.deepEqual(Object.fromEntries([...values].map(([name, { text }]) => [name, text])), {
@@ -68,30 +74,39 @@ for (const [title, files] of Object.entries(TREES))
     });
   });
 
-test('has no commands for a value that the file does not hold literally', (t) => {
+test('has no edit for a value that the file does not hold literally', (t) => {
   const root = hostTree(
     t,
     unit(`Environment=MEMBERS=${OLD}\nExecStart=/bin/etcd --initial-cluster=\${MEMBERS}`),
   );
-  assert.equal(editCommands(findHost({ root }), CHANGES), undefined);
+  assert.equal(editSettings(findHost({ root }), CHANGES), undefined);
 });
 
-test('has no commands for a setting that is given twice', (t) => {
+test('keeps the mode and the other lines of a file', (t) => {
+  const root = hostTree(t, {
+    ...unit('EnvironmentFile=/e\nExecStart=/bin/etcd'),
+    e: '# note\nETCD_INITIAL_CLUSTER=x\nA=1\n',
+  });
+  chmodSync(join(root, 'e'), 0o640);
+  writeEdits(realDisk(), editSettings(findHost({ root }), CHANGES)!);
+  assert.equal(statSync(join(root, 'e')).mode & 0o777, 0o640);
+  assert.equal(
+    readFileSync(join(root, 'e'), 'utf8'),
+    `# note\nA=1\nETCD_INITIAL_CLUSTER=${NEW}\nETCD_INITIAL_CLUSTER_STATE=existing\n`,
+  );
+});
+
+test('has no edit for a setting that is given twice', (t) => {
   const trees = [
-    { [MANIFEST]: podManifest({ args: [...FLAGS, '--force-new-cluster=true'] }) },
-    { [MANIFEST]: podManifest({ args: [...FLAGS, '-force-new-cluster'] }) },
-    unit(`ExecStart=/bin/etcd ${FLAGS.join(' ')} --force-new-cluster`),
-    unit(`Environment=ETCD_FORCE_NEW_CLUSTER=1\nExecStart=/bin/etcd ${FLAGS.join(' ')}`),
-    {
-      ...unit('ExecStart=/bin/etcd --config-file=/c'),
-      c: 'force-new-cluster: true\n"force-new-cluster": true',
-    },
+    { [MANIFEST]: podManifest({ args: [...FLAGS, `--initial-cluster=${OLD}`] }) },
+    unit(`Environment=ETCD_INITIAL_CLUSTER=${OLD}\nExecStart=/bin/etcd ${FLAGS.join(' ')}`),
+    { ...unit('ExecStart=/bin/etcd --config-file=/c'), c: 'initial-cluster: a\n"initial-cluster": a' },
   ];
   for (const files of trees)
-    assert.equal(editCommands(findHost({ root: hostTree(t, files) }), CHANGES), undefined);
+    assert.equal(editSettings(findHost({ root: hostTree(t, files) }), CHANGES), undefined);
 });
 
-test('has no commands for a configuration file whose keys are indented', (t) => {
+test('has no edit for a configuration file whose keys are indented', (t) => {
   const root = hostTree(t, { ...unit('ExecStart=/bin/etcd --config-file=/c'), c: '# etcd\n  name: a\n' });
-  assert.equal(editCommands(findHost({ root }), CHANGES), undefined);
+  assert.equal(editSettings(findHost({ root }), CHANGES), undefined);
 });

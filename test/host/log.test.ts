@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findHost } from '../../src/host/find.ts';
-import { readRuns, withoutPendingRun } from '../../src/host/log.ts';
+import { readRuns } from '../../src/host/log.ts';
 import { unit } from '../support/doctor-facts.ts';
 import { hostTree } from '../support/host-trees.ts';
 
@@ -47,26 +47,3 @@ for (const text of UNIT_LINES) {
     );
   });
 }
-
-test('keeps a request for a vote only until a leader is elected', async (t) => {
-  const sent = '1970-01-01T00:00:01Z a [logterm: 3, index: 9] sent MsgPreVote request to 1d at term 3\n';
-  const requestIn = async (log: string): Promise<unknown> => {
-    const files = { ...unit('ETCD_LOG_OUTPUTS=/etcd.log'), 'etcd.log': log };
-    return (await readRuns(findHost({ root: hostTree(t, files) }), 0))[0]!.voteRequest;
-  };
-  assert.deepEqual(await requestIn(sent), { memberId: 0x1dn, sentMs: 1000 });
-  assert.equal(await requestIn(`${sent}raft.node: a elected leader a at term 4\n`), undefined);
-});
-
-test('drops a run of a crash loop only if it has begun during the check', () => {
-  const pending = {
-    startedMs: 9,
-    stoppedAfterMs: undefined,
-    lastError: undefined,
-    isFatal: false,
-    foreignRequestMs: 0,
-  };
-  const failed = { ...pending, startedMs: 1, isFatal: true };
-  assert.deepEqual(withoutPendingRun([failed, pending], 8), [failed]);
-  assert.deepEqual(withoutPendingRun([failed, pending], 10), [failed, pending]);
-});

@@ -4,9 +4,8 @@ import { test, type TestContext } from 'node:test';
 import { describeMissingMount, findMissingMount } from '../../src/host/mounts.ts';
 import { Root } from '../../src/host/root.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { diagnoseHost } from '../../src/ops/doctor.ts';
 import { prepareHost } from '../../src/ops/snapshot/restore-host.ts';
-import { idsOf } from '../support/doctor-facts.ts';
+import { diagnoseRoot } from '../support/doctor-facts.ts';
 import { hostTree } from '../support/host-trees.ts';
 import { needsLinux } from '../support/needs.ts';
 
@@ -53,7 +52,7 @@ test('names the missing disk of k3s, and hands over no restore', needsLinux(), a
     'etc/fstab': '/dev/a /var/lib/rancher ext4 nofail\n',
     'var/lib/rancher/.keep': '',
   });
-  assert.deepEqual(idsOf((await diagnoseHost({ root }, plainContext())).causes), ['disk-unmounted']);
+  assert.equal((await diagnoseRoot(root)).cause?.id, 'disk-unmounted');
   const options = { root, target: { allMembers: 'out' }, environment: {} };
   await assert.rejects(prepareHost('backup.db', options, plainContext()), /rancher is not mounted/);
 });

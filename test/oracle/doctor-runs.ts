@@ -1,53 +1,63 @@
 /** Runs `doctor` and its printed commands on a host of a site. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { diagnose } from '../../src/host/doctor/diagnosis.ts';
+import { parseFacts } from '../../src/host/doctor/facts.ts';
+import type { DoctorResult } from '../../src/index.ts';
 import type { Node } from './host-site.ts';
 
-const EXIT_CODES: Record<string, number> = { HEALTHY: 0, UNDECIDED: 1, 'CAUSE FOUND': 3 };
+const EXIT_CODES = { HEALTHY: 0, UNDECIDED: 1, 'CAUSE FOUND': 3 };
+/** The default timeout is too short for a busy machine. */
+const TIMEOUT = '--timeout 15s';
 
-interface Report {
-  verdict: string;
-  causes: string[];
-  warnings: string[];
-  lastError: string | null;
-  text: string;
+export type Report = DoctorResult & { json: string };
+
+/** Returns the report, after it has checked that a replay of its facts gives the same steps. */
+export async function examine(node: Node, flags = '', variables?: Record<string, string>): Promise<Report> {
+  const { code, stdout, output } = await node.shell(
+    `etcdkit doctor --root ${node.root} ${TIMEOUT} --json ${flags}`,
+    variables,
+  );
+  const report = JSON.parse(stdout) as DoctorResult;
+  assert.equal(code, EXIT_CODES[report.verdict], output);
+  assert.doesNotMatch(output, /PRIVATE KEY/);
+  assert.deepEqual(diagnose(parseFacts(stdout, 'the report')).steps, report.steps);
+  return { ...report, json: stdout };
 }
 
-/** The default timeout is too short for a busy machine. */
-export const doctorOf = (node: Node): string => `etcdkit doctor --root ${node.root} --timeout 15s`;
-
-/** Returns the text of `doctor` without its warnings. */
-export const printedOn = async (node: Node): Promise<string> =>
-  (await node.shell(doctorOf(node))).stdout.split(/^WARNING/m)[0]!;
-
-export async function examine(node: Node, variables?: Record<string, string>): Promise<Report> {
-  const { code, stdout, output } = await node.shell(`${doctorOf(node)} --json`, variables);
-  const [json] = [JSON.parse(stdout)].flat() as [
-    Report & Record<'causes' | 'warnings', Array<{ id: string }>>,
-  ];
-  assert.equal(code, EXIT_CODES[json.verdict], output);
-  assert.doesNotMatch(output, /PRIVATE KEY/);
-  const idsOf = (list: ReadonlyArray<unknown>): string[] =>
-    (list as Array<{ id: string }>).map(({ id }) => id);
-  return { ...json, causes: idsOf(json.causes), warnings: idsOf(json.warnings), text: output };
+/** Saves the facts as a state for `test/host/doctor/states`, if `ETCDKIT_RECORD` names a directory. */
+export function record(name: string, { facts }: Report, { site }: Node): void {
+  const directory = process.env['ETCDKIT_RECORD'];
+  const json = JSON.stringify({ facts }).replaceAll(site.folder, '/site');
+  if (directory)
+    writeFileSync(join(directory, `${name.replaceAll(/\W+/g, '-').toLowerCase()}.json`), `${json}\n`);
 }
 
 /** The free space and the speed of the disk depend on the machine. */
 export const ownWarnings = ({ warnings }: Report): string[] =>
-  warnings.filter((id) => id !== 'low-disk' && id !== 'slow-disk');
+  warnings.map(({ id }) => id).filter((id) => id !== 'low-disk' && id !== 'slow-disk');
 
-export async function assertNoAlarm(node: Node, warnings: string[] = []): Promise<void> {
-  const report = await examine(node);
-  assert.deepEqual([report.verdict, ownWarnings(report)], ['HEALTHY', warnings], report.text);
+export async function assertNoAlarm(node: Node, warnings: string[] = [], flags = ''): Promise<void> {
+  const report = await examine(node, flags);
+  assert.deepEqual([report.verdict, ownWarnings(report)], ['HEALTHY', warnings], report.json);
 }
 
-/** Runs the indented lines of an output, and returns what they print. */
-export async function runAsPrinted(node: Node, printed: string, indent = 5): Promise<string> {
-  const commands = printed.match(new RegExp(`^ {${indent}}\\S.*`, 'gm')) ?? [];
-  assert.ok(commands.length > 0, printed);
-  const { code, output } = await node.shell(commands.join('\n'));
-  assert.equal(code, 0, `${printed}\n${output}`);
-  return output;
-}
+export const runReplace = (
+  node: Node,
+  flags = '',
+  variables?: Record<string, string>,
+): ReturnType<Node['shell']> =>
+  node.shell(`etcdkit member replace --root ${node.root} ${TIMEOUT} ${flags}`, variables);
 
-/** Returns the output with its conditional commands as ordinary ones. */
-export const withConditionsMet = (printed: string): string => printed.replaceAll(/^( +)# /gm, '$1');
+/** Runs the commands of the steps, apart from a further `doctor`. They get the answer yes, and more time. */
+export async function runSteps(node: Node, { steps, json }: Report): Promise<void> {
+  const scripts = steps
+    .map(({ commands }) => commands.join(' && '))
+    .filter((line) => !/^(?:$|etcdkit doctor)/.test(line));
+  assert.ok(scripts.length > 0, json);
+  for (const script of scripts) {
+    const { code, output } = await node.shell(script.replace('member replace', `$& --yes ${TIMEOUT}`));
+    assert.equal(code, 0, `${script}\n${output}`);
+  }
+}

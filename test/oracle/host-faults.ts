@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import type { CauseId } from '../../src/host/doctor/diagnosis.ts';
+import type { CauseId } from '../../src/host/doctor/causes.ts';
 import { Authority } from '../support/authority.ts';
 import { until } from '../support/wait.ts';
 import { program, type Version } from './cache.ts';
@@ -27,15 +27,17 @@ export interface CausedFault {
   id: CauseId;
   title: string;
   cause(a: Node, site: Site): Promise<unknown>;
-  /** The layouts in which the printed commands alone repair the cluster. Defaults to both. */
-  repairs?: readonly Layout[];
-  layouts?: readonly Layout[];
+  /** Whether the printed commands alone repair the cluster. */
+  isRepaired?: boolean;
+  /** Defaults to kubeadm. */
+  layout?: Layout;
+  /** Further flags of `doctor`. */
+  doctorFlags?: string;
   /** The versions besides 3.6 in which the log differs. */
   versions?: readonly Version[];
   /** Flags of all members from their first start. */
   flags?: Record<string, string>;
-  /** The layout in which the gate runs the fault. */
-  gate?: Layout;
+  isInGate?: boolean;
   isOnlyInLog?: boolean;
   skip?: string | false;
 }
@@ -85,6 +87,19 @@ async function restoreAlone(a: Node, site: Site, dataDir: string): Promise<void>
   await succeeded(etcdutl('3.6', ['snapshot', 'restore', backup, `--data-dir=${dataDir}`, ...cluster]));
 }
 
+/** Stops all members, and restores each from one backup. */
+async function restoreAll(site: Site): Promise<void> {
+  const backup = join(site.folder, 'backup.db');
+  await succeeded(site.nodes[1].etcdctl('snapshot', 'save', backup));
+  await Promise.all(site.nodes.map((node) => node.stop()));
+  for (const { name, dataDir, peerUrl, version } of site.nodes) {
+    rmSync(dataDir, { recursive: true });
+    const member = [`--name=${name}`, `--data-dir=${dataDir}`, `--initial-advertise-peer-urls=${peerUrl}`];
+    const cluster = `--initial-cluster=${site.initialCluster}`;
+    await succeeded(etcdutl(version, ['snapshot', 'restore', backup, ...member, cluster]));
+  }
+}
+
 /** Stops a, runs `change`, and starts a until it logs the symptom or exits with it. */
 const restartWith =
   (change: (a: Node, site: Site) => unknown, symptom: RegExp, { exits = true } = {}): CausedFault['cause'] =>
@@ -114,14 +129,14 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       /bad certificate|expired certificate/,
       RUNS,
     ),
-    repairs: ['kubeadm'],
-    gate: 'kubeadm',
+    isRepaired: true,
+    isInGate: true,
   },
   {
     id: 'certificate-expired',
     title: 'a server certificate that is not yet valid',
     cause: (a) => a.issue('server', { from: 1 }),
-    repairs: ['kubeadm'],
+    layout: 'systemd',
   },
   {
     id: 'no-quorum',
@@ -131,20 +146,12 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       a.output = '';
       await a.untilLogged(/is starting a new election/);
     },
-    repairs: [],
+    layout: 'systemd',
   },
   {
     id: 'slow-disk',
     title: 'a disk that takes 1.2 s for a sync',
     cause: (a) => delaySyncs(a, [], () => (a.output.match(/slow fdatasync/g)?.length ?? 0) > 2),
-    repairs: [],
-    skip: needsStrace,
-  },
-  {
-    id: 'slow-disk',
-    title: 'a slow database beside a fast WAL',
-    cause: (a) => delaySyncs(a, ['-P', databaseOf(a)], (writeCount) => writeCount > 3),
-    repairs: [],
     skip: needsStrace,
   },
   {
@@ -155,7 +162,8 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       /panic/,
     ),
     versions: ['3.5', '3.7'],
-    gate: 'systemd',
+    isRepaired: true,
+    isInGate: true,
   },
   {
     id: 'wal-misplaced',
@@ -167,13 +175,12 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       wipe(a);
       renameSync(a.path('/restored/member'), join(a.dataDir, 'member'));
     },
-    repairs: [],
   },
   {
     id: 'certificate-mismatch',
     title: 'an unset CA for the peers',
     cause: restartWith((a) => a.configure({ 'peer-trusted-ca-file': undefined }), /unknown authority/, RUNS),
-    repairs: [],
+    layout: 'systemd',
   },
   {
     id: 'stray-entry',
@@ -187,7 +194,8 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     cause: (a) =>
       until(async () => /space exceeded/.test((await a.etcdctl('put', 'large', 'x'.repeat(100_000))).stderr)),
     versions: ['3.5', '3.7'],
-    gate: 'kubeadm',
+    isRepaired: true,
+    isInGate: true,
   },
   {
     id: 'data-wiped',
@@ -196,7 +204,8 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       (a, site) => (wipe(a), a.configure({ 'initial-cluster': site.initialCluster })),
       /already been bootstrapped/,
     ),
-    gate: 'systemd',
+    isRepaired: true,
+    isInGate: true,
   },
   {
     id: 'data-wiped',
@@ -208,12 +217,14 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       ),
       /tocommit/,
     ),
+    isRepaired: true,
   },
   {
     id: 'other-cluster',
     title: 'a wiped first node',
     cause: (a, site) => restartWith(wipe, /ready to serve/, RUNS)(a, site).then(() => untilCalled(a)),
-    gate: 'kubeadm',
+    isRepaired: true,
+    isInGate: true,
   },
   {
     id: 'other-cluster',
@@ -224,6 +235,7 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         /cluster ID mismatch/,
         RUNS,
       )(a, site),
+    isRepaired: true,
   },
   {
     id: 'other-cluster',
@@ -245,18 +257,12 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       c.start();
       await c.untilServing();
     },
-  },
-  {
-    id: 'certificate-mismatch',
-    title: 'a server certificate only for clients',
-    cause: (a) => a.issue('server', { usages: ['clientAuth'] }),
-    repairs: ['kubeadm'],
+    isRepaired: true,
   },
   {
     id: 'certificate-mismatch',
     title: 'a server certificate of another CA',
     cause: async (a) => a.issue('server', {}, await Authority.create('other-ca', 3650)),
-    repairs: ['kubeadm'],
   },
   {
     id: 'address-changed',
@@ -265,13 +271,11 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       (a) => a.configure({ 'listen-peer-urls': a.peerUrl.replace('127.0.0.1', '192.0.2.1') }),
       /cannot assign requested address/,
     ),
-    repairs: [],
   },
   {
     id: 'certificate-mismatch',
     title: 'a peer certificate for another address',
     cause: restartWith((a) => a.issue('peer', { names: ['192.0.2.1'] }), /bad certificate/, RUNS),
-    repairs: ['kubeadm'],
   },
   {
     id: 'certificate-mismatch',
@@ -281,7 +285,6 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       /bad certificate|unknown certificate authority/,
       RUNS,
     ),
-    repairs: ['kubeadm'],
   },
   {
     id: 'certificate-mismatch',
@@ -296,8 +299,7 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         /bad certificate|unknown certificate authority/,
         RUNS,
       )(a, site),
-    layouts: ['systemd'],
-    repairs: [],
+    layout: 'systemd',
   },
   {
     id: 'killed',
@@ -309,39 +311,42 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         if (count < 2) await a.untilServing();
       }
     },
-    repairs: [],
     isOnlyInLog: true,
+    layout: 'systemd',
   },
   {
     id: 'member-removed',
     title: 'a member that was removed while it was down',
     cause: restartWith(
-      async (a, { nodes: [, b] }) => succeeded(b.etcdctl('member', 'remove', await a.memberId())),
+      async (a, { nodes: [, b] }) => b.changeMembers('remove', await a.memberId()),
       /permanently removed/,
     ),
+    isRepaired: true,
   },
   {
     id: 'bad-join',
     title: 'a join without member add',
     cause: restartWith(async (a, site) => {
-      await succeeded(site.nodes[1].etcdctl('member', 'remove', await a.memberId()));
+      await site.nodes[1].changeMembers('remove', await a.memberId());
       wipe(a);
       a.configure({ 'initial-cluster': site.initialCluster, 'initial-cluster-state': 'existing' });
     }, /member count is unequal/),
+    isRepaired: true,
   },
   {
     id: 'bad-join',
     title: 'a join under another name',
     cause: restartWith(async (a, site) => {
       const [, b] = site.nodes;
-      await succeeded(b.etcdctl('member', 'remove', await a.memberId()));
-      await succeeded(b.etcdctl('member', 'add', 'a', `--peer-urls=${a.peerUrl}`));
+      await b.changeMembers('remove', await a.memberId());
+      await b.changeMembers('add', 'a', `--peer-urls=${a.peerUrl}`);
       wipe(a);
       a.configure({
         'initial-cluster': site.initialCluster.replace('a=', 'x='),
         'initial-cluster-state': 'existing',
       });
     }, /couldn't find local name/),
+    isRepaired: true,
   },
   {
     id: 'port-in-use',
@@ -362,6 +367,8 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     }, /permission denied/),
     versions: ['3.5'],
     skip: needsRoot,
+    layout: 'systemd',
+    isRepaired: true,
   },
   {
     id: 'wal-damaged',
@@ -377,6 +384,7 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         'valuE-7',
       );
     }, /crc mismatch/),
+    isRepaired: true,
   },
   {
     id: 'disk-full',
@@ -395,7 +403,6 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       const { bavail, bsize } = statfsSync(a.dataDir);
       writeFileSync(join(a.dataDir, 'filler'), Buffer.alloc(bavail * bsize));
     }, /no space left on device/),
-    repairs: [],
     skip: !canRun('unshare', '--mount', 'true') && 'needs the right to mount',
   },
   {
@@ -408,21 +415,12 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         'experimental-watch-progress-notify-interval': '5s',
       });
     }, /flag provided but not defined/),
+    layout: 'systemd',
   },
   {
     id: 'tls-file',
     title: 'a missing key',
     cause: restartWith((a) => rmSync(a.path(`${PKI}/server.key`)), /no such file or directory/),
-    repairs: ['kubeadm'],
-  },
-  {
-    id: 'tls-file',
-    title: 'the key of another certificate',
-    cause: restartWith(
-      (a) => copyFileSync(a.path(`${PKI}/server.key`), a.path(`${PKI}/peer.key`)),
-      /private key does not match/,
-    ),
-    repairs: ['kubeadm'],
   },
   {
     id: 'binary-too-old',
@@ -431,11 +429,10 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       a.version = a.version === '3.7' ? '3.6' : '3.5';
       a.configure();
     }, /invalid downgrade|is not supported/),
-    repairs: [],
     versions: ['3.7'],
   },
   {
-    id: 'diverged',
+    id: 'database-damaged',
     title: 'a changed value in a running member',
     cause: (a, site) =>
       restartWith(
@@ -443,25 +440,26 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         /ready to serve/,
         RUNS,
       )(a, site).then(() => a.untilServing()),
+    doctorFlags: '--compare',
+    isRepaired: true,
   },
   {
     id: 'diverged',
-    title: 'a changed value after a compaction at the last revision',
+    title: 'a changed value that no WAL has, after a compaction at the last revision',
     async cause(a, site) {
+      await restoreAll(site);
+      overwrite(databaseOf(a), 'value-7', 'valuE-7');
+      for (const node of site.nodes) node.start();
+      await Promise.all(site.nodes.map((node) => node.untilServing()));
       const { header } = JSON.parse((await a.etcdctl('get', 'key-0', '-w', 'json')).stdout);
       await succeeded(a.etcdctl('compact', '--physical', String(header.revision)));
-      await restartWith(
-        () => overwrite(databaseOf(a), 'value-7', 'valuE-7'),
-        /ready to serve/,
-        RUNS,
-      )(a, site);
-      await a.untilServing();
     },
-    layouts: ['systemd'],
     versions: ['3.5', '3.7'],
+    layout: 'systemd',
+    doctorFlags: '--compare',
   },
   {
-    id: 'diverged',
+    id: 'database-damaged',
     title: 'the alarm CORRUPT',
     flags: { 'experimental-corrupt-check-time': '1s' },
     async cause(a, site) {
@@ -473,25 +471,24 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       await until(async () => (await a.etcdctl('alarm', 'list')).stdout.includes('CORRUPT'));
     },
     versions: ['3.5'],
+    isRepaired: true,
   },
   {
     id: 'manifest-invalid',
     title: 'a tab in the manifest',
     cause: (a) => a.stop().then(() => overwrite(a.path(MANIFEST), '    - --name', '\t- --name')),
-    layouts: ['kubeadm'],
-    repairs: [],
   },
   {
     id: 'manifest-moved',
     title: 'a manifest outside of its directory',
     cause: async (a) => (renameSync(a.path(MANIFEST), a.path('/etc/kubernetes/etcd.yaml')), a.syncPod()),
-    layouts: ['kubeadm'],
+    isRepaired: true,
   },
   {
     id: 'manifest-doubled',
     title: 'a copy beside the manifest',
     cause: async (a) => copyFileSync(a.path(MANIFEST), a.path(`${MANIFEST}.bak`)),
-    layouts: ['kubeadm'],
+    isRepaired: true,
   },
   {
     id: 'peer-url-changed',
@@ -504,19 +501,7 @@ export const HOST_FAULTS: readonly CausedFault[] = [
         RUNS,
       )(a, site);
     },
-  },
-  {
-    id: 'peer-url-changed',
-    title: 'another peer URL with its own certificate',
-    async cause(a, site) {
-      const port = (await freePorts(1))[0];
-      await a.issue('peer', { names: ['localhost'] });
-      const urls = {
-        'listen-peer-urls': `https://127.0.0.1:${port}`,
-        'initial-advertise-peer-urls': `https://localhost:${port}`,
-      };
-      await restartWith(() => a.configure(urls), /serving peer traffic/, RUNS)(a, site);
-    },
+    isRepaired: true,
   },
   {
     id: 'database-locked',
@@ -534,42 +519,7 @@ export const HOST_FAULTS: readonly CausedFault[] = [
     cause: async (a) => a.configure({ 'force-new-cluster': 'true' }),
   },
   {
-    id: 'peer-name-rejected',
-    title: 'a list of allowed names without those of the peers',
-    async cause(a) {
-      await a.stop();
-      a.configure({ 'peer-cert-allowed-cn': 'another' });
-      a.start();
-      await a.untilLogged(/rejected connection/);
-    },
-    repairs: [],
-  },
-  {
-    id: 'other-cluster',
-    title: 'a first node that was restored alone, beside its old data',
-    async cause(a, site) {
-      await a.stop('SIGTERM');
-      renameSync(a.dataDir, `${a.dataDir}.old`);
-      await restoreAlone(a, site, a.dataDir);
-    },
-    layouts: ['kubeadm'],
-  },
-  {
-    id: 'nested-restore',
-    title: 'a restore one directory too high',
-    async cause(a, site) {
-      await a.stop();
-      wipe(a);
-      await restoreAlone(a, site, a.path('/restored'));
-      cpSync(a.path('/restored/member'), a.dataDir, { recursive: true });
-      await Promise.all(site.nodes.map((node) => node.stop()));
-      a.start();
-      await a.untilServing();
-    },
-    repairs: [],
-  },
-  {
-    id: 'nested-restore',
+    id: 'data-elsewhere',
     title: 'a restore one directory too deep',
     async cause(a, site) {
       await a.stop();
@@ -579,6 +529,5 @@ export const HOST_FAULTS: readonly CausedFault[] = [
       a.start();
       await a.untilServing();
     },
-    repairs: [],
   },
 ];

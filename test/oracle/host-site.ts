@@ -11,7 +11,6 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   rmSync,
   statSync,
@@ -36,6 +35,7 @@ export type Layout = 'kubeadm' | 'systemd';
 type Flags = Record<string, string | undefined>;
 
 const KEY_COUNT = 20;
+const PAIRS = ['server', 'peer', 'healthcheck-client'];
 const POLL_MS = 50;
 const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
 const ENVIRONMENT = '/etc/default/etcd';
@@ -215,12 +215,6 @@ export class Node {
     );
   }
 
-  /** Waits for the background job of a remedy, which copies the database when etcd ends. */
-  async untilCopied(): Promise<void> {
-    for (const name of readdirSync(this.root).filter((one) => one.startsWith('first-copy-')))
-      await once(spawn('flock', [this.path(name), 'true']), 'close');
-  }
-
   deleteLog(): void {
     for (const path of [JOURNAL, POD_LOGS]) rmSync(this.path(path), { recursive: true, force: true });
   }
@@ -258,6 +252,11 @@ export class Node {
     await until(async () => (await this.etcdctl('get', 'health')).code === 0, POLL_MS);
   }
 
+  /** Changes the members. etcd rejects that until its peers have been connected for five seconds. */
+  changeMembers(...args: string[]): Promise<void> {
+    return until(async () => (await this.etcdctl('member', ...args)).code === 0, POLL_MS);
+  }
+
   async memberId(): Promise<string> {
     const { stdout } = await succeeded(this.site.nodes[1].etcdctl('member', 'list'));
     return stdout
@@ -266,15 +265,15 @@ export class Node {
       .split(',')[0]!;
   }
 
-  /** Runs a script with bash, which stops at the first failing command. */
+  /** Runs a script as if it were pasted into bash, which goes on after a failure. */
   async shell(
     script: string,
     variables: Record<string, string> = {},
   ): Promise<{ code: number | null; stdout: string; output: string }> {
     const prelude = [
       `etcdkit() { ${[process.execPath, join(projectRoot(), 'bin', 'etcdkit.js')].map(shellQuote).join(' ')} "$@"; }`,
-      // A background job must not keep the control pipe open.
-      'nohup() { exec nohup "$@" 3>&-; }',
+      // The stand-in for the kubelet reads the manifests all the time.
+      'sleep() { :; }',
       ...['systemctl', 'kubeadm'].map(
         (name) => `${name}() { echo "$*" >&3; read -r code <&3; return "$code"; }`,
       ),
@@ -285,7 +284,7 @@ export class Node {
       ETCDCTL_DIAL_TIMEOUT: '60s',
       ...variables,
     };
-    const child = spawn('bash', ['--norc', '-euc', [...prelude, script].join('\n')], {
+    const child = spawn('bash', ['--norc', '-c', [...prelude, script].join('\n')], {
       cwd: this.root,
       env: toolEnvironment(env),
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
@@ -306,11 +305,10 @@ export class Node {
   }
 
   async #serve(request: string): Promise<void> {
-    const certificate = /certs (?:renew )?etcd-([\w-]+)$/.exec(request)?.[1];
-    if (certificate !== undefined) await this.issue(certificate);
+    if (request === 'certs renew all') for (const name of PAIRS) await this.issue(name);
     else if (request === 'stop etcd') await this.stop();
-    else if (request === 'start etcd') this.start();
-    else assert.match(request, /^(?:daemon-reload|reset-failed etcd)$/);
+    else if (request === 'start --no-block etcd' || request === 'restart kubelet') this.start();
+    else assert.equal(request, 'daemon-reload');
   }
 }
 
@@ -339,7 +337,6 @@ export class Site {
     ) as Site['nodes'];
     t.after(async () => {
       await Promise.all(site.nodes.map((node) => node.stop()));
-      await Promise.all(site.nodes.map((node) => node.untilCopied()));
       for (const cleanup of site.cleanups) cleanup();
       rmSync(site.folder, { recursive: true, force: true });
     });
@@ -370,9 +367,10 @@ export class Site {
       writeFileSync(join(this.folder, name), text, { mode: 0o755 });
     for (const node of this.nodes) {
       node.write(`${PKI}/ca.crt`, this.authority.cert);
-      for (const name of ['server', 'peer', 'healthcheck-client']) await node.issue(name);
-      mkdirSync(node.dataDir, { recursive: true, mode: 0o700 });
-      chmodSync(dirname(node.dataDir), 0o755);
+      node.write(`${PKI}/ca.key`, '');
+      for (const name of PAIRS) await node.issue(name);
+      mkdirSync(node.dataDir, { recursive: true });
+      chmodSync(node.dataDir, 0o700);
       const tlsOf = (side: string, name: string): Flags => ({
         [`${side}cert-file`]: `${PKI}/${name}.crt`,
         [`${side}key-file`]: `${PKI}/${name}.key`,
@@ -391,8 +389,6 @@ export class Site {
         ...tlsOf('', 'server'),
         ...tlsOf('peer-', 'peer'),
         'election-timeout': '3000',
-        // By default, etcd rejects a change of the members during its first five seconds.
-        'strict-reconfig-check': 'false',
         ...flags,
       });
     }

@@ -17,7 +17,7 @@ const bin = join(home, 'bin');
 
 const { optionalDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const addons = Object.keys(optionalDependencies).map((name) => `node_modules/${name}`);
-const omitted = ['.git', 'dist', 'demo', 'release', 'test/oracle/.cache', ...addons];
+const omitted = ['.git', '.hosts', 'dist', 'demo', 'release', 'test/oracle/.cache', ...addons];
 cpSync(ROOT, checkout, {
   recursive: true,
   verbatimSymlinks: true,

@@ -1,76 +1,93 @@
-/** Formats the report of `doctor`: the verdict, each cause with its proof and commands, and what was not checked. */
+/** Formats the report of `doctor`. Only a command stands on a line that starts with five spaces. */
+import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import type { Cause } from '../../host/doctor/diagnosis.ts';
-import type { RemedyStep } from '../../host/doctor/remedies.ts';
-import type { DoctorReport } from '../../ops/doctor.ts';
+import type { Cause, Diagnosis, MemberRow } from '../../host/doctor/diagnosis.ts';
+import type { RemedyStep } from '../../host/doctor/steps.ts';
 import { wrapped } from '../print/text.ts';
 
-/** Above this number, the text only counts the checks that could not run. JSON lists them all. */
-const LISTED_IDS_MAX = 12;
-
 const LABEL_WIDTH = 14;
+const COMMAND_INDENT = '     ';
+/** A longer name would push the state out of the line. */
+const NAME_LENGTH_MAX = 40;
 
 const labelled = (label: string, lines: readonly string[]): string =>
   lines.map((line, at) => wrapped(`  ${at === 0 ? label : ''}`.padEnd(LABEL_WIDTH), line)).join('');
 
-function stepsText(steps: readonly RemedyStep[]): string {
-  const texts = steps.map(({ text, commands, conditionalCommands = [] }, at) => {
-    // A conditional command does nothing if it is pasted with the others.
-    const lines = [...commands, ...conditionalCommands.map((command) => `# ${command}`)];
-    const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', lines.length > 0 ? `${text}:` : text);
-    return heading + lines.map((line) => `     ${line}\n`).join('');
-  });
-  const commandCount = steps.flatMap((one) => one.conditionalCommands ?? one.commands).length;
-  return `${commandCount > 2 ? 'Run these in order, and stop if a command fails.\n' : ''}${texts.join('')}`;
-}
-
-function causeText({ proof, steps, avoid }: Cause): string {
-  return labelled('proof', proof) + stepsText(steps) + (avoid ? wrapped('', avoid) : '');
-}
-
-function headlineOf({ verdict, causes, warnings, isRunning }: DoctorReport): string {
-  if (verdict === 'CAUSE FOUND') return `${verdict}: ${causes[0]!.summary}`;
-  const service = warnings.some(({ id }) => id === 'learner')
-    ? 'follows its leader, but only as a learner'
-    : 'serves reads through its quorum';
+function headlineOf({ verdict, cause, warnings, facts }: Diagnosis): string {
+  if (cause) return `${verdict}: ${cause.summary}`;
+  const count = warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : '';
+  const isLearner = warnings.some(({ id }) => id === 'learner');
   if (verdict === 'HEALTHY')
-    return `${verdict}${warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : ''}: etcd ${service}`;
-  if (isRunning === undefined) return `${verdict}: the checks that could run have found no cause`;
-  return `${verdict}: etcd ${isRunning ? 'runs, but may not serve its clients' : 'is not running'}, and no check shows why`;
+    return `${verdict}${count}: etcd ${isLearner ? 'follows its leader as a learner' : 'serves reads through its quorum'}`;
+  if (facts.isRunning) return `${verdict}: etcd runs, but may not serve its clients, and no check shows why`;
+  if (facts.unobserved !== undefined) return `${verdict}: the checks that could run have found no cause`;
+  return `${verdict}: etcd is not running, and no check shows why`;
 }
 
-function hostLines({ host, memberCount, isRunning, clusterId, causes }: DoctorReport): string {
-  const isCounted = memberCount > 0 && causes.every(({ id }) => id !== 'member-removed');
-  const state = isRunning === undefined ? [] : [isRunning ? 'running' : 'not running'];
+function hostLines({ facts, cause, members: [own], memberCount }: Diagnosis): string {
+  const { host, settings } = facts;
   const member = [
-    `${host.name}${isCounted ? ` of ${memberCount}` : ''}`,
-    host.version ? `etcd ${host.version}` : 'version unknown',
-    ...(clusterId ? [`cluster ${clusterId}`] : []),
-    ...state,
+    `${settings.name}${memberCount > 0 ? ` of ${memberCount}` : ''}`,
+    settings.minor ? `etcd 3.${settings.minor}` : 'version unknown',
+    ...(own!.clusterId ? [`cluster ${own!.clusterId}`] : []),
+    ...(facts.peers.length > 0 ? [] : [own!.state, own!.problem ?? []].flat()),
   ];
-  return labelled('host', [`${host.kind}, ${host.source}`]) + labelled('member', [member.join(', ')]);
+  // Without a manifest, the name and the state are unknown.
+  const lines = cause?.id === 'manifest-invalid' ? [] : [member.join(', ')];
+  return labelled('host', [`${host.kind}, ${host.source}`]) + labelled('member', lines);
 }
 
-export function doctorText(report: DoctorReport): string {
-  const { causes, warnings, notChecked, undecided } = report;
-  // Without a manifest, the name and the state are unknown.
-  const hasSettings = causes[0]?.id !== 'manifest-invalid';
-  let text = wrapped('', headlineOf(report)) + (hasSettings ? hostLines(report) : '');
-  if (undecided) {
-    text +=
-      labelled('known', undecided.facts) +
-      labelled('last error', [undecided.lastError ?? 'none in the log, or there is no log']);
-    text += stepsText(undecided.steps);
-  }
-  for (const [at, cause] of causes.entries())
-    text += (at === 0 ? '' : `\n${wrapped('ALSO: ', cause.summary)}`) + causeText(cause);
-  if (report.unexplainedError !== undefined)
-    text += `\nALSO: etcd has exited, and no check shows why\n${labelled('last error', [report.unexplainedError])}`;
-  for (const warning of warnings) text += `\n${wrapped('WARNING: ', warning.summary)}${causeText(warning)}`;
-  const reasons = [...new Set(notChecked.map(({ reason }) => reason))];
-  const lines = reasons.map((reason) => {
-    const ids = notChecked.flatMap((one) => (one.reason === reason ? one.id : []));
-    return `${ids.length > LISTED_IDS_MAX ? `${ids.length} other causes` : ids.join(', ')}: ${reason}`;
+/** Shows the cluster ids only if they differ, and the hashes only if there are any. */
+function membersTable(members: readonly MemberRow[]): string {
+  const clusterIds = new Set(members.flatMap(({ clusterId }) => clusterId ?? []));
+  const columns: Array<[heading: string, cell: (row: MemberRow) => string | number | undefined]> = [
+    ['name', ({ name, isHere }) => `${name.slice(0, NAME_LENGTH_MAX)}${isHere ? ' (here)' : ''}`],
+    ['state', ({ state }) => state],
+    ['revision', ({ revision }) => revision],
+  ];
+  if (clusterIds.size > 1) columns.push(['cluster', ({ clusterId }) => clusterId]);
+  if (members.some(({ hash }) => hash !== undefined)) columns.push(['hash', ({ hash }) => hash]);
+  const cells = columns.map(([heading, cell]) => [
+    heading,
+    ...members.map((row) => escapeControls(String(cell(row) ?? '-'))),
+  ]);
+  const widths = cells.map((column) => Math.max(...column.map(({ length }) => length)) + 2);
+  const problems = [undefined, ...members.map(({ problem }) => problem)];
+  const lines = problems.map((problem, row) => {
+    const label = `  ${row === 0 ? 'members' : ''}`.padEnd(LABEL_WIDTH);
+    const start = label + cells.map((column, at) => column[row]!.padEnd(widths[at]!)).join('');
+    return problem === undefined ? `${start.trimEnd()}\n` : wrapped(start, problem, LABEL_WIDTH + 2);
   });
-  return text + (lines.length > 0 ? `\n${labelled('not checked', lines)}` : '');
+  return lines.join('');
+}
+
+function stepsText(steps: readonly RemedyStep[]): string {
+  const texts = steps.map(({ text, commands }, at) => {
+    const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', commands.length > 0 ? `${text}:` : text);
+    const lines = commands.map((command) => COMMAND_INDENT + command);
+    return commands.length > 0 ? `${heading}${lines.join(' &&\n')}\n` : heading;
+  });
+  return texts.join('');
+}
+
+const adviceText = (cause: Cause | undefined): string => (cause?.advice ? wrapped('', cause.advice) : '');
+
+export function doctorText(report: Diagnosis, { isReplay = false } = {}): string {
+  const { verdict, cause, warnings, steps, members, notChecked, facts } = report;
+  const replay = `facts from ${facts.time} UTC; the commands are for that host, and only as safe as the file`;
+  const lastError = facts.lastError ?? 'none in the log, or there is no log';
+  return [
+    wrapped('', headlineOf(report)),
+    labelled('replay', isReplay ? [replay] : []),
+    hostLines(report),
+    labelled('proof', cause?.proof ?? []),
+    labelled('last error', verdict === 'UNDECIDED' ? [lastError] : []),
+    members.length > 1 ? membersTable(members) : '',
+    labelled('note', notChecked),
+    stepsText(steps),
+    adviceText(cause),
+    ...warnings.map(
+      (one) => `\n${wrapped('WARNING: ', one.summary)}${labelled('proof', one.proof)}${adviceText(one)}`,
+    ),
+  ].join('');
 }

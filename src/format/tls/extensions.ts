@@ -20,8 +20,6 @@ const TAG = {
 const OID = { altName: 17, basicConstraints: 19, nameConstraints: 30 };
 /** The extensions that Go understands, so that they may be critical. */
 const KNOWN_OIDS = [14, 15, 17, 19, 30, 31, 32, 33, 35, 36, 37, 54];
-/** RSA with MD5, RSA with SHA-1, and ECDSA with SHA-1. */
-const WEAK_SIGNATURE_OIDS = ['2a864886f70d010104', '2a864886f70d010105', '2a8648ce3d0401'];
 /** Tags of the names that Go can constrain: email, DNS, URI and IP. */
 const CONSTRAINED_TAGS = [0x81, TAG.dns, 0x86, TAG.ip];
 
@@ -58,11 +56,6 @@ const fieldsOfExtension = (certificate: X509Certificate, wanted: number): Field[
 /** Returns whether the certificate has a critical extension that Go does not know. Throws `server.tls` for bad DER. */
 export function hasUnknownCriticalExtension(certificate: X509Certificate): boolean {
   return extensionsOf(certificate).some(({ id, isCritical }) => isCritical && !KNOWN_OIDS.includes(id));
-}
-
-/** Returns whether the certificate is signed with MD5 or SHA-1, which Go rejects. Throws `server.tls` for bad DER. */
-export function hasWeakSignature({ raw }: X509Certificate): boolean {
-  return WEAK_SIGNATURE_OIDS.includes(elementsOf(fieldsOf(raw)[1]?.body)[0]?.body.toString('hex') ?? '');
 }
 
 /** Returns whether a CA's constraints allow the certificates below it, leaf first. Throws `server.tls` for bad DER. */

@@ -7,11 +7,6 @@ export function dnsNamesOf({ subjectAltName = '' }: X509Certificate): string[] {
   return [...subjectAltName.matchAll(/(?:^|, )DNS:("(?:[^"\\]|\\.)*"|[^,]*)/g)].map((match) => match[1]!);
 }
 
-/** Returns the IP addresses of a certificate, in order. */
-export function addressesOf({ subjectAltName = '' }: X509Certificate): string[] {
-  return [...subjectAltName.matchAll(/(?:^|, )IP Address:([^,]*)/g)].map((match) => match[1]!);
-}
-
 /** Returns whether the certificate has an IP address. */
 export function hasAddresses({ subjectAltName = '' }: X509Certificate): boolean {
   return /(?:^|, )IP Address:/.test(subjectAltName);

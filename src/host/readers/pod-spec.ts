@@ -6,10 +6,6 @@ interface SecurityContext {
   supplementalGroups?: number[];
 }
 
-interface Probe {
-  httpGet?: { scheme?: string; host?: string; port?: number | string };
-}
-
 export interface PodContainer {
   name?: string;
   image?: string;
@@ -18,9 +14,6 @@ export interface PodContainer {
   imagePullPolicy?: string;
   resources?: Partial<Record<'requests' | 'limits', Record<string, string | number | null>>>;
   workingDir?: string;
-  ports?: Array<{ name?: string; containerPort: number }>;
-  livenessProbe?: Probe;
-  startupProbe?: Probe;
   env?: Array<{ name: string; value?: string | number | boolean | null; valueFrom?: unknown }>;
   volumeMounts?: Array<{ name: string; mountPath: string; subPath?: string; readOnly?: boolean }>;
   securityContext?: SecurityContext;

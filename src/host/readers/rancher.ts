@@ -1,7 +1,6 @@
 /** Reads etcd from k3s and RKE2, which write its configuration file at each start. */
 import { posix } from 'node:path';
 import { isThere, realPathOf } from '../../bytes/disk/directory.ts';
-import { argument, sh } from '../../bytes/text/shell.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
@@ -205,8 +204,6 @@ function hostOf(root: Root, kind: RancherKind): Host {
     root.resolve(`${server}/tls/etcd/${name}`),
   ) as [string, string, string];
   const unit = RANCHER_UNITS[kind];
-  // The unit of RKE2 leaves the pod of etcd running.
-  const stop = [sh`systemctl stop ${argument(unit)}`, ...(kind === 'rke2' ? [sh`rke2-killall.sh`] : [])];
   return {
     kind,
     root,
@@ -214,12 +211,11 @@ function hostOf(root: Root, kind: RancherKind): Host {
     settings: withNextForce(readSettings(root, `${server}/db/etcd`), findForcingSetting(root, kind)),
     view: { root, workingDirectory: server, mounts: [] },
     configFaults: listConfigFaults(root, kind),
-    isFormerFounder: isFormerFounder(root, kind),
     version,
     release,
     account,
     clients: isThere(certFile) ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
-    service: { stop, start: [sh`systemctl start ${argument(unit)}`], files: [] },
+    service: { control: { kind: kind === 'rke2' ? kind : 'unit', unit }, files: [] },
     log: kind === 'rke2' ? { podDirectory: root.resolve('/var/log/pods') } : { unit },
   };
 }

@@ -1,11 +1,9 @@
 /** Reads etcd from the static pod of kubeadm. The kubelet loads every file of its directory without a leading dot. */
 import { statSync } from 'node:fs';
-import { isIPv6 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../bytes/disk/directory.ts';
 import { isLockedByOther } from '../../bytes/disk/lock.ts';
-import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
@@ -49,10 +47,7 @@ function manifestDirectoryOf(root: Root): string {
 export const podManifestOf = (root: Root): string => posix.join(manifestDirectoryOf(root), POD_MANIFEST_NAME);
 
 /** The container of one program in a manifest. */
-export interface PodProgram extends Pick<
-  Host,
-  'view' | 'account' | 'version' | 'release' | 'unresolved' | 'probeUrls'
-> {
+export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version' | 'release' | 'unresolved'> {
   launch: Launch;
   podName: string | undefined;
   /** The reason why the kubelet rejects the pod, although its settings are readable. */
@@ -98,14 +93,6 @@ export function readPodProgram(text: string, program: string, root: Root): PodPr
   }
 }
 
-function probeUrlsOf({ livenessProbe, startupProbe, ports }: PodContainer): string[] {
-  return [livenessProbe, startupProbe].flatMap((probe) => {
-    const { scheme = 'HTTP', host, port } = probe?.httpGet ?? {};
-    const number = typeof port === 'string' ? ports?.find(({ name }) => name === port)?.containerPort : port;
-    return host && number ? `${scheme.toLowerCase()}://${isIPv6(host) ? `[${host}]` : host}:${number}` : [];
-  });
-}
-
 function programOf({ spec, metadata }: Pod, container: PodContainer, root: Root): PodProgram {
   const { command = [], args = [], env = [], volumeMounts = [], image = '' } = container;
   const environment = Object.fromEntries(env.map(({ name, value }) => [name, String(value ?? '')]));
@@ -132,7 +119,6 @@ function programOf({ spec, metadata }: Pod, container: PodContainer, root: Root)
   const variable = env.find(({ name, valueFrom }) => valueFrom && isUsed(name));
   return {
     podName: metadata?.name,
-    probeUrls: probeUrlsOf(container),
     unresolved: WRAPPERS.includes(basename(command[0] ?? ''))
       ? `starts etcd through ${basename(command[0]!)}`
       : variable && `takes ${variable.name} from the kubelet`,
@@ -278,7 +264,6 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     account,
     release,
     unresolved,
-    probeUrls,
   } = isInvalid ? {} : read;
   const operator = {
     caFile: root.resolve(`${PKI}/ca.crt`),
@@ -295,7 +280,6 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
     account,
     release,
     unresolved,
-    probeUrls,
     clients: [...(isFile(operator.certFile) ? [operator] : []), ...(apiServerOf(root)?.clients ?? [])],
     service: undefined,
     log: { podDirectory: root.resolve('/var/log/pods') },
@@ -304,20 +288,18 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
   return { ...host, service: serviceOf(host) };
 }
 
-function serviceOf(host: Host): Service {
-  const { root, source } = host;
-  const move = (from: string, to: string): ShellText => sh`mv ${argument(from)} ${argument(to)}`;
-  const isStopped = host.manifestFault?.kind === 'moved';
-  const stoppedPath = isStopped ? source : freePathFor(root, basename(source));
-  // The kubelet stops etcd some seconds later. flock waits for that, but would create a missing file.
-  const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
-  const wait = isFile(database) ? [sh`flock -w 120 ${argument(database)} true`] : [];
+function serviceOf({ root, source, manifestFault }: Host): Service {
+  const isParked = manifestFault?.kind === 'moved';
   const directory = root.resolve(manifestDirectoryOf(root));
-  const create = isThere(directory) ? [] : [sh`mkdir -p ${argument(directory)}`];
   return {
-    stop: isStopped ? [] : [move(source, stoppedPath), ...wait],
-    start: [...create, move(stoppedPath, isStopped ? join(directory, POD_MANIFEST_NAME) : source)],
-    files: [{ path: source, stoppedPath, form: 'manifest' }],
+    control: {
+      kind: 'pod',
+      manifest: isParked ? join(directory, POD_MANIFEST_NAME) : source,
+      parkedPath: isParked ? source : freePathFor(root, basename(source)),
+      isParked,
+      hasDirectory: isThere(directory),
+    },
+    files: [{ path: source, form: 'manifest' }],
   };
 }
 

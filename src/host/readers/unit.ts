@@ -2,7 +2,6 @@
 import { hostname } from 'node:os';
 import { basename, posix } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
-import { argument, sh, type ShellText, type ShellWord } from '../../bytes/text/shell.ts';
 import { dataDirOf, type Host, localPathIn, type Service } from '../host.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
 import { linkAt, type Root } from '../root.ts';
@@ -155,8 +154,8 @@ function readUnit(root: Root, name: string): Host | undefined {
   const { environment, missingPaths, paths: variablePaths } = variablesOf(root, directives);
   const errors = missingPaths.map((path) => `the EnvironmentFile ${path} is missing`);
   const files: Service['files'] = [
-    ...paths.map((path) => ({ path, stoppedPath: path, form: 'unit' as const })),
-    ...variablePaths.map((path) => ({ path, stoppedPath: path, form: 'variables' as const })),
+    ...paths.map((path) => ({ path, form: 'unit' as const })),
+    ...variablePaths.map((path) => ({ path, form: 'variables' as const })),
   ];
   const { command, isPlain } = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
   const [program, ...args] = command;
@@ -195,7 +194,7 @@ function readUnit(root: Root, name: string): Host | undefined {
     [!isPlain, 'starts etcd through a shell'],
     [programPath !== undefined && isWrapperScript(programPath), `starts etcd through the script ${program}`],
   ] as const;
-  const unit = argument(name.replace(/\.service$/, ''));
+  const unit = name.replace(/\.service$/, '');
   return {
     kind: 'systemd',
     root,
@@ -209,20 +208,13 @@ function readUnit(root: Root, name: string): Host | undefined {
         ? undefined
         : root.account(last('User')!, last('Group'), groups),
     credentialFiles: [...credentials.values()].flatMap((path) => (path ? localPathIn(view, path) : [])),
-    mayCreateDirectories: ['LogsDirectory', 'RuntimeDirectory', 'ExecStartPre'].some(last),
     stateDirectory: stateDirectory && root.resolve(`/var/lib/${stateDirectory}`),
     clients: [
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),
       ...(apiServerOf(root)?.clients ?? []),
     ],
-    service: {
-      stop: [sh`systemctl stop ${unit}`],
-      start: startCommands(unit),
-      files,
-      missingPaths,
-      override: overrideOf(directives),
-    },
-    log: { unit: name.replace(/\.service$/, '') },
+    service: { control: { kind: 'unit', unit }, files, override: overrideOf(directives) },
+    log: { unit },
   };
 }
 
@@ -234,13 +226,6 @@ function overrideOf(directives: ReadonlyMap<string, string[]>): string | undefin
     directives.get(hook)?.some((line) => !INERT_PROGRAMS.includes(programOf(line))),
   );
 }
-
-/** systemd would otherwise use the unit as it was before an edit, and refuse to start one that has failed too often. */
-const startCommands = (unit: ShellWord): ShellText[] => [
-  sh`systemctl daemon-reload`,
-  sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
-  sh`systemctl start ${unit}`,
-];
 
 /** Expands a `*` in the name of an EnvironmentFile. */
 function expandGlob(root: Root, listed: string): string[] {

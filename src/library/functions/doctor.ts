@@ -1,20 +1,28 @@
 /** The options of `doctor`, and its library function. */
 import { UsageError } from '../../errors.ts';
 import { parseUrls } from '../../format/urls.ts';
-import type { Cause } from '../../host/doctor/diagnosis.ts';
+import type { Cause, Diagnosis } from '../../host/doctor/diagnosis.ts';
 import type { Context } from '../../input/context.ts';
-import type { DoctorReport } from '../../ops/doctor.ts';
+import type { DiagnosisOptions } from '../../ops/doctor.ts';
 import { callFunction } from '../call.ts';
 import { type FlagCall, type Flags, flagText } from '../flags.ts';
 import { hostOptionsOf } from '../host-flags.ts';
+import { contradiction } from '../key-range.ts';
 import type { OptionsOf } from '../options.ts';
-import { type DocumentOf, documentOf, type ReportEntry } from '../report-entry.ts';
+import { type DocumentOf, documentOf, type ReportEntry, type ReportValue } from '../report-entry.ts';
 import { HOST_FLAGS } from '../shared-flags.ts';
 
-export const DOCTOR_FLAGS = {
+/** The flags with which `doctor` and `member replace` gather their facts. */
+export const GATHER_FLAGS = {
   ...HOST_FLAGS,
   peer: { kind: 'list', text: 'Also ask the member at this peer URL; may be repeated' },
+  compare: { kind: 'boolean', text: 'Compare the hashes of the members, if the quorum can spare one' },
   timeout: { kind: 'duration', default: '2s', text: 'Wait this long for each answer of a member' },
+} as const satisfies Flags;
+
+export const DOCTOR_FLAGS = {
+  ...GATHER_FLAGS,
+  facts: { kind: 'text', text: 'Replay the saved output of doctor --json, and touch no host' },
 } as const satisfies Flags;
 
 /** The options of {@link doctor}. */
@@ -30,57 +38,44 @@ export function doctor(options: DoctorOptions = {}): Promise<DoctorResult> {
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
-export async function runDoctor(
-  call: FlagCall<typeof DOCTOR_FLAGS>,
-  context: Context,
-): Promise<DoctorReport> {
+export function diagnosisOptionsOf(call: FlagCall<typeof GATHER_FLAGS>): DiagnosisOptions {
   const { flags } = call;
-  const peerUrls = parseUrls(
-    flags.peer,
-    (message) => new UsageError('usage', `${flagText('peer')}: ${message}`),
-  );
-  const timeoutMs = Math.min(Math.ceil(flags.timeout) || Infinity, TIMEOUT_MS_MAX);
   const { ETCDCTL_CERT: certFile, ETCDCTL_KEY: keyFile } = call.environment;
-  const client = certFile && keyFile ? { certFile, keyFile, caFile: undefined, isGiven: true } : undefined;
-  const { diagnoseHost } = await import('../../ops/doctor.ts');
-  return await diagnoseHost({ ...hostOptionsOf(call), peerUrls, timeoutMs, client }, context);
+  return {
+    ...hostOptionsOf(call),
+    peerUrls: parseUrls(flags.peer, (message) => new UsageError('usage', `${flagText('peer')}: ${message}`)),
+    isCompareAsked: flags.compare,
+    timeoutMs: Math.min(Math.ceil(flags.timeout) || Infinity, TIMEOUT_MS_MAX),
+    client: certFile && keyFile ? { certFile, keyFile, caFile: undefined } : undefined,
+  };
+}
+
+export async function runDoctor(call: FlagCall<typeof DOCTOR_FLAGS>, context: Context): Promise<Diagnosis> {
+  const { diagnoseHost, replayFacts } = await import('../../ops/doctor.ts');
+  if (call.flags.facts === undefined) return await diagnoseHost(diagnosisOptionsOf(call), context);
+  const unused = Object.keys(GATHER_FLAGS).find((name) => call.given.has(name));
+  if (unused !== undefined) throw contradiction('facts', unused);
+  return replayFacts(call.flags.facts);
 }
 
 /** The report of {@link doctor}, as `--json` prints it. */
 export type DoctorResult = DocumentOf<ReturnType<typeof doctorEntry>>;
 
-const causeJson = ({ id, summary, proof, steps, avoid }: Cause) => ({
-  id,
-  summary,
-  proof,
-  steps: steps.map((one) => ({ ...one })),
-  avoid: avoid ?? null,
-});
+const causeJson = ({ id, summary, proof, advice }: Cause) => ({ id, summary, proof, advice: advice ?? null });
 
-export function doctorEntry(report: DoctorReport) {
-  const { verdict, causes, warnings, notChecked, host, undecided } = report;
-  const idsOf = (list: ReadonlyArray<{ id: string }>): string => list.map(({ id }) => id).join(', ');
+export function doctorEntry({ verdict, cause, warnings, steps, members, notChecked, facts }: Diagnosis) {
+  const isRunning = facts.isRunning || (facts.unobserved === undefined ? false : null);
   return [
     { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },
-    { json: 'causes', value: causes.map(causeJson) },
+    { json: 'cause', value: cause ? causeJson(cause) : null },
     { json: 'warnings', value: warnings.map(causeJson) },
-    { json: 'notChecked', value: notChecked.map((one) => ({ ...one })) },
-    { field: 'Causes', column: 'causes', value: idsOf(causes) },
-    { field: 'Warnings', column: 'warnings', value: idsOf(warnings) },
-    { field: 'Not checked', column: 'not checked', value: idsOf(notChecked) },
-    {
-      json: 'host',
-      value: Object.fromEntries(Object.entries(host).map(([name, value]) => [name, value ?? null])),
-    },
-    { json: 'running', field: 'Running', value: report.isRunning ?? null },
-    { json: 'caughtUp', value: report.hasCaughtUp ?? null },
-    { json: 'memberId', field: 'Member', value: report.memberId ?? null },
-    { json: 'clusterId', field: 'Cluster', value: report.clusterId ?? null },
-    {
-      json: 'lastError',
-      field: 'Last error',
-      value: undecided?.lastError ?? report.unexplainedError ?? null,
-    },
-    { json: 'nextSteps', value: undecided?.steps.map((one) => ({ ...one })) ?? [] },
+    { field: 'Cause', column: 'cause', value: cause?.id ?? '' },
+    { field: 'Warnings', column: 'warnings', value: warnings.map(({ id }) => id).join(', ') },
+    { json: 'steps', value: steps.map((one) => ({ ...one })) },
+    { json: 'members', value: members.map((one) => ({ ...one })) },
+    { json: 'running', field: 'Running', value: isRunning },
+    { json: 'lastError', field: 'Last error', value: facts.lastError ?? null },
+    { json: 'notChecked', value: notChecked },
+    { json: 'facts', value: facts as ReportValue },
   ] as const satisfies ReportEntry;
 }

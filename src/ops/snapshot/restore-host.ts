@@ -1,12 +1,10 @@
 /** Adapts a restore to the host on which it runs. */
+import { statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDirectory, realPathOf } from '../../bytes/disk/directory.ts';
 import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
-import { evidenceOfOldCopy } from '../../host/doctor/checks/settings.ts';
-import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/doctor/listeners.ts';
-import { listInterfaces, readHostVersion } from '../../host/doctor/machine.ts';
-import { findUnmounted, readFileTimes } from '../../host/doctor/storage.ts';
+import { listNearbyMemberDirs } from '../../host/doctor/gather/nearby.ts';
 import {
   findOtherInstallation,
   type HostOptions,
@@ -15,6 +13,7 @@ import {
   openRoot,
 } from '../../host/find.ts';
 import {
+  writtenMsOf,
   dataDirOf,
   type Host,
   hostWalDirOf,
@@ -22,16 +21,19 @@ import {
   settingPath,
   unmountedPaths,
 } from '../../host/host.ts';
+import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/listeners.ts';
 import { readRuns } from '../../host/log.ts';
-import { describeMissingMount } from '../../host/mounts.ts';
+import { listInterfaces, readHostVersion } from '../../host/machine.ts';
+import { findUnmounted, describeMissingMount } from '../../host/mounts.ts';
 import {
   hasRancherUnit,
   RANCHER_UNITS,
   type RancherKind,
   rancherServerDirectory,
 } from '../../host/readers/rancher.ts';
-import { podManifestOf } from '../../host/readers/static-pod.ts';
+import { STOP_MS_MAX } from '../../host/readers/static-pod.ts';
 import type { Root } from '../../host/root.ts';
+import { afterStop, startCommands, stopCommands } from '../../host/service.ts';
 import { isSwitchedOn, settingList } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -164,7 +166,7 @@ async function serviceOf(host: Host, { installation }: HostOptions): Promise<Hos
     version: await knownVersionOf(host),
     restorer: isRancher(host) ? host.kind : undefined,
     stop: stopCommandsOf(host),
-    start: service!.start,
+    start: startCommands(afterStop(service!.control)),
     name: settings.values.get('name')?.text,
     peerUrls: peerUrlsOf(host),
     forcedBy: isSwitchedOn(settings, 'force-new-cluster')
@@ -187,7 +189,7 @@ function chownArgumentOf({ account, root }: Host): string | undefined {
 
 /** Returns commands for every host of this kind, whether its etcd runs, is stopped or has no data. */
 function stopCommandsOf(host: Host): ShellText[] {
-  const { kind, service, root, source, manifestFault } = host;
+  const { control } = host.service!;
   const database = argument(memberDatabaseOf(join(dataDirOf(host), 'member')));
   const port = /:\d+$/.exec(settingList(host.settings, 'listen-peer-urls')[0] ?? '')?.[0];
   // An etcd whose data was moved or deleted keeps only its port, and one that is ending keeps only its lock.
@@ -199,13 +201,11 @@ function stopCommandsOf(host: Host): ShellText[] {
       : []),
     sh`test ! -e ${database} || flock --verbose -w 120 ${database} true`,
   ];
-  if (kind !== 'kubeadm') return [...service!.stop, ...waits];
-  const isMoved = manifestFault?.kind === 'moved';
-  const { stoppedPath } = service!.files[0]!;
-  const manifest = argument(isMoved ? root.resolve(podManifestOf(root)) : source);
+  if (control.kind !== 'pod') return [...stopCommands(control), ...waits];
+  const manifest = argument(control.manifest);
   return [
-    ...(isMoved ? [sh`mkdir -p ${argument(dirname(stoppedPath))}`] : []),
-    sh`test ! -e ${manifest} || mv -b ${manifest} ${argument(stoppedPath)}`,
+    ...(control.isParked ? [sh`mkdir -p ${argument(dirname(control.parkedPath))}`] : []),
+    sh`test ! -e ${manifest} || mv -b ${manifest} ${argument(control.parkedPath)}`,
     ...waits,
   ];
 }
@@ -217,12 +217,29 @@ function faultOf(host: Host): string | undefined {
   return missing ? describeMissingMount(missing) : unmountedPaths(host, ['data-dir', 'wal-dir'])[0];
 }
 
-async function doubtAboutManifest(host: Host): Promise<string | undefined> {
-  if (host.manifestFault?.kind !== 'moved') return undefined;
-  const found = readFileTimes(host, { isSkeleton: false });
+/** Returns the evidence that a manifest outside of the kubelet's directory is not the one that ran last. */
+async function evidenceOfOldCopy(host: Host): Promise<string | undefined> {
+  const writtenMs = writtenMsOf(dataDirOf(host));
   // Operators rename the data directory before a restore, and it then counts as a newer one.
-  const times = found.dataChangedMs === 0 ? { ...found, newerSiblings: [] } : found;
-  const evidence = evidenceOfOldCopy({ host, times, runs: await readRuns(host, TIMEOUT_MS) });
+  const siblings = writtenMs === 0 ? [] : listNearbyMemberDirs(host).map(dirname);
+  const newer = siblings.find((dataDir) => writtenMsOf(dataDir) > writtenMs);
+  if (newer !== undefined) return `${newer} has newer data than its directory`;
+  // A manifest also moves with its directory. A rename changes the ctime of that, and a new entry its mtime too.
+  const folder = statSync(dirname(host.source));
+  const movedMs = Math.max(
+    statSync(host.source).ctimeMs,
+    folder.ctimeMs > folder.mtimeMs ? folder.ctimeMs : 0,
+  );
+  const runs = await readRuns(host, TIMEOUT_MS);
+  if (writtenMs > movedMs + STOP_MS_MAX || runs.some(({ startedMs }) => startedMs > movedMs))
+    return 'etcd has run since it was put there';
+  return host.manifestFault?.kind === 'moved' && host.manifestFault.isCertain
+    ? undefined
+    : 'it has another name';
+}
+
+async function doubtAboutManifest(host: Host): Promise<string | undefined> {
+  const evidence = host.manifestFault?.kind === 'moved' ? await evidenceOfOldCopy(host) : undefined;
   return (
     evidence &&
     `${host.source} may be an old copy: ${evidence}. Move the current manifest to /etc/kubernetes, or confirm this one with --installation ${argument(host.source)}`

@@ -27,6 +27,6 @@ const EDITS: ReadonlyArray<[edit: [string, string], isValid: boolean]> = [
 
 for (const [[from, to], isValid] of EDITS)
   test(`${isValid ? 'accepts' : 'rejects'} a manifest with ${JSON.stringify(to)}`, async (t) => {
-    const { causes } = await examine(t, { [MANIFEST]: pod()[MANIFEST]!.replaceAll(from, to) });
-    assert.equal(causes[0]?.id !== 'manifest-invalid', isValid);
+    const { cause } = await examine(t, { [MANIFEST]: pod()[MANIFEST]!.replaceAll(from, to) });
+    assert.equal(cause?.id !== 'manifest-invalid', isValid);
   });

@@ -9,9 +9,15 @@ import {
   type NextStep,
   nextStepsOf,
 } from '../../../../src/ops/snapshot/restore/next-steps.ts';
-import { MEMBERS } from '../../../support/doctor-facts.ts';
 import { needsLinux } from '../../../support/needs.ts';
 import { scratch } from '../../../support/scratch.ts';
+
+const MEMBERS = ['a', 'b', 'c'].map((name, at) => ({
+  id: BigInt(at + 1),
+  name,
+  peerUrls: [`http://${name}:2380`],
+  isLearner: false,
+}));
 
 const SERVICE: HostService = {
   stop: [sh`halt`],

@@ -1,0 +1,308 @@
+/** The decision table. The first row that matches is the cause, and names at most one action. */
+import { humanizeBytes, joinWithAnd } from '../../bytes/text/humanize.ts';
+import type { CauseId } from './causes.ts';
+import type { LocalFault, LocalFix, MemberStatus, PeerFacts } from './facts.ts';
+import { findUnmetNeed, type GatedAction, QUOTA_SHARE_MAX, type UnmetNeed } from './gate.ts';
+import {
+  type ClusterModel,
+  entryOfPeer,
+  findBetterCopy,
+  hasLeader,
+  isAwaited,
+  nameOfMember,
+  nameOfPeer,
+  statusesOf,
+  votersIn,
+} from './model.ts';
+
+export type PlannedStep =
+  | { do: GatedAction | 'check-again' }
+  | { do: 'fix'; fix: LocalFix }
+  | { do: 'advise'; id: CauseId }
+  | ({ do: 'refuse'; action: GatedAction } & UnmetNeed);
+
+export interface ProvenFault {
+  id: CauseId;
+  proof: string[];
+  /** Set for a warning about a fault that prevents the next start. */
+  isLatent?: boolean;
+}
+
+export interface Decision {
+  /** `HEALTHY` needs a read through the quorum. `UNDECIDED` means that there was none, and no check shows why. */
+  verdict: 'HEALTHY' | 'CAUSE FOUND' | 'UNDECIDED';
+  cause: ProvenFault | undefined;
+  warnings: ProvenFault[];
+  steps: PlannedStep[];
+}
+
+/** Returns the evidence of a cause, or nothing if the row does not match. */
+type Prove = (model: ClusterModel) => string[] | false | undefined;
+type Row = readonly [id: CauseId, prove: Prove, action?: GatedAction];
+
+const namesOf = (peers: PeerFacts[]): string => joinWithAnd(peers.map(nameOfPeer));
+
+/** Returns the evidence that too few voters answer. */
+function proveLostQuorum({ facts, members, absent, quorum }: ClusterModel): string[] | false {
+  const voterCount = votersIn(members).length;
+  const isLost =
+    facts.isRunning && !facts.status?.reads && absent.length > 0 && voterCount - absent.length < quorum;
+  const names = joinWithAnd(absent.map(nameOfMember));
+  return (
+    isLost && [
+      `the quorum is ${quorum} of ${voterCount} voters, and there is no trusted answer from ${names}`,
+    ]
+  );
+}
+
+function proveBadJoin(model: ClusterModel): string[] | false {
+  const { facts, members, entry, peers, data } = model;
+  const { initialClusterState, initialUrls, peerUrls } = facts.settings;
+  if (data !== 'none' || facts.isRunning || peers.length === 0) return false;
+  if (!entry) return [`the cluster of ${namesOf(peers)} has no member at ${peerUrls.join(', ')}`];
+  if (initialClusterState !== 'existing') return ['its cluster exists, but initial-cluster-state is new'];
+  const listed = members.flatMap((one) => one.peerUrls).sort();
+  if (listed.join() !== initialUrls.toSorted().join())
+    return [`initial-cluster must list this member by its name, and exactly ${listed.join(', ')}`];
+  return !isAwaited(model) && ['the cluster does not wait for its first start'];
+}
+
+const hasAlarm = (model: ClusterModel, wanted: 'nospace' | 'corrupt'): boolean =>
+  model.facts.isRunning && statusesOf(model).some(({ alarms }) => alarms.some(({ type }) => type === wanted));
+
+const quotaShareOf = ({ sizeBytes, quotaBytes }: MemberStatus): number =>
+  quotaBytes > 0 ? sizeBytes / quotaBytes : 0;
+
+/** Returns the member that is nearest to its quota. Any member can raise the alarm for all. */
+export const findFullest = (model: ClusterModel): MemberStatus | undefined =>
+  statusesOf(model).sort((a, b) => quotaShareOf(b) - quotaShareOf(a))[0];
+
+export function isAtQuota(model: ClusterModel): boolean {
+  const isFull = statusesOf(model).some((status) => quotaShareOf(status) >= 1);
+  return hasAlarm(model, 'nospace') || (model.facts.isRunning && isFull);
+}
+
+function describeQuota(model: ClusterModel): string[] {
+  const { host, settings, store } = model.facts;
+  const { sizeBytes, quotaBytes } = findFullest(model)!;
+  const lines = [
+    `the largest database has ${humanizeBytes(sizeBytes)}, and its quota is ${humanizeBytes(quotaBytes)}`,
+  ];
+  if (store.usage) {
+    const [live, history] = [store.usage.liveBytes, store.usage.historyBytes].map(humanizeBytes);
+    lines.push(`live keys take ${live}, their history takes ${history}, and the rest is mostly free pages`);
+  }
+  if (settings.hasAutoCompaction) return [...lines, 'automatic compaction is on'];
+  const isKubernetes = host.kind !== 'systemd' && host.kind !== 'process';
+  const effect = isKubernetes
+    ? 'only a running API server compacts'
+    : 'history grows until auto-compaction-retention is set';
+  return [...lines, `automatic compaction is off, so ${effect}`];
+}
+
+const proveDamage =
+  (id: CauseId, isOnlyCopy: boolean): Prove =>
+  ({ facts: { store, peers } }) =>
+    store.damage?.id === id &&
+    isOnlyCopy === (peers.length === 0 && store.members.length <= 1) &&
+    store.damage.proof;
+
+const DAMAGE = ['database-damaged', 'wal-damaged', 'entries-lost'] as const;
+
+const TABLE: readonly Row[] = [
+  ['duplicate-member', ({ doubts }) => doubts.duplicate],
+  [
+    'data-elsewhere',
+    (model) => {
+      const { status, store, host } = model.facts;
+      const copy = findBetterCopy(model);
+      const isInUse = status?.reads && store.hasKeys;
+      return (
+        copy !== undefined && !isInUse && [copy, `etcd uses ${host.dataDir}, at revision ${store.revision}`]
+      );
+    },
+  ],
+  [
+    'other-cluster',
+    ({ data, peers, facts: { store } }) =>
+      data === 'foreign' && [
+        `its WAL is of cluster ${store.clusterId}, at revision ${store.revision}`,
+        peers[0]!.clusterId === store.clusterId
+          ? `the cluster of ${namesOf(peers)} has the same id, but another history`
+          : `the cluster of ${namesOf(peers)} is ${peers[0]!.clusterId}`,
+      ],
+    'replace',
+  ],
+  [
+    'copied-data',
+    ({ data, entry, facts }) =>
+      data === 'copied' && [
+        `its WAL belongs to ${facts.store.memberId}, but this host is member ${entry!.id}`,
+      ],
+    'replace',
+  ],
+  [
+    'member-removed',
+    ({ data, facts }) =>
+      data === 'removed' && [`the cluster has recorded the removal of ${facts.store.memberId}`],
+    'replace',
+  ],
+  [
+    'data-wiped',
+    ({ data, entry, peers, facts }) =>
+      data === 'none' &&
+      entry?.hasStarted &&
+      peers.length > 0 && [
+        `${facts.host.walDir ?? facts.host.dataDir} has no WAL entry from a leader`,
+        `this member has run before, according to ${namesOf(peers)}`,
+      ],
+    'replace',
+  ],
+  ['bad-join', proveBadJoin, 'replace'],
+  ...DAMAGE.flatMap((id): Row[] => [
+    [id, proveDamage(id, false), 'replace'],
+    [id, proveDamage(id, true), 'rescue'],
+  ]),
+  [
+    'data-wiped',
+    ({ data, peers, facts }) =>
+      data === 'none' &&
+      !facts.isRunning &&
+      facts.unobserved === undefined &&
+      peers.length === 0 && [`${facts.host.dataDir} has no data, and no other member has answered`],
+  ],
+  ['diverged', ({ doubts }) => [...doubts.ahead, ...doubts.self], 'replace'],
+  ['split-cluster', ({ doubts }) => doubts.others],
+  [
+    'peer-url-changed',
+    ({ facts }) => facts.deadUrl !== undefined && [`the cluster has ${facts.deadUrl} for this member`],
+    'update-url',
+  ],
+  [
+    'peer-untrusted',
+    (model) =>
+      model.facts.peers.some(({ reach }) => reach === 'untrusted' || reach === 'expired') &&
+      proveLostQuorum(model),
+  ],
+  ['isolated', (model) => model.facts.peers.some(({ status }) => status?.reads) && proveLostQuorum(model)],
+  ['no-quorum', proveLostQuorum],
+  [
+    'corrupt-alarm',
+    (model) => hasAlarm(model, 'corrupt') && ['the cluster lists it among its alarms'],
+    'disarm',
+  ],
+  ['nospace', (model) => isAtQuota(model) && describeQuota(model), 'shrink'],
+  [
+    'learner',
+    ({ facts, entry }) =>
+      facts.isOnlyEndpoint &&
+      hasLeader(facts) &&
+      entry?.isLearner && ['the API server calls no other member'],
+    'replace',
+  ],
+  [
+    'manifest-moved',
+    ({ facts: { host, isRunning } }) =>
+      !isRunning &&
+      host.control?.kind === 'pod' &&
+      host.control.isParked && [`it is at ${host.control.parkedPath}`],
+    'start',
+  ],
+];
+
+/** The rows after the symptoms. A service that something keeps stopping is not simply started again. */
+const LAST_ROWS: readonly Row[] = [
+  [
+    'service-stopped',
+    ({ facts: { host, isRunning } }) =>
+      !isRunning &&
+      host.inactiveUnits.flatMap(({ name, hasFailed }) => (hasFailed ? [] : `the unit ${name} is inactive`)),
+    'start',
+  ],
+];
+
+/** Returns a line for each other member that has started, and does not serve. */
+function provePeersDown({ facts, members, entry, peers }: ClusterModel): string[] {
+  // A firewall in front of the client ports would hide those of all members.
+  const areClientPortsOpen = peers.some(({ status }) => status);
+  const faultOf = ({ reach, status, problem }: PeerFacts): string | undefined => {
+    if (reach === 'answers' && !status) return areClientPortsOpen ? problem : undefined;
+    return problem ?? (status?.role === 'none' ? 'it has no leader' : undefined);
+  };
+  return members
+    .filter((one) => one !== entry && (one.hasStarted || !one.isLearner))
+    .flatMap((member) => {
+      const peer = facts.peers.find(({ url }) => member.peerUrls.includes(url));
+      const fault = peer && faultOf(peer);
+      return fault ? `${nameOfMember(member)}: ${fault}` : [];
+    });
+}
+
+/** The warnings about a cluster that serves. */
+const WARNINGS: readonly Row[] = [
+  ['peer-down', provePeersDown],
+  ['near-quota', (model) => quotaShareOf(findFullest(model)!) >= QUOTA_SHARE_MAX && describeQuota(model)],
+  ['learner', ({ entry }) => entry?.isLearner && ['it has no vote, and serves only serializable reads']],
+];
+
+function matchRows(
+  rows: readonly Row[],
+  model: ClusterModel,
+): Array<ProvenFault & { action: GatedAction | undefined }> {
+  return rows.flatMap(([id, prove, action]) => {
+    const proof = prove(model) || [];
+    return proof.length > 0 ? { id, proof, action } : [];
+  });
+}
+
+function gated(action: GatedAction, model: ClusterModel): PlannedStep {
+  const unmet = findUnmetNeed(action, model);
+  return unmet ? { do: 'refuse', action, ...unmet } : { do: action };
+}
+
+/** A repair lets the member vote, because its service restarts it. So it counts as a start, or follows a stop. */
+function repairSteps({ id, fix }: LocalFault, model: ClusterModel): PlannedStep[] {
+  const { facts, data } = model;
+  const repair: PlannedStep = fix ? { do: 'fix', fix } : { do: 'advise', id };
+  const again: PlannedStep = { do: 'check-again' };
+  const stop = gated('stop', model);
+  const mayStart = findUnmetNeed('start', model) === undefined;
+  if (fix?.kind === 'migrate')
+    return stop.do === 'stop' ? [stop, repair, mayStart ? { do: 'start' } : again] : [stop];
+  const votesAlready = hasLeader(facts) && data === 'own';
+  if (votesAlready || !mayStart)
+    return !votesAlready && stop.do === 'stop' ? [stop, repair, again] : [repair, again];
+  // A start that is pasted with the other steps would not wait for a repair by hand.
+  const isOnlyFault = facts.local.filter(({ level }) => level === 'cause').length === 1;
+  return [repair, fix && isOnlyFault && !facts.isRunning ? { do: 'start' } : again];
+}
+
+/** A stalled voter can confirm a read, and still store no write. */
+function servesThroughQuorum({ facts, members, absent, peers, quorum }: ClusterModel): boolean {
+  const stalled = peers.filter(
+    (peer) => hasLeader(peer) && !peer.status!.reads && !entryOfPeer(peer)?.isLearner,
+  );
+  const isStalled = stalled.length > 0 && votersIn(members).length - absent.length - stalled.length < quorum;
+  return facts.status?.reads === true && !isStalled;
+}
+
+export function decide(model: ClusterModel): Decision {
+  const { local, isRunning } = model.facts;
+  const warnings: ProvenFault[] = local
+    .filter(({ level }) => level === 'warning' || level === 'latent')
+    .map(({ id, proof, level }) => ({ id, proof, isLatent: level === 'latent' }));
+  const fault = local.find(({ level }) => level === 'cause');
+  if (fault) return { verdict: 'CAUSE FOUND', cause: fault, warnings, steps: repairSteps(fault, model) };
+
+  const symptoms = local
+    .filter(({ level }) => level === 'symptom')
+    .map(({ id, proof }): Row => [id, () => proof]);
+  const [cause] = matchRows([...TABLE, ...symptoms, ...LAST_ROWS], model);
+  if (cause) {
+    const step = cause.action ? gated(cause.action, model) : ({ do: 'advise', id: cause.id } as const);
+    return { verdict: 'CAUSE FOUND', cause, warnings, steps: [step] };
+  }
+  if (servesThroughQuorum(model))
+    return { verdict: 'HEALTHY', cause, warnings: [...warnings, ...matchRows(WARNINGS, model)], steps: [] };
+  return { verdict: 'UNDECIDED', cause, warnings, steps: isRunning ? [] : [gated('start', model)] };
+}

@@ -1,0 +1,222 @@
+/** Decides whether an action is safe. `doctor` asks before it prints one, and `member replace` before it runs one. */
+import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
+import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
+import { CAUSES } from './causes.ts';
+import {
+  areAllEqual,
+  type ClusterModel,
+  entryOfPeer,
+  findBetterCopy,
+  findDisagreement,
+  hasLeader,
+  haveCommonUrl,
+  isAwaited,
+  nameOfPeer,
+  statusesOf,
+  votersIn,
+} from './model.ts';
+
+export type GatedAction = 'start' | 'stop' | 'replace' | 'rescue' | 'update-url' | 'shrink' | 'disarm';
+
+/** Above this share of its quota, a database is nearly full. */
+export const QUOTA_SHARE_MAX = 0.8;
+
+/**
+ * Returns whether a member of this cluster has founded another one. The first node of kubeadm does that whenever it
+ * starts without its WAL.
+ */
+function hasFoundedAnew({ facts: { store, settings }, data, entry }: ClusterModel): boolean {
+  // An interrupted replacement has removed the entry, and has set the member to join before that.
+  const wasMember = entry ? entry.hasStarted : settings.initialClusterState === 'existing';
+  return data === 'foreign' && store.isFounded && wasMember;
+}
+
+function isWipedFirstNode(model: ClusterModel): boolean {
+  const { members, removedIds } = model.facts.store;
+  return hasFoundedAnew(model) && members.length === 1 && removedIds.length === 0;
+}
+
+/** Returns whether the database is still that of this cluster. */
+function hasLostOnlyWal(model: ClusterModel): boolean {
+  const storedIds = model.facts.store.members.map(({ id }) => id);
+  return hasFoundedAnew(model) && model.serving.every((peer) => storedIds.includes(entryOfPeer(peer)!.id));
+}
+
+/** Each need returns the reason why it is not met. */
+export const NEEDS = {
+  observed: ({ facts }) => facts.unobserved,
+
+  saved: ({ facts }) => facts.store.isUnsaved && 'its data ends with its process',
+
+  oneHistory: ({ doubts }) => [...doubts.ahead, ...doubts.self, ...doubts.others][0],
+
+  onlyCopy: (model) => model.doubts.duplicate[0] ?? findBetterCopy(model),
+
+  ownData(model) {
+    const { store, settings } = model.facts;
+    if (settings.isForced) return 'force-new-cluster is set';
+    const joins = isAwaited(model) && settings.initialClusterState === 'existing';
+    if (model.data === 'none') return !joins && 'it has no data';
+    if (store.members.length === 1 && !store.hasKeys) return 'it would serve alone, without keys';
+    if (store.wal === 'unused') return 'its data is a restore, which begins a new cluster';
+    return (model.data !== 'own' || store.damage) && 'its data is not fit for this cluster';
+  },
+
+  compared({ facts, latest }) {
+    const unknown = facts.peers.find(({ reach }) => reach === 'untrusted');
+    return (
+      !latest &&
+      !hasLeader(facts) &&
+      unknown &&
+      `it cannot be compared with the running ${nameOfPeer(unknown)}`
+    );
+  },
+
+  spare({ facts, data, members, peers, serving, quorum, entry }) {
+    // A member that rejects the certificates of this host can vote unseen.
+    const hasNoQuorum = (facts.status ?? peers.find(({ status }) => status)?.status)?.role === 'none';
+    const mayVote = facts.isRunning && !hasNoQuorum && data === 'own' && !entry?.isLearner;
+    return (
+      mayVote && members.length > 1 && serving.length < quorum && 'the others are not a quorum without it'
+    );
+  },
+
+  /** A member announces its version with a request at which much older members panic. */
+  version({ facts: { settings }, peers }) {
+    const isTooNew = peers.some(({ status }) => status?.minor && settings.minor > status.minor + 1);
+    return isTooNew && 'its etcd is two or more versions newer than that of a peer';
+  },
+
+  othersServe(model) {
+    const { serving, quorum, members, entry, peers } = model;
+    if (peers.length === 0) return 'no other member has answered';
+    const voterCount = votersIn(members).filter((one) => one !== entry).length;
+    if (isAwaited(model) || serving.length >= Math.max(quorum, voterCount)) return false;
+    return `it needs all other voters and a quorum of ${quorum}, but only ${serving.length} of ${plural(voterCount, 'other voter')} can serve`;
+  },
+
+  othersAgree: findDisagreement,
+
+  supported: ({ facts }) => facts.host.obstacle,
+
+  hostIsReady({ facts: { settings, host, local }, serving }) {
+    const fault = local.find(({ level }) => level === 'cause' || level === 'latent');
+    if (fault) return CAUSES[fault.id].summary;
+    if (!settings.listens) return `etcd does not listen on ${settings.peerUrls.join(', ')}`;
+    const neededBytes = 2 * SEGMENT_SIZE + Math.max(0, ...serving.map(({ status }) => status.sizeBytes));
+    return host.freeBytes < neededBytes && `the new data needs ${humanizeBytes(neededBytes)} of free disk`;
+  },
+
+  canJoin({ facts: { settings }, serving, entry, members }) {
+    const meant = entry ?? members.find(({ name, hasStarted }) => name === settings.name || !hasStarted);
+    if (meant && !haveCommonUrl(meant.peerUrls, settings.peerUrls))
+      return `the cluster has member ${meant.id} at ${meant.peerUrls[0]}, which is not this host`;
+    if (serving.some(({ status }) => status.isDowngrading)) return 'no member can join during a downgrade';
+    // The cluster takes the version of the remaining members.
+    const isOlder = settings.minor && serving.every(({ status }) => status.minor > settings.minor);
+    if (serving.length > 0 && isOlder) return 'its etcd is older than that of the others';
+    // Beside another learner, it joins with a vote. A second voter that fails to start ends the quorum.
+    const hasOtherLearner = members.some((one) => one.isLearner && one !== entry);
+    return hasOtherLearner && serving.length === 1 && 'another learner must first be promoted or removed';
+  },
+
+  /** The only need that the operator can waive, with `--copy-from`. */
+  nothingLost(model) {
+    const { facts, doubts, data, members, latest } = model;
+    if (members.length === 1) return 'the other cluster has a single member, which may have begun anew';
+    if (!facts.store.hasKeys || isWipedFirstNode(model)) return false;
+    if (!latest) return 'no leader was compared with it';
+    if (doubts.ahead.length > 0) return doubts.ahead[0];
+    if (data === 'foreign') return !hasLostOnlyWal(model) && 'it has keys of another cluster';
+    return !facts.store.damage && doubts.self[0];
+  },
+
+  hasKeys: ({ facts }) => !facts.store.hasKeys && 'it has no keys',
+
+  leader: ({ facts, serving }) => !hasLeader(facts) && serving.length === 0 && 'there is no leader',
+
+  hasNewUrl({ facts: { settings, deadUrl = '' } }) {
+    const isUsable = (url: string): boolean => url !== deadUrl && url.split(':')[0] === deadUrl.split(':')[0];
+    const hasOne = settings.listens && settings.peerUrls.every(isUsable);
+    return !hasOne && 'it advertises no other URL with that scheme on which it listens';
+  },
+
+  canShrink(model) {
+    const { liveBytes = 0 } = model.facts.store.usage ?? {};
+    const isFull = statusesOf(model).some(
+      ({ quotaBytes }) => quotaBytes > 0 && liveBytes > QUOTA_SHARE_MAX * quotaBytes,
+    );
+    return isFull && 'live keys fill the quota, and a compaction would only drop their history';
+  },
+
+  allAgree: (model) => !areAllEqual(model) && 'the hashes of all voters could not be compared',
+} satisfies Record<string, (model: ClusterModel) => string | false | undefined>;
+
+export type NeedName = keyof typeof NEEDS;
+
+const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
+  start: ['observed', 'ownData', 'oneHistory', 'onlyCopy', 'compared', 'version'],
+  stop: ['observed', 'saved', 'spare'],
+  // `nothingLost` is last, so that its waiver skips no other need.
+  replace: [
+    'observed',
+    'saved',
+    'onlyCopy',
+    'othersServe',
+    'othersAgree',
+    'supported',
+    'hostIsReady',
+    'version',
+    'canJoin',
+    'nothingLost',
+  ],
+  // The rest of a replacement, once this host has the data of the new member.
+  'finish-join': ['observed', 'saved', 'onlyCopy', 'othersServe', 'othersAgree', 'supported'],
+  rescue: ['onlyCopy', 'hasKeys'],
+  'update-url': ['leader', 'oneHistory', 'onlyCopy', 'hasNewUrl'],
+  shrink: ['leader', 'oneHistory', 'canShrink'],
+  disarm: ['leader', 'oneHistory', 'allAgree'],
+};
+
+const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
+const CHOOSE = 'Decide which data is right, as in docs/recovery/corrupt-member.md.';
+const CHECK_AGAIN = 'Correct that, and run etcdkit doctor again.';
+
+/** The way forward after each refusal. */
+export const NEED_ADVICE: Record<NeedName, string> = {
+  observed: 'docs/recovery/README.md has the steps by hand.',
+  saved: 'Save its data first, as etcdkit doctor shows.',
+  oneHistory: `${ASK_OTHERS} ${CHOOSE}`,
+  onlyCopy: 'Find out which copy is the current one, and keep the other one stopped.',
+  ownData: 'Start it by hand only if a new cluster is intended, as in docs/recovery/all-members-gone.md.',
+  compared: `${ASK_OTHERS} Compare their certificates and their CA with those here.`,
+  spare: `${ASK_OTHERS} Repair those members first.`,
+  version: 'Install the version of the other members here, and upgrade as in docs/upgrade.md.',
+  othersServe: `${ASK_OTHERS} If most members are lost for good, follow docs/recovery/quorum-lost.md.`,
+  othersAgree: `${ASK_OTHERS} ${CHOOSE}`,
+  supported: 'Replace it by hand, as in docs/recovery/corrupt-member.md.',
+  hostIsReady: CHECK_AGAIN,
+  canJoin: CHECK_AGAIN,
+  nothingLost:
+    'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, follow docs/recovery/quorum-lost.md.',
+  hasKeys: 'Restore a backup, as in docs/recovery/all-members-gone.md.',
+  leader: `${ASK_OTHERS} If most members have new addresses, follow docs/recovery/quorum-lost.md.`,
+  hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
+  canShrink:
+    'Delete keys or raise quota-backend-bytes, as in docs/recovery/nospace.md. etcdkit du shows the largest.',
+  allAgree: `${ASK_OTHERS} All voters must serve before they are compared.`,
+};
+
+export interface UnmetNeed {
+  need: NeedName;
+  reason: string;
+}
+
+/** Returns the first need of the action that is not met. */
+export function findUnmetNeed(action: keyof typeof GATE, model: ClusterModel): UnmetNeed | undefined {
+  for (const need of GATE[action]) {
+    const reason = NEEDS[need](model);
+    if (reason) return { need, reason };
+  }
+  return undefined;
+}

@@ -1,0 +1,254 @@
+/** Turns the steps of a decision into sentences and commands. Every value of the facts is quoted, and no step deletes data. */
+import { dirname, join } from 'node:path';
+import { joinWithAnd } from '../../bytes/text/humanize.ts';
+import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { recoverCommand } from '../../check/advice.ts';
+import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
+import { afterStop, startCommands, stopCommands } from '../service.ts';
+import { type CauseId, CAUSES } from './causes.ts';
+import { findFullest, type PlannedStep } from './decide.ts';
+import type { DoctorFacts, LocalFix } from './facts.ts';
+import { type GatedAction, NEED_ADVICE, QUOTA_SHARE_MAX } from './gate.ts';
+import { type ClusterModel, nameOfMember, statusesOf } from './model.ts';
+
+export interface RemedyStep {
+  text: string;
+  /** Shell commands, each of which needs the success of the one before. Without any, the step is done by hand. */
+  commands: ShellText[];
+}
+
+const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
+
+/** The kubelet reads its manifests every 20 s. */
+const MANIFEST_SCAN_SECONDS = 25;
+
+const REFUSED: Record<GatedAction, string> = {
+  start: 'It is not safe to start this member',
+  stop: 'It is not safe to stop this member',
+  replace: 'This member cannot be replaced now',
+  rescue: 'This member is not the one to recover from',
+  'update-url': 'Its new URL cannot be registered now',
+  shrink: 'A compaction is not the remedy now',
+  disarm: 'It is not safe to clear the alarm',
+};
+
+const START_CAUTION =
+  'No leader has confirmed the data of this member, so keep it stopped if its cluster was restored or rebuilt without it.';
+
+/** Returns the flags with which another command finds this host. A stop moves its manifest, but not its data. */
+function hostFlags({ host }: DoctorFacts): ShellText[] {
+  return [
+    ...(host.root === '/' ? [] : [option('root', host.root)]),
+    ...(host.isSelected ? [option('installation', host.dataDir)] : []),
+  ];
+}
+
+/** Returns the flags with which `doctor` and `member replace` see the same cluster. */
+function clusterFlags(facts: DoctorFacts): ShellText[] {
+  const peers = facts.extraPeerUrls.map((url) => option('peer', url));
+  return [...hostFlags(facts), ...peers, ...(facts.isCompareAsked ? [option('compare')] : [])];
+}
+
+/** Returns the start of a `ctl` command for these client URLs, or else for this member. */
+function ctlCommand(facts: DoctorFacts, endpoints: readonly string[] = []): ShellText {
+  const asked = endpoints.length > 0 ? option('endpoints', endpoints.join()) : '';
+  return sh`etcdkit ${[sh`ctl --host`, hostFlags(facts), asked]}`;
+}
+
+/** Returns the client URLs of the voters that serve. A learner rejects most requests. */
+function voterUrlsOf({ facts, entry, serving }: ClusterModel): string[] {
+  const own = facts.status?.reads && !entry?.isLearner ? [facts.status.clientUrl] : [];
+  return [...own, ...serving.map(({ status }) => status.clientUrl)];
+}
+
+const voterCommand = (model: ClusterModel): ShellText =>
+  ctlCommand(model.facts, model.entry?.isLearner ? voterUrlsOf(model) : []);
+
+function stopSteps({ facts }: ClusterModel): RemedyStep[] {
+  const { control, dataDir } = facts.host;
+  if (!control) return [step('Stop etcd through the program that started it.')];
+  const commands = stopCommands(control);
+  const database = memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY));
+  if (control.kind === 'pod' && facts.isRunning) commands.push(sh`flock -w 120 ${argument(database)} true`);
+  const text = facts.isRunning ? 'Stop etcd' : 'Stop etcd, so that it does not start by itself';
+  return commands.length > 0 ? [step(text, ...commands)] : [];
+}
+
+function startSteps({ facts, latest, absent }: ClusterModel): RemedyStep[] {
+  const { control, inactiveUnits } = facts.host;
+  const units = inactiveUnits.map(({ name }) => name);
+  const start = control
+    ? step('Start etcd', ...startCommands(control, units))
+    : step('Start etcd as it was started before.');
+  if (latest) return [start];
+  const others = step(`Then run etcdkit doctor on the hosts of ${joinWithAnd(absent.map(nameOfMember))}.`);
+  return [step(START_CAUTION), start, ...(absent.length > 0 ? [others] : [])];
+}
+
+function replaceSteps({ facts, entry }: ClusterModel): RemedyStep[] {
+  const isStandby = entry?.isLearner && entry.hasStarted && !facts.isOnlyEndpoint;
+  const flags = [...clusterFlags(facts), ...(isStandby ? [option('standby')] : [])];
+  const text = 'Replace this member with a copy from the others. Its old data is kept';
+  return [step(text, sh`etcdkit ${[sh`member replace`, flags]}`)];
+}
+
+function rescueSteps(model: ClusterModel): RemedyStep[] {
+  const { host, store, time, unobserved } = model.facts;
+  const recover = recoverCommand(host.dataDir, store.wal === 'absent' ? undefined : host.walDir);
+  return [
+    step(
+      'Damage can hide other members. If this member has peers, name one with --peer instead of going on.',
+    ),
+    ...(unobserved === undefined ? stopSteps(model) : []),
+    step(
+      'Save what is left. Add any backups to the command. Its output has the next steps',
+      sh`${recover} -o ${argument(`rescued-${time}.db`)}`,
+    ),
+  ];
+}
+
+function updateUrlSteps({ facts, entry, serving }: ClusterModel): RemedyStep[] {
+  const others = serving.map(({ status }) => status.clientUrl);
+  const urls = option('peer-urls', facts.settings.peerUrls.join());
+  const update = sh`${ctlCommand(facts, others)} member update ${argument(entry?.id ?? '')} ${urls}`;
+  return [step('Unless this host is a copy whose original will return, register its new URL', update)];
+}
+
+function shrinkSteps(model: ClusterModel): RemedyStep[] {
+  const disarm = sh`${voterCommand(model)} alarm disarm`;
+  const { sizeBytes, quotaBytes } = findFullest(model)!;
+  const statuses = statusesOf(model);
+  const areAllKnown = statuses.length === model.members.length;
+  if (areAllKnown && sizeBytes < QUOTA_SHARE_MAX * quotaBytes)
+    return [step('All members are below their quotas again. Clear the alarm', disarm)];
+  const revision = Math.max(...statuses.map((status) => status.revision));
+  const isCompacted = statuses.some(({ compactRevision }) => compactRevision >= revision);
+  const compact = sh`${voterCommand(model)} --command-timeout 10m compaction --physical ${revision}`;
+  const defrag = sh`${ctlCommand(model.facts, voterUrlsOf(model))} --command-timeout 10m defrag`;
+  const text =
+    'Drop the history of the keys, shrink the databases, and clear the alarm. Each member pauses meanwhile';
+  return [step(text, ...(isCompacted ? [] : [compact]), defrag, disarm)];
+}
+
+const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => RemedyStep[]> = {
+  start: startSteps,
+  stop: stopSteps,
+  replace: replaceSteps,
+  rescue: rescueSteps,
+  'update-url': updateUrlSteps,
+  shrink: shrinkSteps,
+  disarm: (model) => [
+    step('No voter has another hash now. Clear the alarm', sh`${voterCommand(model)} alarm disarm`),
+  ],
+  'check-again': ({ facts }) => [step('Check again', sh`etcdkit ${[sh`doctor`, clusterFlags(facts)]}`)],
+};
+
+function chownStep({
+  uid,
+  gid,
+  trees,
+  directories,
+  files,
+}: Extract<LocalFix, { kind: 'chown' }>): RemedyStep {
+  const changes = [
+    [files, sh`chgrp ${gid}`, sh`chmod g+r`],
+    [directories, sh`chown ${uid}:${gid}`, sh`chmod u+rwx`],
+    [trees, sh`chown -R ${uid}:${gid}`, sh`chmod -R u+rwX`],
+  ] as const;
+  const commands = changes.flatMap(([paths, ...programs]) =>
+    paths.length > 0 ? programs.map((program) => sh`${program} ${paths.map(argument)}`) : [],
+  );
+  return step('Give the files to that user', ...commands);
+}
+
+/** etcd reads its certificates at each connection. The other parts of the control plane need a restart. */
+function renewSteps({ manifests, certDir }: Extract<LocalFix, { kind: 'renew' }>): RemedyStep[] {
+  const renew = sh`kubeadm certs renew ${[sh`all`, certDir === undefined ? '' : option('cert-dir', certDir)]}`;
+  const [first] = manifests;
+  if (first === undefined) return [step('Renew all certificates of kubeadm', renew)];
+  const directory = argument(dirname(first));
+  const parking = argument(join(first, '../../restarting'));
+  return [
+    step(
+      'Renew all certificates of kubeadm, and restart the control plane',
+      renew,
+      sh`mkdir -p ${parking}`,
+      sh`mv ${manifests.map(argument)} ${parking}`,
+      sh`sleep ${MANIFEST_SCAN_SECONDS}`,
+      sh`mv ${parking}/*.yaml ${directory}`,
+    ),
+    step(
+      'Replace any copy of /etc/kubernetes/admin.conf, such as ~/.kube/config. Check the other nodes too.',
+    ),
+  ];
+}
+
+function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
+  switch (fix.kind) {
+    case 'chown':
+      return [chownStep(fix)];
+    case 'move':
+      return [
+        step(
+          'Move the others away',
+          ...fix.moves.map(({ from, to }) => sh`mv ${argument(from)} ${argument(to)}`),
+        ),
+      ];
+    case 'renew':
+      return renewSteps(fix);
+    case 'save': {
+      const copy = argument(`backup-${time}.db`);
+      return [
+        step(
+          'Stop the clients, and then copy the open database',
+          sh`cp ${argument(fix.path)} ${copy}`,
+          sh`etcdkit verify ${copy}`,
+        ),
+        step(
+          'Then stop etcd, and put its data in place. If most members lack it, restore that copy with --skip-hash-check.',
+        ),
+      ];
+    }
+    case 'migrate': {
+      const walDir = host.walDir === undefined ? '' : option('wal-dir', host.walDir);
+      const flags = [
+        option('data-dir', host.dataDir),
+        walDir,
+        option('target-version', fix.version),
+      ] as const;
+      return [step('Correct the list', sh`etcdkit migrate ${flags} --fix-cluster-version`)];
+    }
+  }
+}
+
+/** Returns the remedy for a cause or a warning, as a sentence. */
+export function adviceFor(id: CauseId, { host }: DoctorFacts): string {
+  const { advice } = CAUSES[id];
+  return typeof advice === 'string' ? advice : advice(host.settingsPlace);
+}
+
+/** Returns the model as it is after a stop, which moves the manifest of a pod. */
+function withStoppedService(model: ClusterModel): ClusterModel {
+  const { host } = model.facts;
+  if (host.control?.kind !== 'pod') return model;
+  const settingsPlace =
+    host.settingsPlace === host.control.manifest ? host.control.parkedPath : host.settingsPlace;
+  const stopped = { ...host, settingsPlace, control: afterStop(host.control) };
+  return { ...model, facts: { ...model.facts, host: stopped } };
+}
+
+function describeStep(planned: PlannedStep, model: ClusterModel): RemedyStep[] {
+  if (planned.do === 'fix') return fixSteps(planned.fix, model.facts);
+  if (planned.do === 'advise') return [step(adviceFor(planned.id, model.facts))];
+  if (planned.do === 'refuse')
+    return [step(`${REFUSED[planned.action]}: ${planned.reason}. ${NEED_ADVICE[planned.need]}`)];
+  return ACTIONS[planned.do](model);
+}
+
+export function describeSteps(plan: readonly PlannedStep[], model: ClusterModel): RemedyStep[] {
+  const stopAt = plan.findIndex((planned) => planned.do === 'stop');
+  return plan.flatMap((planned, at) =>
+    describeStep(planned, stopAt >= 0 && at > stopAt ? withStoppedService(model) : model),
+  );
+}

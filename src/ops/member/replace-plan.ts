@@ -1,0 +1,100 @@
+/** Plans `member replace` from the model of the cluster. The plan needs no saved state, so a second run continues the first. */
+import { RefusedError, UsageError } from '../../errors.ts';
+import { findUnmetNeed, NEED_ADVICE, type UnmetNeed } from '../../host/doctor/gate.ts';
+import { type ClusterModel, hasLeader, isAwaited, nameOfPeer } from '../../host/doctor/model.ts';
+import type { SettingChanges } from '../../host/edit.ts';
+
+export type ReplaceStepId =
+  | 'stop'
+  | 'set-join'
+  | 'remove'
+  | 'move-aside'
+  | 'add'
+  | 'start'
+  | 'restart-api'
+  | 'promote';
+
+export interface ReplaceChoices {
+  /** The name of another member, whose data wins. This member is then replaced even if it serves, or has other writes. */
+  copyFrom?: string | undefined;
+  /** Whether the new member stays a learner. */
+  staysLearner: boolean;
+}
+
+/** Returns whether the data on this host is that of a member which has joined, and has no vote or no first start yet. */
+function hasJoined({ facts: { store }, entry, data, doubts }: ClusterModel): boolean {
+  if (!entry || entry.id !== store.memberId || store.damage || doubts.self.length > 0) return false;
+  return entry.hasStarted ? entry.isLearner && data !== 'none' : entry.name === '';
+}
+
+/** Returns whether the member serves in its cluster, and nothing speaks against its data. */
+export function isSound(
+  { facts, data, doubts, entry }: ClusterModel,
+  { staysLearner }: ReplaceChoices,
+): boolean {
+  const serves = entry?.isLearner
+    ? staysLearner && entry.hasStarted && hasLeader(facts)
+    : facts.status?.reads === true;
+  const isDoubted = doubts.self.length + doubts.ahead.length > 0;
+  return serves && data === 'own' && !facts.store.damage && !facts.store.isUnsaved && !isDoubted;
+}
+
+/** By default, a cluster admits one learner at a time. Beside another one, the member joins with a vote. */
+export const joinsAsLearner = ({ members, entry }: ClusterModel): boolean =>
+  members.every((one) => !one.isLearner || one === entry);
+
+/** Returns the steps that remain. The settings change before the data moves, so that no start in between can found a cluster. */
+export function planReplacement(model: ClusterModel, choices: ReplaceChoices): ReplaceStepId[] {
+  if (choices.copyFrom === undefined && isSound(model, choices)) return [];
+  const { facts, entry } = model;
+  const isAdded = hasJoined(model) || isAwaited(model);
+  const isLearner = isAdded ? entry!.isLearner : joinsAsLearner(model);
+  const isNeeded: Record<ReplaceStepId, boolean> = {
+    stop: !hasJoined(model),
+    'set-join': !hasJoined(model),
+    remove: !isAdded && entry !== undefined,
+    'move-aside': !hasJoined(model),
+    add: !isAdded,
+    start: !hasJoined(model) || !facts.isRunning,
+    'restart-api': facts.isOnlyEndpoint && facts.host.kind === 'kubeadm' && facts.host.root === '/',
+    promote: isLearner && !choices.staysLearner,
+  };
+  return (Object.keys(isNeeded) as ReplaceStepId[]).filter((id) => isNeeded[id]);
+}
+
+/** Returns the unmet need of a replacement, unless the operator has waived it. Throws `usage` for an unknown member. */
+export function findRefusal(model: ClusterModel, { copyFrom }: ReplaceChoices): UnmetNeed | undefined {
+  const unmet = findUnmetNeed(hasJoined(model) ? 'finish-join' : 'replace', model);
+  if (copyFrom === undefined || (unmet && unmet.need !== 'nothingLost')) return unmet;
+  const names = model.serving.map(nameOfPeer);
+  if (names.includes(copyFrom) || isAwaited(model)) return undefined;
+  throw new UsageError('usage', `${copyFrom} is not a voter that serves in the cluster of this host`, {
+    hint: `name one of: ${names.join(', ')}`,
+  });
+}
+
+export function refusalError({ need, reason }: UnmetNeed): RefusedError {
+  return new RefusedError('member.refused', `cannot replace this member: ${reason}`, {
+    hint: NEED_ADVICE[need],
+  });
+}
+
+/** Returns the settings with which this host joins the other members. */
+export function joinSettingsOf({ facts: { settings }, members, entry }: ClusterModel): SettingChanges {
+  const others = members.filter((one) => one !== entry);
+  const names = [settings.name, ...others.map(({ name }) => name)];
+  // A cluster allows equal names, but etcd reads them in this list as one member.
+  const isUsable = (name: string): boolean =>
+    /^[\w.-]+$/.test(name) && names.indexOf(name) === names.lastIndexOf(name);
+  const listed = [
+    ...others.flatMap(({ id, name, peerUrls }) =>
+      peerUrls.map((url) => `${isUsable(name) ? name : id}=${url}`),
+    ),
+    ...settings.peerUrls.map((url) => `${settings.name}=${url}`),
+  ];
+  return new Map([
+    ['initial-cluster-state', 'existing'],
+    ['initial-cluster', listed.sort().join()],
+    ['initial-advertise-peer-urls', settings.peerUrls.join()],
+  ]);
+}
