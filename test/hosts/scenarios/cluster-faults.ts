@@ -1,0 +1,88 @@
+/** Scenarios that are the same for each installation, and need no replacement. */
+import assert from 'node:assert/strict';
+import { assertManualStep } from '../operator.ts';
+import type { Scenario } from '../scenario.ts';
+
+export const healthy: Scenario = {
+  name: 'healthy',
+  title: 'raises no warning on any host',
+  async run(cluster, operator) {
+    await cluster.assertIntact();
+    for (const host of cluster.hosts) {
+      const { verdict, warnings } = await operator.diagnose(host);
+      assert.equal(verdict, 'HEALTHY');
+      assert.deepEqual(warnings, []);
+    }
+  },
+};
+
+export const stoppedService: Scenario = {
+  name: 'stopped-service',
+  title: 'starts a stopped member',
+  async run(cluster, operator) {
+    const { h3 } = cluster;
+    await cluster.stopMember(h3);
+    await operator.expectCause(h3, 'service-stopped');
+    await operator.follow(h3);
+  },
+};
+
+export const badFlag: Scenario = {
+  name: 'bad-flag',
+  title: 'names an unknown flag',
+  async run(cluster, operator) {
+    const { h1 } = cluster;
+    await cluster.stopMember(h1);
+    await h1.run('add_bad_flag; start_etcd');
+    await h1.waitUntil('has_failed');
+    const report = await operator.expectCause(h1, 'bad-setting');
+    assert.match(JSON.stringify(report.cause), /no-such-flag/);
+    assertManualStep(report);
+    await h1.run('remove_bad_flag');
+    await operator.follow(h1);
+  },
+};
+
+export const fullDisk: Scenario = {
+  name: 'full-disk',
+  title: 'names a full disk',
+  async run(cluster, operator) {
+    const { h3 } = cluster;
+    await cluster.stopMember(h3);
+    await h3.run('fill_disk; start_etcd');
+    await h3.waitUntil('has_started');
+    await cluster.writeKeys(cluster.h1);
+    assertManualStep(await operator.expectCause(h3, 'disk-full'));
+    await h3.run('free_disk');
+    await operator.follow(h3);
+    await cluster.assertIntact();
+    await h3.run('stop_etcd; restore_disk; start_etcd');
+  },
+};
+
+export const nospace: Scenario = {
+  name: 'nospace',
+  title: 'frees a quota that history has filled',
+  async run(cluster, operator) {
+    await cluster.h1.run('fill_quota');
+    await operator.expectCause(cluster.h1, 'nospace');
+    await operator.follow(...cluster.hosts);
+    await cluster.writeKeys(cluster.h1);
+  },
+};
+
+export const powerCut: Scenario = {
+  name: 'power-cut',
+  title: 'loses no write in a power cut of all hosts',
+  async run({ hosts }, operator) {
+    await Promise.all(hosts.map((host) => host.cutPower()));
+    await Promise.all(hosts.map((host) => host.boot()));
+    // A cause may remain, so the wait may fail.
+    await Promise.all(hosts.map((host) => operator.enter(host, 'wait_until is_serving')));
+    for (const host of hosts) {
+      const { verdict } = await operator.diagnose(host);
+      assert.notEqual(verdict, 'UNDECIDED');
+    }
+    await operator.follow(...hosts);
+  },
+};

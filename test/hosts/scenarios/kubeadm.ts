@@ -1,0 +1,99 @@
+/** Scenarios on three control plane nodes of kubeadm. */
+import assert from 'node:assert/strict';
+import { commandsOf } from '../operator.ts';
+import type { Scenario } from '../scenario.ts';
+import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
+import { killedAfter, replaceWithoutQuorum, wipedFirstNode, wipedMember, zeroedPage } from './replace.ts';
+
+/** Causes for a unit that does not run. One that systemd restarts in a loop may be seen in either state. */
+const SERVICE_CAUSES = ['service-failed', 'service-stopped'];
+
+const expiredCertificates: Scenario = {
+  name: 'expired-certificates',
+  title: 'renews all certificates of kubeadm, and restarts the control plane',
+  async run(cluster, operator) {
+    await cluster.runOnEach('pidof -s kube-apiserver >apiserver.pid; expire_certificates');
+    for (const host of cluster.hosts) {
+      const report = await operator.expectCause(host, 'certificate-expired');
+      assert.match(commandsOf(report).join('\n'), /kubeadm certs renew all/);
+      await operator.pasteSteps(host);
+    }
+    await cluster.runOnEach('wait_until test ! -e "/proc/$(<apiserver.pid)"');
+    await cluster.runOnEach('wait_until is_serving');
+    await cluster.runOnEach('wait_until kubectl get nodes');
+  },
+};
+
+const failedKubelet: Scenario = {
+  name: 'failed-kubelet',
+  title: 'quotes the error of a kubelet that fails after a reboot',
+  async run({ h2 }, operator) {
+    await h2.run('break_kubelet');
+    await h2.cutPower();
+    await h2.boot();
+    await h2.waitUntil('has_logged kubelet "unknown flag"');
+    const { cause } = await operator.expectCause(h2, ...SERVICE_CAUSES);
+    assert.match(JSON.stringify(cause?.proof), /unknown flag: --network-plugin/);
+    await h2.run('repair_kubelet');
+    await operator.follow(h2);
+  },
+};
+
+const stoppedContainerd: Scenario = {
+  name: 'stopped-containerd',
+  title: 'starts a stopped container runtime',
+  async run({ h2 }, operator) {
+    await h2.run('systemctl stop containerd; kill_etcd');
+    const { cause } = await operator.expectCause(h2, ...SERVICE_CAUSES);
+    assert.match(JSON.stringify(cause), /containerd/);
+    await operator.follow(h2);
+  },
+};
+
+const failedContainerd: Scenario = {
+  name: 'failed-containerd',
+  title: 'quotes the error of a container runtime that fails',
+  async run({ h3 }, operator) {
+    await h3.run('break_containerd; systemctl stop containerd; kill_etcd');
+    await h3.run('systemctl start --no-block containerd');
+    await h3.waitUntil('has_logged containerd "failed to load TOML"');
+    const { cause } = await operator.expectCause(h3, ...SERVICE_CAUSES);
+    assert.match(JSON.stringify(cause?.proof), /failed to load TOML/);
+    await h3.run('repair_containerd');
+    await operator.follow(h3);
+  },
+};
+
+const missingImage: Scenario = {
+  name: 'missing-image',
+  title: 'names an image of etcd that cannot be pulled',
+  async run(cluster, operator) {
+    const { h1 } = cluster;
+    await cluster.stopMember(h1);
+    await h1.run('remove_etcd_image; start_etcd');
+    await h1.waitUntil('has_logged kubelet ErrImagePull');
+    const { cause } = await operator.expectCause(h1, 'image-missing');
+    assert.match(JSON.stringify(cause), /localhost\/etcd/);
+    await h1.run('import_images /rig/images/etcd.tar');
+  },
+};
+
+export const KUBEADM_SCENARIOS: readonly Scenario[] = [
+  healthy,
+  stoppedService,
+  badFlag,
+  fullDisk,
+  failedKubelet,
+  stoppedContainerd,
+  failedContainerd,
+  missingImage,
+  expiredCertificates,
+  powerCut,
+  replaceWithoutQuorum,
+  zeroedPage,
+  wipedMember,
+  wipedFirstNode,
+  killedAfter('remove'),
+  // This one is last, because a new member would replay its writes and raise the alarm again.
+  nospace,
+];

@@ -1,0 +1,74 @@
+/** Scenarios on three hosts with Debian's etcd under systemd. */
+import assert from 'node:assert/strict';
+import { assertManualStep } from '../operator.ts';
+import type { Scenario } from '../scenario.ts';
+import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
+import {
+  killedAfter,
+  replaceUnconfirmed,
+  replaceWithoutQuorum,
+  STEPS,
+  wipedMember,
+  zeroedPage,
+} from './replace.ts';
+
+const expiredCertificates: Scenario = {
+  name: 'expired-certificates',
+  title: 'names the expired certificate of each member',
+  async run(cluster, operator) {
+    await cluster.runOnEach('stop_etcd; issue_certificate -1');
+    await cluster.runOnEach('start_etcd; wait_until has_started');
+    for (const host of cluster.hosts) {
+      assertManualStep(await operator.expectCause(host, 'certificate-expired'));
+      await host.run('issue_certificate 365');
+    }
+    await operator.follow(...cluster.hosts);
+  },
+};
+
+const wrongOwner: Scenario = {
+  name: 'wrong-owner',
+  title: 'returns files that root owns to the user of etcd',
+  async run(cluster, operator) {
+    const { h1 } = cluster;
+    await cluster.stopMember(h1);
+    await h1.run('chown -R root: "$DATA_DIR/member"; start_etcd');
+    await h1.waitUntil('has_failed');
+    await operator.expectCause(h1, 'permissions');
+    await operator.follow(h1);
+  },
+};
+
+const stoppedCluster: Scenario = {
+  name: 'stopped-cluster',
+  title: 'starts three stopped members, and does not wait for a quorum on the first',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await cluster.runOnEach('stop_etcd');
+    for (const host of cluster.hosts) await operator.expectCause(host, 'service-stopped');
+    await operator.pasteSteps(h1);
+    // A command that waits for a quorum returns only when the unit has timed out.
+    const state = await h1.run('systemctl show --property ActiveState --property NRestarts etcd');
+    assert.match(state, /^ActiveState=activating$/m);
+    assert.match(state, /^NRestarts=0$/m);
+    await operator.follow(h2, h3, h1);
+  },
+};
+
+export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
+  healthy,
+  stoppedService,
+  stoppedCluster,
+  wrongOwner,
+  badFlag,
+  fullDisk,
+  expiredCertificates,
+  powerCut,
+  replaceUnconfirmed,
+  replaceWithoutQuorum,
+  zeroedPage,
+  wipedMember,
+  ...STEPS.slice(0, -1).map(killedAfter),
+  // This one is last, because a new member would replay its writes and raise the alarm again.
+  nospace,
+];
