@@ -1,12 +1,8 @@
 /**
- * Changes settings of etcd in the files that hold them. Each change is derived from the text that its file has now. If
+ * Plans changes to the files that hold the settings of etcd. Each change is derived from the text that its file has now. If
  * any setting cannot be changed with certainty, nothing is changed.
  */
-import { basename, dirname } from 'node:path';
-import { isThere, realPathOf } from '../bytes/disk/directory.ts';
-import type { Disk } from '../bytes/disk/disk.ts';
-import { fileAttributesOf } from '../bytes/disk/ownership.ts';
-import { stageFile } from '../bytes/disk/staging.ts';
+import { basename } from 'node:path';
 import { firstDocumentOf } from '../format/yaml.ts';
 import { type Host, isPackagedUnit, isRancher, type Service } from './host.ts';
 import { type ServeFlag, variableOf } from './settings/flags.ts';
@@ -43,17 +39,6 @@ export function editSettings(host: Host, changes: SettingChanges): FileTexts | u
     texts.set(...edit);
   }
   return texts;
-}
-
-/** Replaces each file atomically, and keeps its owner and its mode. */
-export function writeEdits(disk: Disk, texts: FileTexts): void {
-  for (const [path, text] of texts) {
-    if (!isThere(dirname(path))) disk.makeDirectory(dirname(path), 0o755);
-    const attributes = isThere(path) ? fileAttributesOf(path) : { mode: 0o644 };
-    using file = stageFile(disk, realPathOf(path), attributes);
-    file.write(Buffer.from(text), 0);
-    file.commit();
-  }
 }
 
 function editSetting(host: Host, change: Change, read: Read): Edit {

@@ -4,8 +4,9 @@ import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
-import { editSettings, type SettingChanges, writeEdits } from '../../src/host/edit.ts';
+import { editSettings, type SettingChanges } from '../../src/host/edit.ts';
 import { findHost } from '../../src/host/find.ts';
+import { writeEdits } from '../../src/ops/member/write-edits.ts';
 import { hostTree, podManifest } from '../support/host-trees.ts';
 
 const OLD = 'a=https://[::1]:2380';

@@ -25,7 +25,7 @@ import {
   nameOfPeer,
   statusesOf,
 } from '../../host/doctor/model.ts';
-import { editSettings, writeEdits } from '../../host/edit.ts';
+import { editSettings } from '../../host/edit.ts';
 import { dataDirOf, type Host } from '../../host/host.ts';
 import { readMachine } from '../../host/machine.ts';
 import { restartApiServer, runServiceCommands, startCommands, stopCommands } from '../../host/service.ts';
@@ -41,6 +41,7 @@ import {
   type ReplaceChoices,
   type ReplaceStepId,
 } from './replace-plan.ts';
+import { writeEdits } from './write-edits.ts';
 
 const POLL_MS = 500;
 /** Longest time for which the cluster runs without a member that could still return. An election takes a few seconds. */
