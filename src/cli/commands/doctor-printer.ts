@@ -1,8 +1,8 @@
 /** Formats the report of `doctor`. Only a command stands on a line that starts with five spaces. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import type { Cause, Diagnosis, MemberRow } from '../../host/doctor/diagnosis.ts';
-import type { RemedyStep } from '../../host/doctor/steps.ts';
+import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
+import type { Cause, MemberRow, RemedyStep } from '../../host/doctor/report.ts';
 import { wrapped } from '../print/text.ts';
 
 const LABEL_WIDTH = 14;

@@ -14,6 +14,7 @@ import {
   statusesOf,
   votersIn,
 } from './model.ts';
+import type { DoctorReport } from './report.ts';
 
 export type PlannedStep =
   | { do: GatedAction | 'check-again' }
@@ -29,8 +30,7 @@ export interface ProvenFault {
 }
 
 export interface Decision {
-  /** `HEALTHY` needs a read through the quorum. `UNDECIDED` means that there was none, and no check shows why. */
-  verdict: 'HEALTHY' | 'CAUSE FOUND' | 'UNDECIDED';
+  verdict: DoctorReport['verdict'];
   cause: ProvenFault | undefined;
   warnings: ProvenFault[];
   steps: PlannedStep[];

@@ -1,42 +1,12 @@
 /** Turns facts into the report of `doctor`. It is pure, so a replay touches no host. */
-import { type CauseId, CAUSES } from './causes.ts';
-import { type Decision, decide, type ProvenFault } from './decide.ts';
+import { CAUSES } from './causes.ts';
+import { decide, type ProvenFault } from './decide.ts';
 import type { DoctorFacts, MemberStatus, PeerFacts } from './facts.ts';
 import { canLoseVoter, type ClusterModel, modelOf, nameOfMember, votersIn } from './model.ts';
-import { adviceFor, describeSteps, type RemedyStep } from './steps.ts';
+import type { Cause, DoctorReport, MemberRow } from './report.ts';
+import { adviceFor, describeSteps } from './steps.ts';
 
-/** A cause or a warning. */
-export interface Cause {
-  id: CauseId;
-  summary: string;
-  /** The evidence, one fact for each line. */
-  proof: string[];
-  /** The remedy of a warning, or the dangerous remedy of a cause. */
-  advice: string | undefined;
-}
-
-/** A row in the table of members. A value is undefined if it is unknown. */
-export interface MemberRow {
-  name: string;
-  isHere: boolean;
-  /** The role or the condition, such as `leader`, `no leader` or `not running`. */
-  state: string;
-  problem: string | undefined;
-  clusterId: string | undefined;
-  revision: number | undefined;
-  hash: number | undefined;
-}
-
-export interface Diagnosis {
-  verdict: Decision['verdict'];
-  cause: Cause | undefined;
-  warnings: Cause[];
-  steps: RemedyStep[];
-  members: MemberRow[];
-  /** Number of members in the cluster, or 0 if it is unknown. */
-  memberCount: number;
-  /** A sentence for each check that did not run. */
-  notChecked: string[];
+export interface Diagnosis extends DoctorReport {
   facts: DoctorFacts;
 }
 

@@ -11,12 +11,7 @@ import { findFullest, type PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { type GatedAction, NEED_ADVICE, QUOTA_SHARE_MAX } from './gate.ts';
 import { type ClusterModel, nameOfMember, statusesOf } from './model.ts';
-
-export interface RemedyStep {
-  text: string;
-  /** Shell commands, each of which needs the success of the one before. Without any, the step is done by hand. */
-  commands: ShellText[];
-}
+import type { RemedyStep } from './report.ts';
 
 const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
 

@@ -1,7 +1,8 @@
 /** The options of `doctor`, and its library function. */
 import { UsageError } from '../../errors.ts';
 import { parseUrls } from '../../format/urls.ts';
-import type { Cause, Diagnosis } from '../../host/doctor/diagnosis.ts';
+import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
+import type { Cause, DoctorReport } from '../../host/doctor/report.ts';
 import type { Context } from '../../input/context.ts';
 import type { DiagnosisOptions } from '../../ops/doctor.ts';
 import { callFunction } from '../call.ts';
@@ -38,6 +39,7 @@ export function doctor(options: DoctorOptions = {}): Promise<DoctorResult> {
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
+/** @internal */
 export function diagnosisOptionsOf(call: FlagCall<typeof GATHER_FLAGS>): DiagnosisOptions {
   const { flags } = call;
   const { ETCDCTL_CERT: certFile, ETCDCTL_KEY: keyFile } = call.environment;
@@ -50,6 +52,7 @@ export function diagnosisOptionsOf(call: FlagCall<typeof GATHER_FLAGS>): Diagnos
   };
 }
 
+/** @internal */
 export async function runDoctor(call: FlagCall<typeof DOCTOR_FLAGS>, context: Context): Promise<Diagnosis> {
   const { diagnoseHost, replayFacts } = await import('../../ops/doctor.ts');
   if (call.flags.facts === undefined) return await diagnoseHost(diagnosisOptionsOf(call), context);
@@ -63,7 +66,7 @@ export type DoctorResult = DocumentOf<ReturnType<typeof doctorEntry>>;
 
 const causeJson = ({ id, summary, proof, advice }: Cause) => ({ id, summary, proof, advice: advice ?? null });
 
-export function doctorEntry({ verdict, cause, warnings, steps, members, notChecked, facts }: Diagnosis) {
+export function doctorEntry({ verdict, cause, warnings, steps, members, notChecked, facts }: DoctorReport) {
   const isRunning = facts.isRunning || (facts.unobserved === undefined ? false : null);
   return [
     { json: 'verdict', field: 'Verdict', column: 'verdict', value: verdict },

@@ -1,0 +1,45 @@
+/** The report of `doctor`. The types of the library include this file, so it must not import the schema of the facts. */
+import type { ShellText } from '../../bytes/text/shell.ts';
+import type { CauseId } from './causes.ts';
+
+/** A cause or a warning. */
+export interface Cause {
+  id: CauseId;
+  summary: string;
+  /** The evidence, one fact for each line. */
+  proof: string[];
+  /** The remedy of a warning, or the dangerous remedy of a cause. */
+  advice: string | undefined;
+}
+
+/** A row in the table of members. A value is undefined if it is unknown. */
+export interface MemberRow {
+  name: string;
+  isHere: boolean;
+  /** The role or the condition, such as `leader`, `no leader` or `not running`. */
+  state: string;
+  problem: string | undefined;
+  clusterId: string | undefined;
+  revision: number | undefined;
+  hash: number | undefined;
+}
+
+export interface RemedyStep {
+  text: string;
+  /** Shell commands, each of which needs the success of the one before. Without any, the step is done by hand. */
+  commands: ShellText[];
+}
+
+export interface DoctorReport {
+  /** `HEALTHY` needs a read through the quorum. `UNDECIDED` means that there was none, and no check shows why. */
+  verdict: 'HEALTHY' | 'CAUSE FOUND' | 'UNDECIDED';
+  cause: Cause | undefined;
+  warnings: Cause[];
+  steps: RemedyStep[];
+  members: MemberRow[];
+  /** Number of members in the cluster, or 0 if it is unknown. */
+  memberCount: number;
+  /** A sentence for each check that did not run. */
+  notChecked: string[];
+  facts: { isRunning: boolean; unobserved?: string | undefined; lastError?: string | undefined };
+}
