@@ -28,7 +28,7 @@ export interface LoggedRun {
   restartCount?: number | undefined;
 }
 
-const START = /"msg":"Running: "|etcdmain: etcd Version: /;
+const START = /"msg":"Running: "|(?:^|etcdmain: )etcd Version: /;
 const SIGNAL = /received signal; shutting down|received \w+ signal, shutting down/;
 const FATAL =
   /"level":"(?:fatal|panic)"|level=fatal|failed to verify flags|result 'oom-kill'|code=killed, status=9\/KILL|^(?:panic:|fatal error:|flag provided|invalid (?:boolean )?value)| C \| /;
@@ -42,6 +42,7 @@ const UNIT_FAILURE =
 const UNIT_EXIT = /^\S+\.service: Main process exited/;
 const UNIT_TIMEOUT = /^\S+\.service: start operation timed out/i;
 const UNIT_END = /^\S+\.service: (?:Failed with result|Deactivated successfully|Succeeded)/;
+const UNIT_LINE = /^(?:\S+\.service:|Starting|Started|Stopping|Stopped|Failed to start) /;
 /** A sound etcd also warns of the mode of its directory, and of its storage version. */
 const ERROR =
   /"level":"(?:error|warn)"(?!.*(?:check file permission|failed to update storage version|Failed to detect schema version)).*"error":"|db file is flocked|level=error| E \| /;
@@ -145,6 +146,7 @@ function summaryOf(lines: readonly string[]): LoggedRun {
   const error =
     fatal ??
     timeout ??
+    findLastWords(lines) ??
     lines
       .slice(0, signalAt < 0 ? undefined : signalAt + 1)
       .findLast((line) => ERROR.test(line) || SIGNAL.test(line)) ??
@@ -155,6 +157,13 @@ function summaryOf(lines: readonly string[]): LoggedRun {
     lastError: error && quoteLogLine(error),
     isFatal: fatal !== undefined,
   };
+}
+
+/** Returns etcd's last line before an exit with an error. In the journal, the lines of etcd 3.4 have no level. */
+function findLastWords(lines: readonly string[]): string | undefined {
+  const exitAt = lines.findLastIndex((line) => UNIT_EXIT.test(line) && line.includes('code=exited'));
+  const line = lines[exitAt - 1];
+  return line === undefined || UNIT_LINE.test(line) ? undefined : line;
 }
 
 const timeOfLine = (line: string): number =>

@@ -26,6 +26,22 @@ for (const [line, shown = line] of FATAL_LINES)
     assert.deepEqual([run?.isFatal, run?.lastError], [true, shown]);
   });
 
+test('takes the last line of etcd 3.4 in the journal as its error, until the next start', async (t) => {
+  const failedRun = [
+    'etcd Version: 3.4.23',
+    'file descriptor limit[100] of etcd process is too low',
+    'etcd.service: Main process exited, code=exited, status=1/FAILURE',
+    "etcd.service: Failed with result 'exit-code'.",
+  ];
+  const log = [...failedRun, 'Starting etcd.service...', 'etcd Version: 3.4.23'].join('\n');
+  const root = hostTree(t, { ...unit('ETCD_LOG_OUTPUTS=/etcd.log'), 'etcd.log': log });
+  const runs = await readRuns(findHost({ root }), 0);
+  assert.deepEqual(
+    runs.map(({ lastError }) => lastError),
+    [failedRun[1], undefined],
+  );
+});
+
 /** The lines are from systemd 252. */
 const UNIT_LINES = [
   'etcd.service: Failed at step USER spawning /usr/bin/etcd: No such process',
