@@ -9,7 +9,7 @@ export function userOf(user: string | undefined, password: string | undefined): 
   const colon = user.indexOf(':');
   if (colon >= 0) return { name: user.slice(0, colon), password: user.slice(colon + 1) };
   throw new UsageError('usage.arguments', `the password of ${JSON.stringify(user)} is missing`, {
-    hint: 'set ETCDCTL_PASSWORD, or give it with --password',
+    hint: 'set ETCDCTL_PASSWORD, or give the user as NAME:PASSWORD',
   });
 }
 

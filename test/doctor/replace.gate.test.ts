@@ -91,6 +91,16 @@ test('gives up writes that the others lack only with --copy-from', { skip }, asy
   assert.equal(readdirSync(a.dataDir).filter((name) => name.startsWith('member.old-')).length, 1);
 });
 
+test('makes the member of --copy-from the leader, which sends the data', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  const { code, output } = await runReplace(a, '--yes --copy-from c');
+  assert.equal(code, 0, output);
+  const { members } = await examine(a);
+  assert.equal(members.find(({ state }) => state === 'leader')?.name, 'c');
+  await site.assertHealthy();
+});
+
 test('needs the login of root before it changes anything', { skip }, async (t) => {
   const site = await Site.start(t, 'kubeadm', '3.6');
   const [a, b] = site.nodes;
@@ -102,6 +112,7 @@ test('needs the login of root before it changes anything', { skip }, async (t) =
   const before = await stateOf(a, b);
   const denied = await runReplace(a, '--yes');
   assert.deepEqual([denied.code, await stateOf(a, b)], [1, before], denied.output);
+  assert.match(denied.output, /ETCDCTL_USER/);
   const { code, output } = await runReplace(a, '--yes', { ETCDCTL_USER: 'root:secret' });
   assert.equal(code, 0, output);
   await site.assertHealthy();

@@ -200,6 +200,11 @@ const TABLE: readonly Row[] = [
       entry?.isLearner && ['the API server calls no other member'],
     'replace',
   ],
+  // etcd 3.4 has no request with which a learner could prove a read.
+  [
+    'learner',
+    ({ facts, entry }) => entry?.isLearner && hasLeader(facts) && !facts.status!.reads && ['it has no vote'],
+  ],
   [
     'manifest-moved',
     ({ facts: { host, isRunning } }) =>
@@ -287,7 +292,7 @@ function servesThroughQuorum({ facts, members, absent, peers, quorum }: ClusterM
 }
 
 export function decide(model: ClusterModel): Decision {
-  const { local, isRunning } = model.facts;
+  const { local, isRunning, unobserved } = model.facts;
   const warnings: ProvenFault[] = local
     .filter(({ level }) => level === 'warning' || level === 'latent')
     .map(({ id, proof, level }) => ({ id, proof, isLatent: level === 'latent' }));
@@ -304,5 +309,6 @@ export function decide(model: ClusterModel): Decision {
   }
   if (servesThroughQuorum(model))
     return { verdict: 'HEALTHY', cause, warnings: [...warnings, ...matchRows(WARNINGS, model)], steps: [] };
-  return { verdict: 'UNDECIDED', cause, warnings, steps: isRunning ? [] : [gated('start', model)] };
+  const isDown = !isRunning && unobserved === undefined;
+  return { verdict: 'UNDECIDED', cause, warnings, steps: isDown ? [gated('start', model)] : [] };
 }

@@ -11,6 +11,7 @@ import {
   hasLeader,
   haveCommonUrl,
   isAwaited,
+  isOtherVoterBlamed,
   nameOfPeer,
   statusesOf,
   votersIn,
@@ -120,7 +121,8 @@ export const NEEDS = {
     return hasOtherLearner && serving.length === 1 && 'another learner must first be promoted or removed';
   },
 
-  /** The only need that the operator can waive, with `--copy-from`. */
+  othersUnblamed: (model) => isOtherVoterBlamed(model) && 'another member may have caused the alarm CORRUPT',
+
   nothingLost(model) {
     const { facts, doubts, data, members, latest } = model;
     if (members.length === 1) return 'the other cluster has a single member, which may have begun anew';
@@ -154,10 +156,12 @@ export const NEEDS = {
 
 export type NeedName = keyof typeof NEEDS;
 
+/** The needs that the operator waives with `--copy-from`. They come last, so that the waiver skips no other one. */
+export const WAIVABLE_NEEDS: readonly NeedName[] = ['othersUnblamed', 'nothingLost'];
+
 const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
   start: ['observed', 'ownData', 'oneHistory', 'onlyCopy', 'compared', 'version'],
   stop: ['observed', 'saved', 'spare'],
-  // `nothingLost` is last, so that its waiver skips no other need.
   replace: [
     'observed',
     'saved',
@@ -168,10 +172,18 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
     'hostIsReady',
     'version',
     'canJoin',
-    'nothingLost',
+    ...WAIVABLE_NEEDS,
   ],
   // The rest of a replacement, once this host has the data of the new member.
-  'finish-join': ['observed', 'saved', 'onlyCopy', 'othersServe', 'othersAgree', 'supported'],
+  'finish-join': [
+    'observed',
+    'saved',
+    'onlyCopy',
+    'othersServe',
+    'othersAgree',
+    'supported',
+    'othersUnblamed',
+  ],
   rescue: ['onlyCopy', 'hasKeys'],
   'update-url': ['leader', 'oneHistory', 'onlyCopy', 'hasNewUrl'],
   shrink: ['leader', 'oneHistory', 'canShrink'],
@@ -192,11 +204,12 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   compared: `${ASK_OTHERS} Compare their certificates and their CA with those here.`,
   spare: `${ASK_OTHERS} Repair those members first.`,
   version: 'Install the version of the other members here, and upgrade as in docs/upgrade.md.',
-  othersServe: `${ASK_OTHERS} If most members are lost for good, follow docs/recovery/quorum-lost.md.`,
+  othersServe: `${ASK_OTHERS} If a quorum serves and two members are damaged, first remove one, as in docs/recovery/corrupt-member.md. If most members are lost for good, follow docs/recovery/quorum-lost.md.`,
   othersAgree: `${ASK_OTHERS} ${CHOOSE}`,
   supported: 'Replace it by hand, as in docs/recovery/corrupt-member.md.',
   hostIsReady: CHECK_AGAIN,
   canJoin: CHECK_AGAIN,
+  othersUnblamed: `${CHOOSE} Then name a member that has it in etcdkit member replace --copy-from NAME.`,
   nothingLost:
     'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, follow docs/recovery/quorum-lost.md.',
   hasKeys: 'Restore a backup, as in docs/recovery/all-members-gone.md.',
@@ -204,7 +217,7 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
   canShrink:
     'Delete keys or raise quota-backend-bytes, as in docs/recovery/nospace.md. etcdkit du shows the largest.',
-  allAgree: `${ASK_OTHERS} All voters must serve before they are compared.`,
+  allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
 };
 
 export interface UnmetNeed {

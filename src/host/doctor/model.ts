@@ -282,7 +282,7 @@ export function modelOf(facts: DoctorFacts): ClusterModel {
   return { ...membership, doubts };
 }
 
-/** Returns why the other voters may not have the same data. Without a CORRUPT alarm, this needs no hash. */
+/** Returns why the other voters may not have the same data. This needs no hash. */
 export function findDisagreement(model: ClusterModel): string | undefined {
   const { serving, doubts } = model;
   const [first] = serving;
@@ -290,11 +290,15 @@ export function findDisagreement(model: ClusterModel): string | undefined {
   const leaderCount = statusesOf(model).filter(({ role }) => role === 'leader').length;
   if (leaderCount !== 1) return 'the other members do not have one leader';
   const idsOf = ({ members }: PeerFacts): string => String(members.map(({ id }) => id).sort());
-  if (serving.some((peer) => idsOf(peer) !== idsOf(first))) return 'the other members list different members';
+  const isOneList = serving.every((peer) => idsOf(peer) === idsOf(first));
+  return isOneList ? undefined : 'the other members list different members';
+}
+
+/** Returns whether another voter may have caused the alarm CORRUPT, and no equal hashes clear them all. */
+export function isOtherVoterBlamed({ serving }: ClusterModel): boolean {
   const otherIds = serving.map((peer) => entryOfPeer(peer)!.id);
   const isBlamed = serving
     .flatMap(({ status }) => status.alarms)
     .some(({ type, memberId }) => type === 'corrupt' && (!memberId || otherIds.includes(memberId)));
-  const areCleared = serving.every((peer) => haveSameHash(first, peer));
-  return isBlamed && !areCleared ? 'another member may have caused the alarm CORRUPT' : undefined;
+  return isBlamed && !serving.every((peer) => haveSameHash(serving[0]!, peer));
 }

@@ -1,6 +1,6 @@
 /** Plans `member replace` from the model of the cluster. The plan needs no saved state, so a second run continues the first. */
 import { RefusedError, UsageError } from '../../errors.ts';
-import { findUnmetNeed, NEED_ADVICE, type UnmetNeed } from '../../host/doctor/gate.ts';
+import { findUnmetNeed, NEED_ADVICE, type UnmetNeed, WAIVABLE_NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, isAwaited, nameOfPeer } from '../../host/doctor/model.ts';
 import type { SettingChanges } from '../../host/edit.ts';
 
@@ -10,6 +10,7 @@ export type ReplaceStepId =
   | 'remove'
   | 'move-aside'
   | 'add'
+  | 'move-leader'
   | 'start'
   | 'restart-api'
   | 'promote';
@@ -55,6 +56,7 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
     remove: !isAdded && entry !== undefined,
     'move-aside': !hasJoined(model),
     add: !isAdded,
+    'move-leader': !hasJoined(model) && model.serving.some((peer) => nameOfPeer(peer) === choices.copyFrom),
     start: !hasJoined(model) || !facts.isRunning,
     'restart-api': facts.isOnlyEndpoint && facts.host.kind === 'kubeadm' && facts.host.root === '/',
     promote: isLearner && !choices.staysLearner,
@@ -65,7 +67,7 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
 /** Returns the unmet need of a replacement, unless the operator has waived it. Throws `usage` for an unknown member. */
 export function findRefusal(model: ClusterModel, { copyFrom }: ReplaceChoices): UnmetNeed | undefined {
   const unmet = findUnmetNeed(hasJoined(model) ? 'finish-join' : 'replace', model);
-  if (copyFrom === undefined || (unmet && unmet.need !== 'nothingLost')) return unmet;
+  if (copyFrom === undefined || (unmet && !WAIVABLE_NEEDS.includes(unmet.need))) return unmet;
   const names = model.serving.map(nameOfPeer);
   if (names.includes(copyFrom) || isAwaited(model)) return undefined;
   throw new UsageError('usage', `${copyFrom} is not a voter that serves in the cluster of this host`, {

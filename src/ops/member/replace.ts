@@ -8,16 +8,17 @@ import { isThere } from '../../bytes/disk/directory.ts';
 import type { Client } from '../../client/client.ts';
 import type { UserLogin } from '../../client/login.ts';
 import { withClient } from '../../client/with-client.ts';
-import { ToolError } from '../../errors.ts';
+import { RefusedError, ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { parseId } from '../../format/ids.ts';
 import { hostConnectionOf } from '../../host/certificates.ts';
 import { describeUncompared } from '../../host/doctor/diagnosis.ts';
-import type { NeedName } from '../../host/doctor/gate.ts';
+import { type NeedName, NEEDS } from '../../host/doctor/gate.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
 import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
 import {
   type ClusterModel,
+  entryOfPeer,
   hasLeader,
   haveCommonUrl,
   isAwaited,
@@ -102,7 +103,14 @@ export async function replaceMember(options: ReplaceOptions, context: Context): 
   if (plan.steps.length === 0 || options.isDryRun) return plan;
   // The cluster can have changed while the operator read the plan.
   const current = (await options.confirm(plan)) ? await replacement.plan() : plan;
-  return current.steps.length === 0 ? current : await replacement.run();
+  if (current.steps.length === 0) return current;
+  try {
+    return await replacement.run();
+  } catch (error) {
+    // Ctrl-C also ends a running systemctl, and the other errors of an interruption say that nothing was changed.
+    if (!context.signal?.aborted) throw error;
+    throw new ToolError('interrupted', 'interrupted; the replacement is unfinished', { hint: CONTINUE });
+  }
 }
 
 const STEP_TEXTS: Record<ReplaceStepId, (model: ClusterModel) => string> = {
@@ -111,6 +119,7 @@ const STEP_TEXTS: Record<ReplaceStepId, (model: ClusterModel) => string> = {
   remove: ({ entry }) => `remove the old member ${entry!.id} from the cluster`,
   'move-aside': ({ facts }) => `keep any old data as ${join(facts.host.dataDir, KEPT_PREFIX)}TIME`,
   add: (model) => `add this host as a ${joinsAsLearner(model) ? 'learner' : 'voter'}`,
+  'move-leader': () => 'make the member of --copy-from the leader',
   start: () => 'start etcd, which copies the data of the leader',
   'restart-api': () => 'restart the API server of this host, whose cache can hold the old data',
   promote: () => 'give it a vote once it has reached the revision of the others',
@@ -138,9 +147,25 @@ class Replacement {
     // A member that seems sound may only not have been compared, so the others must be fit in any case.
     const unmet = findRefusal(model, this.#options);
     if (unmet) throw refusalError(unmet);
-    // Only the role root may list the users, and change the members.
-    if (ids.length > 0 && model.serving.length > 0) await this.#call((client) => client.call('UserList', {}));
+    if (ids.length > 0) await this.#assertRights();
     return this.#report(ids);
+  }
+
+  async #assertRights(): Promise<void> {
+    if (this.#host.root.path === '/' && process.getuid?.() !== 0)
+      throw new RefusedError(
+        'member.refused',
+        'cannot replace this member: only root may stop and start etcd',
+      );
+    if (this.#model.serving.length === 0) return;
+    try {
+      // Only the role root may list the users, and change the members.
+      await this.#call((client) => client.call('UserList', {}));
+    } catch (error) {
+      throw new ToolError('rpc.status', `cannot change the members: ${statusMessageOf(error)}`, {
+        hint: 'if the cluster has users, export ETCDCTL_USER=root and ETCDCTL_PASSWORD',
+      });
+    }
   }
 
   async run(): Promise<ReplaceReport> {
@@ -152,7 +177,8 @@ class Replacement {
       if (ids.includes('stop')) ids = await this.#stopAndPlan();
       await this.#runSteps(ids.filter((id) => REVERSIBLE_STEPS.includes(id)));
     } catch (error) {
-      if (before.data === 'own' && hasLeader(before.facts)) await this.#startAgain();
+      const wasServing = before.data === 'own' && hasLeader(before.facts);
+      if (wasServing && !this.#context.signal?.aborted) await this.#startAgain();
       throw error;
     }
     await this.#runSteps(ids.filter((id) => !REVERSIBLE_STEPS.includes(id)));
@@ -167,6 +193,7 @@ class Replacement {
       remove: () => this.#remove(),
       'move-aside': () => this.#moveAside(),
       add: () => this.#add(),
+      'move-leader': () => this.#moveLeader(),
       start: () => this.#start(),
       'restart-api': () => restartApiServer(),
       promote: () => this.#promote(),
@@ -181,12 +208,11 @@ class Replacement {
     const model = this.#model;
     const { facts, serving, entry } = model;
     const alarms = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type));
-    const waived = ids.includes('stop') ? findRefusal(model, { staysLearner: false }) : undefined;
     return {
       name: facts.settings.name,
       steps: ids.map((id) => ({ id, text: STEP_TEXTS[id](model) })),
       sources: serving.map(nameOfPeer),
-      loss: waived?.reason,
+      loss: (ids.includes('stop') && NEEDS.nothingLost(model)) || undefined,
       memberId: entry?.id,
       revision: facts.status?.revision,
       keptPaths: this.#keptPaths,
@@ -222,13 +248,13 @@ class Replacement {
     );
   }
 
-  /** Repeats `attempt` until it returns no reason to wait. Throws `member.deadline` and `interrupted`. */
+  /** Repeats `attempt` until it returns no reason to wait. Throws `member.deadline`, and the reason of an abort. */
   async #waitFor(attempt: () => Promise<string | undefined>, limitMs = Infinity): Promise<void> {
     const { signal, notice } = this.#context;
     const endMs = Math.min(this.#endMs, Date.now() + limitMs);
     const shown = new Set<string>();
     for (let reason = await attempt(); reason !== undefined; reason = await attempt()) {
-      if (signal?.aborted) throw new ToolError('interrupted', 'interrupted', { hint: CONTINUE });
+      signal?.throwIfAborted();
       if (Date.now() > endMs)
         throw new ToolError('member.deadline', `the time is up: ${reason}`, { hint: CONTINUE });
       if (!shown.has(reason)) notice?.(`  waiting: ${reason}`);
@@ -246,7 +272,7 @@ class Replacement {
     const attempt = async (client: Client): Promise<undefined> => {
       if (!isDone((await client.call('MemberList', {})).members)) await send(client);
     };
-    return this.#waitFor(() => this.#call(attempt).catch(reasonToRetry), limitMs);
+    return this.#waitFor(() => this.#call(attempt).catch(statusMessageOf), limitMs);
   }
 
   /** On SIGTERM, etcd hands its leadership to another member. */
@@ -269,15 +295,21 @@ class Replacement {
       const model = await this.#look();
       if (model.facts.isRunning) return 'etcd still runs';
       const unmet = findRefusal(model, this.#options);
-      if (unmet && (Date.now() > endMs || !TRANSIENT_NEEDS.includes(unmet.need))) throw refusalError(unmet);
-      return unmet?.reason;
+      if (!unmet) return undefined;
+      // No election brings back a member that is down, and the cluster may have no quorum meanwhile.
+      const mayPass = TRANSIENT_NEEDS.includes(unmet.need) && model.absent.length === 0 && Date.now() < endMs;
+      if (mayPass) return unmet.reason;
+      throw refusalError(unmet);
     });
     return planReplacement(this.#model, this.#options).filter((id) => id !== 'stop');
   }
 
   async #startAgain(): Promise<void> {
-    this.#context.notice?.('starting etcd again, with its old data');
-    await runServiceCommands(startCommands(findDiagnosedHost(this.#options).service!.control));
+    const { notice } = this.#context;
+    notice?.('starting etcd again, with its old data');
+    const commands = startCommands(findDiagnosedHost(this.#options).service!.control);
+    // The error that has led here matters more.
+    await runServiceCommands(commands).catch((error: Error) => notice?.(error.message));
   }
 
   #setJoin(): void {
@@ -313,11 +345,21 @@ class Replacement {
       disk.syncDirectory(dirname(path));
       this.#keptPaths.push(kept);
     }
-    const { account } = this.#host;
-    if (isThere(host.dataDir) || !isThere(dirname(host.dataDir)) || !account?.uid) return;
-    // The user of etcd need not be allowed to create its directory.
-    disk.makeDirectory(host.dataDir, 0o700);
-    disk.setOwner(host.dataDir, { uid: account.uid, gid: account.gids[0]! });
+  }
+
+  /** Creates a missing data directory. The user of etcd need not be allowed to do that. */
+  #makeDataDirectory(): void {
+    const { disk } = this.#context;
+    const [dataDir, { account }] = [dataDirOf(this.#host), this.#host];
+    if (isThere(dataDir) || !account?.uid) return;
+    const makeParent = (path: string): void => {
+      if (isThere(dirname(path))) return;
+      makeParent(dirname(path));
+      disk.makeDirectory(dirname(path), 0o755);
+    };
+    makeParent(dataDir);
+    disk.makeDirectory(dataDir, 0o700);
+    disk.setOwner(dataDir, { uid: account.uid, gid: account.gids[0]! });
   }
 
   async #add(): Promise<void> {
@@ -334,7 +376,24 @@ class Replacement {
     });
   }
 
+  /** A new member gets its data from the leader. */
+  #moveLeader(): Promise<void> {
+    return this.#waitFor(async () => {
+      const { serving } = await this.#look({ isQuick: true });
+      const source = serving.find((peer) => nameOfPeer(peer) === this.#options.copyFrom);
+      if (source?.status.role === 'leader') return undefined;
+      const reason = `${this.#options.copyFrom} is not the leader yet`;
+      if (!source) return reason;
+      const targetId = parseId(entryOfPeer(source)!.id)!;
+      return await this.#call((client) => client.call('MoveLeader', { targetId })).then(
+        () => undefined,
+        statusMessageOf,
+      );
+    });
+  }
+
   async #start(): Promise<void> {
+    this.#makeDataDirectory();
     const { host, lastError: oldError } = this.#model.facts;
     const units = host.inactiveUnits.map(({ name }) => name);
     await runServiceCommands(startCommands(this.#host.service!.control, units));
@@ -369,7 +428,8 @@ class Replacement {
   }
 }
 
-function reasonToRetry(error: unknown): string {
+/** Returns the message with which etcd has rejected a call. Throws any other error. */
+function statusMessageOf(error: unknown): string {
   if (error instanceof ToolError && error.code === 'rpc.status') return error.message;
   throw error;
 }
