@@ -77,6 +77,32 @@ export const wipedMember: Scenario = {
   },
 };
 
+/** Only for Debian's unit, whose user may not create `/var/lib/etcd`. */
+export const deletedHome: Scenario = {
+  name: 'deleted-home',
+  title: 'replaces a member after the directory above its data was deleted',
+  async run(cluster, operator) {
+    const { h3 } = cluster;
+    await damage(cluster, h3, 'rm -r /var/lib/etcd');
+    const command = await expectReplaceStep(operator, h3, 'data-wiped');
+    await expectSuccess(operator, h3, `${command} --yes --deadline 2m`);
+  },
+};
+
+export const replaceInterrupted: Scenario = {
+  name: 'replace-interrupted',
+  title: 'continues after Ctrl-C, and promotes a learner that doctor has named',
+  async run(cluster, operator) {
+    const { h2 } = cluster;
+    await damage(cluster, h2, `zero_pages ${OLD_KEY}`);
+    const { stdout } = await operator.enter(h2, 'kill_replace_at add INT');
+    assert.match(stdout, /the replacement is unfinished/);
+    await expectSuccess(operator, h2, `${REPLACE} --yes --standby`);
+    await operator.expectCause(h2, 'learner');
+    await expectSuccess(operator, h2, `${REPLACE} --yes`);
+  },
+};
+
 /** Only for kubeadm, whose first node has no peers in its settings until it is replaced. */
 export const wipedFirstNode: Scenario = {
   name: 'wiped-first-node',

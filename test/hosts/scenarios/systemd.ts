@@ -4,7 +4,9 @@ import { assertManualStep } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
 import {
+  deletedHome,
   killedAfter,
+  replaceInterrupted,
   replaceUnconfirmed,
   replaceWithoutQuorum,
   STEPS,
@@ -39,6 +41,23 @@ const wrongOwner: Scenario = {
   },
 };
 
+const rareFault: Scenario = {
+  name: 'rare-fault',
+  title: 'quotes the last error of etcd for a fault that no check knows',
+  async run(cluster, operator) {
+    const { h1 } = cluster;
+    const dropIn = '/etc/systemd/system/etcd.service.d/limit.conf';
+    await cluster.stopMember(h1);
+    await h1.run(`printf '[Service]\\nLimitNOFILE=100\\n' | install -D -m 644 /dev/stdin ${dropIn}`);
+    await h1.run('systemctl daemon-reload; start_etcd');
+    await h1.waitUntil('has_failed');
+    const { stdout } = await operator.enter(h1, 'etcdkit doctor');
+    assert.match(stdout, /^UNDECIDED[^]*last error +file descriptor limit/);
+    await h1.run(`rm ${dropIn}`);
+    await operator.follow(h1);
+  },
+};
+
 const stoppedCluster: Scenario = {
   name: 'stopped-cluster',
   title: 'starts three stopped members, and does not wait for a quorum on the first',
@@ -61,6 +80,7 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   stoppedCluster,
   wrongOwner,
   badFlag,
+  rareFault,
   fullDisk,
   expiredCertificates,
   powerCut,
@@ -68,6 +88,8 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   replaceWithoutQuorum,
   zeroedPage,
   wipedMember,
+  deletedHome,
+  replaceInterrupted,
   ...STEPS.slice(0, -1).map(killedAfter),
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,

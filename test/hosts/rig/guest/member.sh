@@ -129,6 +129,7 @@ fill_quota() {
 }
 
 # Runs `member replace`, and kills it when it reports the start of the given step. Fails if it never does.
+# A second argument names another signal.
 kill_replace_at() {
   local output pid line
   exec {output}< <(exec etcdkit member replace --yes 2>&1)
@@ -136,7 +137,8 @@ kill_replace_at() {
   while read -r line <&"$output"; do
     echo "$line"
     if [[ $line == "step $1:"* ]]; then
-      kill -KILL "$pid"
+      kill "-${2:-KILL}" "$pid"
+      cat <&"$output"
       wait "$pid" || true
       return 0
     fi
