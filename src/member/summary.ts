@@ -11,7 +11,8 @@ import { type RequestName, requestName, requestOf } from '../format/proto/reques
 import { parseSnapName } from '../format/snap/file.ts';
 import { listSegments, WalReader } from '../format/wal/reader.ts';
 import { openDatabase } from '../store/database.ts';
-import { newestRevision } from '../store/mvcc/newest-revision.ts';
+import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
+import { EMPTY_STORE_REVISION, newestRevision } from '../store/mvcc/newest-revision.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { memberDatabaseOf } from './paths.ts';
 import { readFinalCluster } from './reader.ts';
@@ -46,6 +47,10 @@ export interface MemberSummary {
   accessError?: string;
 }
 
+/** Returns whether this process can see a WAL or a database, sound or not. */
+export const hasMemberData = ({ wal, schema, isDatabaseUnreadable, accessError }: MemberSummary): boolean =>
+  accessError === undefined && (wal !== 'absent' || schema !== undefined || isDatabaseUnreadable === true);
+
 /** Never throws for bad data. The member may be running. */
 export function readMemberSummary({
   memberDir,
@@ -69,6 +74,21 @@ export function readMemberSummary({
       summary.isDatabaseUnreadable = source.size > 0;
     });
   return summary;
+}
+
+/**
+ * Returns the revision of a member's database, which may be in use or damaged. It lacks the latest writes, but no bump,
+ * because a bump is marked compacted. Returns undefined if the database is unreadable, or is not that of the WAL.
+ */
+export function readRevisionWithBumps(paths: { memberDir: string; walDir: string }): number | undefined {
+  const { revision = EMPTY_STORE_REVISION, memberId } = readMemberSummary(paths);
+  let result: number | undefined;
+  unlessDamaged(() => {
+    using database = openDatabase(memberDatabaseOf(paths.memberDir));
+    if (schemaOfBolt(database.bolt).members.some(({ id }) => id === memberId))
+      result = Math.max(revision, compactRevisionOf(readMarks(database.bolt)));
+  });
+  return result;
 }
 
 /**

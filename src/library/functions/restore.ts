@@ -46,7 +46,7 @@ export const RESTORE_FLAGS = {
   'bump-revision': {
     kind: 'text',
     also: ['number'],
-    text: 'Raise the revision by this amount, or auto (default: auto for Kubernetes)',
+    text: 'Raise the revision by this amount, or auto (default with --all-members or Kubernetes)',
   },
   'mark-compacted': {
     kind: 'boolean',
@@ -141,7 +141,7 @@ function readLayout({ flags }: FlagCall<typeof RESTORE_FLAGS>): 'quick' | 'prese
 function readBump({ flags, given }: FlagCall<typeof RESTORE_FLAGS>): number | 'auto' | undefined {
   const text = flags['bump-revision'];
   const bump = text === undefined ? undefined : readAmount(text);
-  const isComputed = bump === 'auto' || flags['old-data-dir'].length > 0;
+  const isComputed = bump === 'auto' || (bump !== 0 && flags['old-data-dir'].length > 0);
   const isMarked = given.has('mark-compacted') ? flags['mark-compacted'] : isComputed;
   if (isMarked === (isComputed || Boolean(bump))) return bump;
   throw new UsageError(

@@ -5,13 +5,14 @@
 import { join } from 'node:path';
 import { isDirectory } from '../../bytes/disk/directory.ts';
 import type { Disk, Owner } from '../../bytes/disk/disk.ts';
+import { isSameFile } from '../../bytes/disk/open-file-holders.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { findFileCause, withCause } from '../../input/file-cause.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
-import { DATABASE_NAME } from '../../format/datadir.ts';
+import { DATABASE_NAME, MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../input/context.ts';
@@ -20,9 +21,9 @@ import { type InputOptions, type OpenedInput, openInput, sharingInputs } from '.
 import { describePeers } from '../../member/membership.ts';
 import { memberAround } from '../../member/locate.ts';
 import { recognise } from '../../member/paths.ts';
+import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
-import { isEdited, originOf } from '../../store/schema/origin.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import { checkFullBackup } from '../full-backup-check.ts';
 import { assertOutside } from '../output-path.ts';
@@ -57,10 +58,11 @@ import {
 } from './restore/directory.ts';
 import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
-import type { HostService } from './restore/next-steps.ts';
+import { type HostService, isOfThisHost } from './restore/next-steps.ts';
 import {
   isBehind,
   type OldMembers,
+  type OldPaths,
   readDirectoryCluster,
   oldDirectoriesOf,
   readOldMembers,
@@ -113,8 +115,8 @@ interface Start extends BackupFile, NewCluster {
 
 /** All decisions, made before anything is written. */
 interface Plan extends Start {
-  /** Whether the backup holds Kubernetes data, if the default of the bump depended on that. */
-  isKubernetes: boolean;
+  /** Whether the revision is raised by default. */
+  isRaised: boolean;
   targetVersion: Version;
   bump: Bump | undefined;
   edits: EditPlan;
@@ -275,18 +277,16 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
   const { database, cluster, facts, original } = start;
   const { layout = 'packed', targetVersion = facts.version } = options;
-  const oldDirectories = oldDirectoriesOf(options);
+  const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoryOf(start, options)];
   const requested = requestedBump(options);
-  const isKubernetes =
+  const isRaised =
     requested === undefined &&
     hasOwnDefaults(options) &&
-    (await hasKubernetesData(database.source, new Pacer({ signal: context.signal })));
-  const amount = requested ?? (isKubernetes ? 'auto' : 0);
-  const { revision } = facts;
-  const origin = originOf(facts.state, revision);
-  const editedCount = isEdited(origin) ? origin!.changes.length : 0;
+    ('allMembers' in options.target ||
+      (await hasKubernetesData(database.source, new Pacer({ signal: context.signal }))));
+  const amount = requested ?? (isRaised ? 'auto' : 0);
   const rows = new BoltView(database.source);
-  const bump = await planBump(amount, { revision, rows, editedCount, original, oldDirectories }, context);
+  const bump = await planBump(amount, { revision: facts.revision, rows, original, oldDirectories }, context);
   const edits = planEdits(cluster, facts, {
     target: targetVersion,
     bump,
@@ -294,7 +294,20 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
   });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const job: DatabaseJob = { database, facts, edits: edits.edits, layout, pacer };
-  return { ...start, isKubernetes, targetVersion, bump, edits, job, pacer };
+  return { ...start, isRaised, targetVersion, bump, edits, job, pacer };
+}
+
+/** Returns the data directory of this host, if `--all-members` replaces its member, and no flag names it. */
+function replacedDirectoryOf({ cluster: { members } }: Start, options: RestoreOptions): OldPaths[] {
+  const { service, target, oldDataDirs = [] } = options;
+  if (!service || !('allMembers' in target) || oldDataDirs.some((path) => isSameFile(path, service.dataDir)))
+    return [];
+  const isReplaced = members.some((member) => isOfThisHost(member, { service, members }));
+  const memberDir = join(service.dataDir, MEMBER_DIRECTORY);
+  const summary = readMemberSummary({ memberDir, walDir: walDirOf(service) });
+  return isReplaced && hasMemberData(summary)
+    ? oldDirectoriesOf({ oldDataDirs: [service.dataDir], service })
+    : [];
 }
 
 /** Runs all checks without writing. */
@@ -372,12 +385,12 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     choices: {
       isAllMembers: 'allMembers' in options.target,
       isTokenRandom: options.token === undefined && hasOwnDefaults(options),
-      isKubernetes: plan.isKubernetes,
+      isRaised: plan.isRaised,
       lacksToken: isOneOfSeveral && options.token === undefined,
       lacksBump: isOneOfSeveral && options.bump === undefined,
       isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
       isBumpComputed: bump !== undefined && typeof options.bump !== 'number',
-      isRewound: options.until !== undefined && options.bump === undefined && !bump,
+      isUnraised: hasOwnDefaults(options) && options.bump === undefined && !bump,
       hasUnconfirmedMembers:
         takesMembers(options) &&
         !plan.members &&

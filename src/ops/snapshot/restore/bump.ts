@@ -6,11 +6,12 @@ import type { Source } from '../../../bytes/disk/source.ts';
 import { compareBytes, latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
 import { countPossibleRevisions } from '../../../check/agreement/writes.ts';
-import { CorruptError, RefusedError, UnsupportedError, UsageError } from '../../../errors.ts';
+import { CorruptError, UnsupportedError, UsageError } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
+import { readRevisionWithBumps } from '../../../member/summary.ts';
 import { readUsableWal } from '../../../member/wal-reading.ts';
 import { ignoreDataError, isDataError, openBase } from '../../../state/base.ts';
 import { findAnchors } from '../../../state/rebuild/anchors.ts';
@@ -30,7 +31,7 @@ import type { OldPaths } from './old-members.ts';
 export const BUMP_MARGIN = 1_000_000_000;
 const MICROSECONDS_PER_MS = 1000;
 /** A revision above this came from the clock. */
-const CLOCK_REVISION_MIN = 1e15;
+export const CLOCK_REVISION_MIN = 1e15;
 
 /** The highest revision that a file or directory of the old cluster can have reached. */
 export interface OldRevision {
@@ -56,41 +57,27 @@ interface BumpInputs {
   revision: number;
   /** Rows of the backup. */
   rows: BackendView;
-  /** Number of revisions that an edit may have added to the backup, by which it is ahead of every member. */
-  editedCount?: number;
   /** The input from which the backup was recovered, if it can hold later revisions. */
   original?: OpenedInput | undefined;
   oldDirectories?: readonly OldPaths[];
 }
 
-/** Computes the bump. Throws if an old directory is missing, is not etcd's, or is in use. */
+/** Computes the bump. Throws if an old directory is missing, or is not etcd's. */
 export async function planBump(
   bump: number | 'auto',
-  { revision, rows, editedCount = 0, original, oldDirectories = [] }: BumpInputs,
+  { revision, rows, original, oldDirectories = [] }: BumpInputs,
   context: Context,
 ): Promise<Bump | undefined> {
   if (bump === 0) return undefined;
   const old: OldRevision[] = [];
   if (bump === 'auto') {
     if (original) old.push(await readOldRevision(original));
-    const given: OldDirectory[] = [];
-    for (const paths of oldDirectories) given.push(await readOldDirectory(paths, rows, context));
-    const hasSuccessor = given.some((one) => !one.isUnrelated && one.old.revision >= revision - editedCount);
-    old.push(...given.map((one) => markOutdated(one.old, hasSuccessor && !one.isUnrelated)));
+    for (const paths of oldDirectories) old.push(await readOldDirectory(paths, rows, context));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
   if (!Number.isSafeInteger(newRevision))
     throw new UsageError('usage', `--bump-revision: ${newRevision} is beyond any revision etcd can count to`);
   return { amount: newRevision - revision, revision, newRevision, old };
-}
-
-/**
- * Marks an input that does not show how far the cluster got. etcd recreates a lost directory with the same ids, so only
- * a directory that continues the backup is evidence. It excuses others that lag, but not a recreated one.
- */
-function markOutdated(old: OldRevision, hasSuccessor: boolean): OldRevision {
-  const isEvidence = hasSuccessor && old.revision > EMPTY_STORE_REVISION;
-  return isEvidence || old.isLowerBound ? old : { ...old, isLowerBound: true, isOutdated: true };
 }
 
 /**
@@ -107,29 +94,39 @@ function revisionAbove(revision: number, old: readonly OldRevision[]): number {
 /** Number of equal records after which a comparison stops. Clients can write the same first keys into any new cluster. */
 const SHARED_RECORDS_MAX = 10_000;
 
-interface OldDirectory {
-  old: OldRevision;
-  /** Whether it has records, but neither a bump nor those of the backup, like a recreated directory. */
-  isUnrelated: boolean;
-}
-
+/**
+ * etcd recreates a lost directory with the same ids. So one that has neither a bump nor records of the backup does not
+ * show how far the cluster got.
+ */
 async function readOldDirectory(
   { path, walDir }: OldPaths,
   backup: BackendView,
   context: Context,
-): Promise<OldDirectory> {
+): Promise<OldRevision> {
   using input = await openDamagedInput(path, { walDir }, context);
   // This also rejects a path that is not etcd's, which would otherwise count as damaged.
-  if (input.isLocked())
-    throw new RefusedError('lock.held', `cannot read the last revision of ${path}: etcd is running on it`, {
-      hint: 'stop etcd on every host first',
-    });
-  const old = await input.withDisplayPaths(readOldRevision(input));
+  const isRunning = input.isLocked();
+  const old = isRunning ? readRunningRevision(input) : await input.withDisplayPaths(readOldRevision(input));
   const pacer = new Pacer({ signal: context.signal });
   const relation = old.revision <= BUMP_MARGIN ? await compareRecords(input, backup, pacer) : undefined;
   const isUnrelated =
     relation === 'different' || (relation === 'disjoint' && !(await hasWrittenRecord(input, backup, pacer)));
-  return { old, isUnrelated };
+  const isEvidence = !isUnrelated && old.revision > EMPTY_STORE_REVISION;
+  return isEvidence || old.isLowerBound ? old : { ...old, isLowerBound: true, isOutdated: true };
+}
+
+function revisionWithBumpsOf({ files: { memberDir, walDir } }: OpenedInput): number | undefined {
+  return memberDir && walDir ? readRevisionWithBumps({ memberDir, walDir }) : undefined;
+}
+
+/** The margin covers the writes until etcd is stopped. */
+function readRunningRevision(input: OpenedInput): OldRevision {
+  const revision = revisionWithBumpsOf(input);
+  return {
+    path: input.name,
+    revision: revision ?? EMPTY_STORE_REVISION,
+    isLowerBound: revision === undefined,
+  };
 }
 
 /** Returns whether the WAL has the put of a record. After a kill, the database can lack all that a compacted backup has. */
@@ -178,8 +175,13 @@ async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
     );
   const { recoverOpened } = await import('../../recover.ts');
   const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDataError);
-  const revision = Math.max(plan?.revision ?? 1, input.highestRevision);
-  return { path, revision, isLowerBound: (plan?.verdict ?? 'PARTIAL') === 'PARTIAL' };
+  const withBumps = revisionWithBumpsOf(input);
+  const revision = Math.max(plan?.revision ?? 1, input.highestRevision, withBumps ?? 0);
+  return {
+    path,
+    revision,
+    isLowerBound: withBumps === undefined && (plan?.verdict ?? 'PARTIAL') === 'PARTIAL',
+  };
 }
 
 function isBeyondRange(input: OpenedInput): boolean {

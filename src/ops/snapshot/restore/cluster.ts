@@ -34,7 +34,7 @@ export interface NewClusterOptions {
   learners?: readonly string[];
   /**
    * Amount to raise the revision by, or `auto`; 0 keeps the revision. The default is `auto` if `oldDataDirs` are given,
-   * or if this run makes the whole cluster from Kubernetes data.
+   * for `allMembers`, and for the only member of a cluster with Kubernetes data.
    */
   bump?: number | 'auto' | undefined;
   /** Data directories or backups of the old cluster, whose revisions `auto` exceeds. */
@@ -72,7 +72,7 @@ export function takesMembers({ target, initialCluster }: NewClusterOptions): boo
   return 'allMembers' in target && initialCluster === undefined;
 }
 
-/** Returns whether the random token and the bump of Kubernetes data are the defaults. */
+/** Returns whether a random token and a bump can be the defaults. */
 export function hasOwnDefaults(options: NewClusterOptions): boolean {
   return !options.isCompatible && isWholeCluster(options);
 }
@@ -80,7 +80,7 @@ export function hasOwnDefaults(options: NewClusterOptions): boolean {
 /** Returns the bump that the options ask for, if any. Throws `restore.bump` if each host would compute another. */
 export function requestedBump(options: NewClusterOptions): NewClusterOptions['bump'] {
   const { oldDataDirs = [], bump = oldDataDirs.length > 0 ? 'auto' : undefined } = options;
-  if (bump !== 'auto' && oldDataDirs.length > 0)
+  if (bump !== 'auto' && bump !== 0 && oldDataDirs.length > 0)
     throw new UsageError('usage', '--old-data-dir computes the bump, so it goes without a number');
   if (bump !== 'auto' || isWholeCluster(options)) return bump;
   throw new RefusedError(

@@ -110,7 +110,10 @@ function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
 }
 
 /** A member for a look at the data, or a namesake in another cluster, must not replace the member of the host. */
-function isOfThisHost({ name, peerUrls }: RestoredMember, { service, members }: Restored): boolean {
+export function isOfThisHost(
+  { name, peerUrls }: RestoredMember,
+  { service, members }: Pick<Restored, 'service' | 'members'>,
+): boolean {
   const isReachable =
     members.length === 1 || (service?.peerUrls?.some((url) => peerUrls.includes(url)) ?? true);
   return name === (service?.name ?? 'default') && isReachable;

@@ -13,8 +13,8 @@ import type { OldMembers } from './old-members.ts';
 export interface Choices {
   isAllMembers: boolean;
   isTokenRandom: boolean;
-  /** Whether the revision was raised because the data is that of Kubernetes. */
-  isKubernetes: boolean;
+  /** Whether the revision was raised by default. */
+  isRaised: boolean;
   /** Whether one member of several was restored without a token, without a bump, or from a data directory. */
   lacksToken: boolean;
   lacksBump: boolean;
@@ -23,22 +23,25 @@ export interface Choices {
   isBumpFixed: boolean;
   /** Whether the bump was computed from the inputs. */
   isBumpComputed: boolean;
-  /** Whether the input was restored to an earlier point, and no bump was chosen. */
-  isRewound: boolean;
+  /** Whether the whole cluster keeps its revision by default. */
+  isUnraised: boolean;
   /** Whether several members were taken from rows that no raft configuration confirms. */
   hasUnconfirmedMembers: boolean;
 }
 
 /** Returns notes on the token and the revision that the restore chose. */
 export function choiceNotes(
-  { isTokenRandom, isKubernetes, isBumpFixed, isBumpComputed }: Choices,
+  { isTokenRandom, isRaised, isUnraised, isBumpFixed, isBumpComputed }: Choices,
   { bump, isDryRun }: { bump: Bump | undefined; isDryRun: boolean },
 ): string[] {
   const notes = (bump?.old ?? []).map(
     ({ path, revision, isLowerBound }) =>
       `${path} reached revision ${revision}${isLowerBound ? ' at least' : ''}`,
   );
-  if (isKubernetes) notes.push('the revision is raised for Kubernetes; --bump-revision 0 turns this off');
+  if (isRaised)
+    notes.push('the revision is raised, so that clients reload; --bump-revision 0 turns this off');
+  if (isUnraised)
+    notes.push('watchers can miss writes, because the revision falls; --bump-revision auto prevents that');
   const condition = 'if the cluster was restored or bumped after this backup';
   if (isBumpFixed) notes.push(`${condition}, the bump must exceed that too`);
   else if (isBumpComputed && bump?.old.length === 0) notes.push(`${condition}, pass --old-data-dir DIR`);
@@ -81,8 +84,6 @@ export function choiceWarnings(choices: Choices, bump: Bump | undefined): string
       'the revision is not raised, so clients such as Kubernetes can see it decrease',
       `pass --bump-revision ${BUMP_MARGIN} --mark-compacted on every host, or use --all-members`,
     );
-  if (choices.isRewound)
-    warnings.push('clients will see the revision decrease; --bump-revision auto prevents that');
   if (choices.hasUnconfirmedMembers)
     warnings.push('check the members: data from etcd 3.4 also lists those from before an earlier restore');
   if (choices.isDirectoryPerHost)

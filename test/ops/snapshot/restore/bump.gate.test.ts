@@ -75,7 +75,6 @@ describe('a bump from an old data directory', () => {
     const inputs = {
       revision: 5000,
       rows: rowsOf(oldDataDir()),
-      editedCount: 5000,
       oldDataDirs: [oldDataDir()],
     };
     const bump = (await planBump('auto', inputs, plainContext()))!;
@@ -192,11 +191,42 @@ describe('a bump from an old data directory', () => {
     assert.match(notes.join('\n'), /restored or bumped after this backup, pass --old-data-dir/);
   });
 
-  test('fails if the directory is missing, empty or in use', async (t) => {
+  test('fails if the directory is missing or empty', async (t) => {
     await assert.rejects(auto(19, join(scratch(t), 'none')), { code: 'io.not-found' });
     await assert.rejects(auto(19, scratch(t)), { code: 'kind.unknown' });
-    const [dir] = await restore(t, { bump: 'auto' });
-    const lock = await lockExclusive(databasePath(dir), { timeoutMs: 10_000 });
-    await assert.rejects(auto(19, dir), { code: 'lock.held' }).finally(() => lock.release());
+  });
+
+  test('reads a directory that is in use', async (t) => {
+    const [dir, revision] = await restore(t, { bump: 'auto' });
+    using _ = await lockExclusive(databasePath(dir), { timeoutMs: 10_000 });
+    assert.equal((await auto(19, dir))!.newRevision, revision + BUMP_MARGIN);
+  });
+
+  test('does not follow the clock if the damage spares the last compaction', async (t) => {
+    const [dir, revision] = await restore(t, { bump: 'auto' });
+    const bytes = readFileSync(databasePath(dir));
+    const [first] = new BoltView(new MemorySource(bytes)).scan('key');
+    const page = bytes.indexOf(first!.value) & ~4095;
+    writeFileSync(databasePath(dir), bytes.fill(0, page, page + 4096));
+    assert.equal((await auto(19, dir))!.newRevision, revision + BUMP_MARGIN);
+  });
+
+  test('exceeds the member that --all-members replaces on this host, unless the bump is 0', async (t) => {
+    const [dataDir, revision] = await restore(t, { bump: 'auto' });
+    const revisionWith = async (
+      name: string,
+      options: Partial<RestoreOptions> = {},
+    ): Promise<number | undefined> => {
+      const service = { name, dataDir, walDir: undefined, owner: undefined, stop: [], start: [] };
+      const cluster = {
+        target: { allMembers: join(scratch(t), 'out') },
+        initialCluster: 'a=http://127.0.0.1:1',
+      };
+      const given = { ...cluster, service, isDryRun: true, ...options };
+      return (await restoreSnapshot(fixture('snap/snap-3.6.db'), given, plainContext())).bump?.newRevision;
+    };
+    assert.equal(await revisionWith('a'), revision + BUMP_MARGIN);
+    assert.equal(await revisionWith('another'), 19 + BUMP_MARGIN);
+    assert.equal(await revisionWith('a', { bump: 0, oldDataDirs: [dataDir] }), undefined);
   });
 });
