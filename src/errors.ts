@@ -255,8 +255,8 @@ export const CODES = {
   'host.none': ['call', 'the host has no etcd whose settings this build can read'],
   'host.unresolved': ['call', 'the settings of the etcd of this host cannot be read from its files'],
   'host.service': ['call', 'a command that stops or starts etcd has failed'],
-  'member.refused': ['call', 'a condition for the replacement of this member is not met'],
-  'member.deadline': ['call', 'the replacement of this member has not ended in time'],
+  'member.refused': ['call', "a condition for the change of this host's member is not met"],
+  'member.deadline': ['call', "the change of this host's member has not ended in time"],
   declined: ['call', 'the operator has not confirmed the plan'],
   'host.several': ['call', 'the host has several installations of etcd, and none was selected'],
 

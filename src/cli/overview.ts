@@ -5,7 +5,7 @@ import { proseWidth, wrapped } from './print/text.ts';
 export const OVERVIEW = `etcdkit <command> [flags]
 
 Recover      doctor            Explain why etcd is down on this host, and what to type next
-             member replace    Replace this host's member with a copy from the healthy others
+             member            Stop, start or replace this host's member, or install a restore
              restore           Restore a backup to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups
              backup, save      Store and prune dated backups, or save one (also: snapshot save)

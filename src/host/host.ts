@@ -37,13 +37,21 @@ export type ManifestFault =
   /** `isCertain` is false if another manifest may have the current data. `dataDirs` has the directory of each other one. */
   | { kind: 'doubled'; others: string[]; dataDirs: string[]; isCertain: boolean };
 
+/** The drop-in of a unit, and the directory for the manifests of a control plane, with which `member stop` holds etcd. */
+export const HOLD_DROP_IN = 'etcdkit-stop.conf';
+export const HOLD_DIRECTORY = '/etc/kubernetes/stopped';
+
 /** The means by which etcd is stopped and started. `service.ts` builds the commands. */
-export type ServiceControl =
+export type ServiceControl = {
+  /** The drop-in or the directory of `member stop`, if it exists. */
+  heldBy?: string | undefined;
+} & (
   | { kind: 'unit'; unit: string }
   /** The unit of RKE2 leaves the pod of etcd running. */
   | { kind: 'rke2'; unit: string }
   /** The kubelet runs etcd while its manifest is at `manifest`. A stop moves that file to `parkedPath`. */
-  | { kind: 'pod'; manifest: string; parkedPath: string; isParked: boolean; hasDirectory: boolean };
+  | { kind: 'pod'; manifest: string; parkedPath: string; isParked: boolean; hasDirectory: boolean }
+);
 
 export interface Service {
   control: ServiceControl;

@@ -1,10 +1,10 @@
 /** Compares the mounts that a host is set up to have with those of the kernel. */
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { isFile, realPathOf } from '../bytes/disk/directory.ts';
 import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
-import { dataDirOf, type Host, hostWalDirOf } from './host.ts';
+import { dataDirOf, type Host, hostWalDirOf, settingPath } from './host.ts';
 import { readProcessFile } from './processes.ts';
 import type { Root } from './root.ts';
 
@@ -92,3 +92,11 @@ export function findUnmounted(host: Host): MissingMount | undefined {
 /** Returns a clause, such as `/var/lib/etcd is not mounted`. */
 export const describeMissingMount = ({ point, source, isOccupied }: MissingMount): string =>
   `${point} is not mounted${isOccupied ? ` from ${source}` : ''}`;
+
+/** Returns the member directory or the WAL directory if it is on a file system of its own, so that it cannot be renamed. */
+export function findMountPoint(host: Host): string | undefined {
+  return [join(dataDirOf(host), MEMBER_DIRECTORY), settingPath(host, 'wal-dir')].find((path) => {
+    const own = path && identityIfVisible(path);
+    return own && own.dev !== identityIfVisible(dirname(path))?.dev;
+  });
+}

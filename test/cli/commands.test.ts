@@ -83,7 +83,16 @@ test('messages name only flags that exist', () => {
 });
 
 /** Commands that read no files, and the two whose `--data-dir` is the directory that they write. */
-const WITHOUT_INPUT = ['doctor', 'member replace', 'backup', 'version', 'completion'];
+const WITHOUT_INPUT = [
+  'doctor',
+  'member replace',
+  'member stop',
+  'member start',
+  'member install',
+  'backup',
+  'version',
+  'completion',
+];
 const WRITERS = ['snapshot restore', 'serve'];
 
 test('every command that reads takes its input as an argument or as --data-dir', async () => {

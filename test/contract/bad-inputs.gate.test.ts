@@ -164,7 +164,18 @@ for (const command of commands) {
 test('leaves out only the commands that need a host or a server, or read no input', () => {
   assert.deepEqual(
     commands.filter((command) => !lineOf(command)).map(({ name }) => name),
-    ['doctor', 'backup', 'kv restore', 'member replace', 'serve', 'version', 'completion'],
+    [
+      'doctor',
+      'backup',
+      'kv restore',
+      'member replace',
+      'member stop',
+      'member start',
+      'member install',
+      'serve',
+      'version',
+      'completion',
+    ],
   );
 });
 

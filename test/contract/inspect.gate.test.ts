@@ -67,8 +67,8 @@ test('every inspection command has a case', () => {
   const missing = COMMAND_NAMES.filter((name) => nouns.has(name.split(' ')[0]!));
   assert.deepEqual(
     missing.filter((name) => !isTested(name)),
-    // Both need a server. `test/oracle/kv-restore.test.ts` checks that the input of the first is unchanged.
-    ['kv restore', 'member replace'],
+    // These need a server or a host. `test/oracle/kv-restore.test.ts` checks that the input of the first is unchanged.
+    ['kv restore', 'member replace', 'member stop', 'member start', 'member install'],
   );
 });
 

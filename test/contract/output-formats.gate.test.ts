@@ -47,7 +47,18 @@ const OTHER_CASES: ReadonlyArray<[InspectCase['on'], string]> = [
 ];
 const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args: line.split(' ') }))];
 /** Commands that need a host or a server, or print no report. */
-const EXEMPT = ['doctor', 'backup', 'kv restore', 'member replace', 'serve', 'version', 'completion'];
+const EXEMPT = [
+  'doctor',
+  'backup',
+  'kv restore',
+  'member replace',
+  'member stop',
+  'member start',
+  'member install',
+  'serve',
+  'version',
+  'completion',
+];
 
 async function run(args: readonly string[], path: string): Promise<{ stdout: string; exitCode: number }> {
   const output = join(folder, 'out.tar');

@@ -25,6 +25,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   compare: ONLY_PLANS,
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore, which has cases',
+  'member install': 'needs a host, and test/hosts kills it after each step',
   'member replace': 'needs a cluster, and test/hosts kills it after each step',
   serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',
 };

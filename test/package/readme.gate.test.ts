@@ -32,10 +32,7 @@ async function runBlock(t: TestContext, lines: readonly string[]): Promise<void>
   }
   const output = await runGolden(['set -e', `cd ${shellQuote(home)}`, ENTER_DEMO, script].join('\n'));
   // The backups differ, and the host of the tests has no etcd.
-  assert.ok(
-    output.endsWith(`[exit ${/^etcdkit (?:diff|doctor|member replace)/.test(script) ? 1 : 0}]`),
-    output,
-  );
+  assert.ok(output.endsWith(`[exit ${/^etcdkit (?:diff|doctor|member)/.test(script) ? 1 : 0}]`), output);
 }
 
 async function runServer(t: TestContext, line: string): Promise<void> {

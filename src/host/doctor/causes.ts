@@ -87,6 +87,11 @@ const CERTIFICATES = {
 } satisfies Record<string, CauseText>;
 
 const MACHINE = {
+  'member-stopped': {
+    summary: 'etcdkit member stop has stopped this member',
+    advice: 'Run etcdkit member start.',
+    avoid: 'Do not start it while its cluster is being restored: run etcdkit member install instead.',
+  },
   'service-stopped': {
     summary: 'a service that runs etcd is stopped',
     advice: 'Start that service.',

@@ -206,6 +206,12 @@ const TABLE: readonly Row[] = [
     ({ facts, entry }) => entry?.isLearner && hasLeader(facts) && !facts.status!.reads && ['it has no vote'],
   ],
   [
+    'member-stopped',
+    ({ facts: { host, isRunning } }) =>
+      !isRunning && host.control?.heldBy !== undefined && [`${host.control.heldBy} keeps it from starting`],
+    'start',
+  ],
+  [
     'manifest-moved',
     ({ facts: { host, isRunning } }) =>
       !isRunning &&

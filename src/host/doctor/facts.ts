@@ -98,10 +98,19 @@ const LOCAL_FAULT = z.object({
   fix: z.optional(FIX),
 });
 
+const HELD = { heldBy: z.optional(text) };
+
 const CONTROL = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('unit'), unit: text }),
-  z.object({ kind: z.literal('rke2'), unit: text }),
-  z.object({ kind: z.literal('pod'), manifest: text, parkedPath: text, isParked: flag, hasDirectory: flag }),
+  z.object({ kind: z.literal('unit'), ...HELD, unit: text }),
+  z.object({ kind: z.literal('rke2'), ...HELD, unit: text }),
+  z.object({
+    kind: z.literal('pod'),
+    ...HELD,
+    manifest: text,
+    parkedPath: text,
+    isParked: flag,
+    hasDirectory: flag,
+  }),
 ]);
 
 const HOST = z.object({

@@ -3,10 +3,8 @@
  * fails without a local fault, and the hashes. It changes nothing.
  */
 import { setMaxListeners } from 'node:events';
-import { dirname, join } from 'node:path';
-import { identityIfVisible } from '../../bytes/disk/open-file-holders.ts';
+import { dirname } from 'node:path';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../input/context.ts';
@@ -15,6 +13,7 @@ import { editSettings } from '../edit.ts';
 import { dataDirOf, type Host, isRancher, settingPath, settingsPlace } from '../host.ts';
 import { advertisedUrlsOf, listensForPeersAt, movedUrlsOf } from '../listeners.ts';
 import { readMachine } from '../machine.ts';
+import { findMountPoint } from '../mounts.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
 import type { DoctorFacts, LocalFault } from './facts.ts';
 import { type Observation, observe } from './gather/observation.ts';
@@ -216,10 +215,7 @@ function findObstacle(host: Host): string | undefined {
   // etcd builds a new WAL beside wal-dir, and renames it.
   if (walDir && !canEtcdWrite(host, dirname(walDir)))
     return `the user of etcd may not write to ${dirname(walDir)}`;
-  const mountPoint = [join(dataDirOf(host), MEMBER_DIRECTORY), walDir].find((path) => {
-    const own = path && identityIfVisible(path);
-    return own && own.dev !== identityIfVisible(dirname(path))?.dev;
-  });
+  const mountPoint = findMountPoint(host);
   return mountPoint && `${mountPoint} is on a file system of its own, and cannot be renamed`;
 }
 

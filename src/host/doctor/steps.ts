@@ -73,8 +73,9 @@ function stopSteps({ facts }: ClusterModel): RemedyStep[] {
 function startSteps({ facts, latest, absent }: ClusterModel): RemedyStep[] {
   const { control, inactiveUnits } = facts.host;
   const units = inactiveUnits.map(({ name }) => name);
+  const undo = sh`etcdkit ${[sh`member start`, hostFlags(facts)]}`;
   const start = control
-    ? step('Start etcd', ...startCommands(control, units))
+    ? step('Start etcd', ...(control.heldBy === undefined ? startCommands(control, units) : [undo]))
     : step('Start etcd as it was started before.');
   if (latest) return [start];
   const others = step(`Then run etcdkit doctor on the hosts of ${joinWithAnd(absent.map(nameOfMember))}.`);

@@ -10,6 +10,7 @@ import { parseVersion } from '../../store/versions.ts';
 import {
   type ClientFiles,
   dataDirOf,
+  HOLD_DIRECTORY,
   type ProcessView,
   type Host,
   localPathIn,
@@ -214,6 +215,8 @@ function listStopDirectories(root: Root): string[] {
  * and these disabled units, are returned with it if they may have run last.
  */
 export function readStoppedPod(root: Root, units: readonly Host[]): Host[] {
+  const held = posix.join(HOLD_DIRECTORY, POD_MANIFEST_NAME);
+  if (isEtcdManifest(root, held)) return [hostAt(root, held, { kind: 'moved', isCertain: true })];
   const servers = apiServerOf(root)?.servers;
   const isUsed = (host: Host): boolean => {
     const flags = ['listen-client-urls', 'advertise-client-urls'] as const;
@@ -298,6 +301,7 @@ function serviceOf({ root, source, manifestFault }: Host): Service {
       parkedPath: isParked ? source : freePathFor(root, basename(source)),
       isParked,
       hasDirectory: isThere(directory),
+      ...(root.list(HOLD_DIRECTORY).length > 0 && { heldBy: root.resolve(HOLD_DIRECTORY) }),
     },
     files: [{ path: source, form: 'manifest' }],
   };

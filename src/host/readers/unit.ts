@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { basename, posix } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
-import { dataDirOf, type Host, localPathIn, type Service } from '../host.ts';
+import { dataDirOf, HOLD_DROP_IN, type Host, localPathIn, type Service } from '../host.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
 import { linkAt, type Root } from '../root.ts';
 import { readLaunch, startsMember } from '../settings/launch.ts';
@@ -153,8 +153,9 @@ function readUnit(root: Root, name: string): Host | undefined {
   directives.set('Environment', (directives.get('Environment') ?? []).map(withCredentials));
   const { environment, missingPaths, paths: variablePaths } = variablesOf(root, directives);
   const errors = missingPaths.map((path) => `the EnvironmentFile ${path} is missing`);
+  const heldBy = paths.find((path) => basename(path) === HOLD_DROP_IN);
   const files: Service['files'] = [
-    ...paths.map((path) => ({ path, form: 'unit' as const })),
+    ...paths.filter((path) => path !== heldBy).map((path) => ({ path, form: 'unit' as const })),
     ...variablePaths.map((path) => ({ path, form: 'variables' as const })),
   ];
   const { command, isPlain } = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
@@ -213,7 +214,11 @@ function readUnit(root: Root, name: string): Host | undefined {
       ...(certFile && keyFile ? [{ caFile, certFile, keyFile }] : []),
       ...(apiServerOf(root)?.clients ?? []),
     ],
-    service: { control: { kind: 'unit', unit }, files, override: overrideOf(directives) },
+    service: {
+      control: { kind: 'unit', unit, ...(heldBy && { heldBy }) },
+      files,
+      override: overrideOf(directives),
+    },
     log: { unit },
   };
 }

@@ -2,9 +2,9 @@
  * `snapshot restore`: creates the member directories of a new cluster from a backup. The input is checked while it is
  * read. All files are staged and verified, then committed with the database last. A failed run leaves nothing.
  */
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isDirectory } from '../../bytes/disk/directory.ts';
-import type { Disk, Owner } from '../../bytes/disk/disk.ts';
+import { type Disk, type Owner, writeSynced } from '../../bytes/disk/disk.ts';
 import { isSameFile } from '../../bytes/disk/open-file-holders.ts';
 import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
 import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
@@ -12,7 +12,7 @@ import { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { findFileCause, withCause } from '../../input/file-cause.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
-import { DATABASE_NAME, MEMBER_DIRECTORY } from '../../format/datadir.ts';
+import { DATABASE_NAME, MEMBER_DIRECTORY, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../input/context.ts';
@@ -342,6 +342,11 @@ async function build(plan: Plan, options: RestoreOptions, context: Context): Pro
   for (const { disk, member, snapDir, walDir } of places) {
     writeMemberFiles(disk, { cluster: plan.cluster, member, target: plan.targetVersion, snapDir, walDir });
   }
+  if ('allMembers' in options.target && options.token === undefined && hasOwnDefaults(options))
+    for (const { disk, snapDir, target } of places)
+      // Only a member directory that this run stages can take the file.
+      if (!isDirectory(dirname(snapDirOf(target))))
+        writeSynced(disk, join(dirname(snapDir), RANDOM_TOKEN_NAME), new Uint8Array(), 0o600);
   digest.assertUnchanged();
   pacer.check();
   // etcd also writes to the directories themselves, so existing ones need the owner too.

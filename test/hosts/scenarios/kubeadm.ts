@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { commandsOf } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
+import { restoreTwice, stopAndStart } from './install.ts';
 import { killedAfter, replaceWithoutQuorum, wipedFirstNode, wipedMember, zeroedPage } from './replace.ts';
 
 /** Causes for a unit that does not run. One that systemd restarts in a loop may be seen in either state. */
@@ -94,6 +95,8 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   wipedMember,
   wipedFirstNode,
   killedAfter('remove'),
+  stopAndStart,
+  restoreTwice,
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,
 ];

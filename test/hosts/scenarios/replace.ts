@@ -7,7 +7,7 @@ import type { Scenario } from '../scenario.ts';
 
 const REPLACE = 'etcdkit member replace';
 const EXIT_USAGE = 2;
-const EXIT_REFUSED = 4;
+export const EXIT_REFUSED = 4;
 
 /** Steps of `member replace`, in order. */
 export const STEPS = ['stop', 'set-join', 'remove', 'move-aside', 'add', 'start', 'promote'] as const;
@@ -40,7 +40,12 @@ async function expectReplaceStep(operator: Operator, host: Host, cause: string):
   return script;
 }
 
-async function expectSuccess(operator: Operator, host: Host, command: string, input?: string): Promise<void> {
+export async function expectSuccess(
+  operator: Operator,
+  host: Host,
+  command: string,
+  input?: string,
+): Promise<void> {
   const { status } = await operator.enter(host, command, input);
   assert.equal(status, 0, `${host.name}: ${command} has exit code ${status}`);
 }
@@ -95,8 +100,8 @@ export const replaceInterrupted: Scenario = {
   async run(cluster, operator) {
     const { h2 } = cluster;
     await damage(cluster, h2, `zero_pages ${OLD_KEY}`);
-    const { stdout } = await operator.enter(h2, 'kill_replace_at add INT');
-    assert.match(stdout, /the replacement is unfinished/);
+    const { stdout } = await operator.enter(h2, 'kill_at add INT replace');
+    assert.match(stdout, /the plan is unfinished/);
     await expectSuccess(operator, h2, `${REPLACE} --yes --standby`);
     await operator.expectCause(h2, 'learner');
     await expectSuccess(operator, h2, `${REPLACE} --yes`);
@@ -132,7 +137,7 @@ export function killedAfter(step: Step): Scenario {
       await h2.run('rm -rf "$DATA_DIR"/member.old-*');
       await damage(cluster, h2, `zero_pages ${OLD_KEY}`);
       const damaged = await h2.run('hash_databases "$DATA_DIR/member"');
-      await expectSuccess(operator, h2, `kill_replace_at ${next}`);
+      await expectSuccess(operator, h2, `kill_at ${next} KILL replace`);
       await expectSuccess(operator, h2, `${REPLACE} --yes`);
       const kept = await h2.run('hash_databases "$DATA_DIR"/member.old-*');
       assert.ok(kept.includes(damaged), 'no member.old-* has the old database');

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { assertManualStep } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
+import { installKilled, installRefused, restoreTwice, stopAndStart } from './install.ts';
 import {
   deletedHome,
   killedAfter,
@@ -91,6 +92,10 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   deletedHome,
   replaceInterrupted,
   ...STEPS.slice(0, -1).map(killedAfter),
+  stopAndStart,
+  restoreTwice,
+  installRefused,
+  installKilled,
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,
 ];

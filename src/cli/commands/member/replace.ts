@@ -2,23 +2,20 @@
 import { joinWithAnd } from '../../../bytes/text/humanize.ts';
 import { userOf } from '../../../client/user.ts';
 import type { Flags } from '../../../library/flags.ts';
-import { diagnosisOptionsOf, GATHER_FLAGS } from '../../../library/functions/doctor.ts';
+import { GATHER_FLAGS } from '../../../library/functions/doctor.ts';
 import type { ReportEntry } from '../../../library/report-entry.ts';
 import type { ReplaceReport } from '../../../ops/member/replace.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
-import { askToContinue } from '../../confirm.ts';
-import { writeError, writeReport } from '../../output.ts';
+import { writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
 import { labeledLine, wrapped } from '../../print/text.ts';
+import { keptDataText, numberedSteps, PLAN_FLAGS, planOptionsOf } from './plan.ts';
 
 const FLAGS = {
-  ...GATHER_FLAGS,
-  timeout: { ...GATHER_FLAGS.timeout, default: '5s' },
+  ...PLAN_FLAGS,
+  compare: GATHER_FLAGS.compare,
   'copy-from': { kind: 'text', text: 'Take the data of this member, even if writes of this host are lost' },
   standby: { kind: 'boolean', text: 'Leave the new member a learner, without a vote' },
-  'dry-run': { kind: 'boolean', text: 'Check the conditions and show the plan, but change nothing' },
-  yes: { kind: 'boolean', text: 'Do not ask before the first change' },
-  deadline: { kind: 'duration', default: '10m', text: 'Give up after this time; a second run continues' },
 } as const satisfies Flags;
 
 export const replace = defineCommand({
@@ -43,18 +40,10 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
   const { replaceMember } = await import('../../../ops/member/replace.ts');
   const report = await replaceMember(
     {
-      ...diagnosisOptionsOf(call),
+      ...planOptionsOf(call, context, planText),
       copyFrom: flags['copy-from'],
       staysLearner: flags.standby,
-      isDryRun: flags['dry-run'],
-      deadlineMs: flags.deadline || Infinity,
       user: userOf(environment['ETCDCTL_USER'] || undefined, environment['ETCDCTL_PASSWORD'] || undefined),
-      async confirm(plan) {
-        writeError(planText(plan));
-        if (!flags.yes) await askToContinue(context.signal);
-        return !flags.yes;
-      },
-      onStep: ({ id, text }) => writeError(wrapped('', `step ${id}: ${text}`, 2)),
     },
     context,
   );
@@ -70,7 +59,7 @@ function planText(plan: ReplaceReport): string {
   const { name, sources, steps, loss } = plan;
   return [
     wrapped('', `Plan to replace ${name} with the data of ${joinWithAnd(sources) || 'its cluster'}:`),
-    ...steps.map(({ text }, at) => wrapped(`  ${at + 1}. `, text)),
+    numberedSteps(steps),
     loss === undefined ? '' : labeledLine('loss', `writes of this member may be given up: ${loss}`),
     uncheckedText(plan),
   ].join('');
@@ -85,7 +74,7 @@ const soundText = (report: ReplaceReport): string =>
 function resultText({ name, memberId, revision, keptPaths, alarms }: ReplaceReport): string {
   return [
     wrapped('', `${name} is replaced: it serves as member ${memberId}, at revision ${revision}`),
-    ...keptPaths.map((path) => labeledLine('old data', `${path}; remove it when you no longer need it`)),
+    keptDataText(keptPaths),
     ...alarms.map((alarm) =>
       labeledLine('alarm', `${alarm.toUpperCase()} is still active; run: etcdkit doctor`),
     ),

@@ -66,8 +66,11 @@ export interface SyncTimes {
   totalMs: number;
 }
 
+/** The only failure that proves that no etcd listens. */
+export const REFUSED_CONNECTION = 'connection refused';
+
 const REASONS: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'connection refused',
+  ECONNREFUSED: REFUSED_CONNECTION,
   EHOSTUNREACH: 'no route to the host',
   ENETUNREACH: 'no route to the network',
   EACCES: 'this host forbids the connection',

@@ -128,16 +128,16 @@ fill_quota() {
   done
 }
 
-# Runs `member replace`, and kills it when it reports the start of the given step. Fails if it never does.
-# A second argument names another signal.
-kill_replace_at() {
+# Runs a `member` command, and sends it a signal when it reports the start of a step. Fails if it never does.
+#   kill_at STEP SIGNAL COMMAND…
+kill_at() {
   local output pid line
-  exec {output}< <(exec etcdkit member replace --yes 2>&1)
+  exec {output}< <(exec etcdkit member "${@:3}" --yes 2>&1)
   pid=$!
   while read -r line <&"$output"; do
     echo "$line"
     if [[ $line == "step $1:"* ]]; then
-      kill "-${2:-KILL}" "$pid"
+      kill "-$2" "$pid"
       cat <&"$output"
       wait "$pid" || true
       return 0

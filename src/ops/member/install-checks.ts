@@ -1,0 +1,187 @@
+/** The conditions of `member install`: the restored directory, this host, the old revision, and the peers. */
+import { dirname, join } from 'node:path';
+import { isDirectory, isFile, listNames, realPathOf } from '../../bytes/disk/directory.ts';
+import { isWithin } from '../../bytes/disk/staging.ts';
+import { humanizeBytes } from '../../bytes/text/humanize.ts';
+import { verify } from '../../check/verify.ts';
+import type { RefusedError } from '../../errors.ts';
+import { MEMBER_DIRECTORY, RANDOM_TOKEN_NAME, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
+import { CAUSES } from '../../host/doctor/causes.ts';
+import type { DoctorFacts, PeerFacts } from '../../host/doctor/facts.ts';
+import { isUnusedRestore, KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import { REFUSED_CONNECTION } from '../../host/doctor/gather/probes.ts';
+import { entryOfPeer, haveCommonUrl } from '../../host/doctor/model.ts';
+import type { Host } from '../../host/host.ts';
+import { findMountPoint } from '../../host/mounts.ts';
+import type { Context } from '../../input/context.ts';
+import { hasMemberData, readMemberSummary, readRevisionWithBumps } from '../../member/summary.ts';
+import { CLOCK_REVISION_MIN } from '../snapshot/restore/bump.ts';
+import { refusal } from './control.ts';
+
+const RESTORE_AGAIN = 'Restore again with --all-members, and without --initial-cluster-token.';
+const ASK_DOCTOR = 'Correct that first. etcdkit doctor shows how.';
+/** The faults that a restore ends, because they lie in the old data. */
+const FAULTS_OF_DATA = ['permissions', 'wal-misplaced', 'binary-too-old', 'data-incompatible'];
+
+/** A member's directory from `restore`. Ids are in hex. */
+export interface RestoredDirectory {
+  memberDir: string;
+  clusterId: string;
+  memberId: string;
+  own: Member;
+  others: Member[];
+  revision: number;
+  sizeBytes: number;
+  /** The reason why a version of etcd cannot start from it, by that version. */
+  obstacles: Map<string, string | undefined>;
+}
+
+const refuse = (reason: string, hint: string): RefusedError => refusal('install', reason, hint);
+
+/** Checks every byte of the directory. Throws `member.refused` unless it is a sound restore with a random token. */
+export async function readRestoredDirectory(path: string, context: Context): Promise<RestoredDirectory> {
+  const memberDir = join(path, MEMBER_DIRECTORY);
+  if (!isDirectory(memberDir))
+    throw refuse(`${path} has no directory member`, 'Name the directory NAME.etcd that restore has written.');
+  const report = await verify(path, { signal: context.signal, progress: context.progress?.('verifying') });
+  if (report.verdict !== 'GOOD')
+    throw refuse(
+      `${path} is ${report.verdict}`,
+      'Copy or restore it again. etcdkit verify shows the findings.',
+    );
+  const summary = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+  const { clusterId, memberId, schema, revision = 0, sizeBytes = 0 } = summary;
+  const own = schema?.members.find(({ id }) => id === memberId);
+  if (!isUnusedRestore(summary) || !own) throw refuse(`${path} is not an unused restore`, RESTORE_AGAIN);
+  // With a chosen token, the directories of two different backups would form one cluster.
+  if (!isFile(join(memberDir, RANDOM_TOKEN_NAME)))
+    throw refuse(`${path} may share its token with another restore`, RESTORE_AGAIN);
+  return {
+    memberDir,
+    clusterId: formatId(clusterId!),
+    memberId: formatId(own.id),
+    own,
+    others: schema!.members.filter((one) => one !== own),
+    revision,
+    sizeBytes,
+    obstacles: new Map(report.starts.map(({ version, obstacle }) => [version, obstacle])),
+  };
+}
+
+/** Returns whether the data of this host began as that directory. */
+export const isInstalled = ({ store }: DoctorFacts, { clusterId, memberId }: RestoredDirectory): boolean =>
+  store.clusterId === clusterId &&
+  store.memberId === memberId &&
+  store.members.some(({ id }) => id === memberId);
+
+/** Throws unless the next start of this host would run that member. */
+export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: RestoredDirectory): void {
+  const { settings, local } = facts;
+  const fault = local.find(
+    ({ id, level }) => (level === 'cause' || level === 'latent') && !FAULTS_OF_DATA.includes(id),
+  );
+  if (fault) throw refuse(CAUSES[fault.id].summary, ASK_DOCTOR);
+  if (settings.isForced) throw refuse(CAUSES['force-new-cluster'].summary, ASK_DOCTOR);
+  const isReachable = others.length === 0 || haveCommonUrl(own.peerUrls, settings.peerUrls);
+  if (own.name !== settings.name || !isReachable)
+    throw refuse(
+      `the directory is for ${own.name} at ${own.peerUrls[0]}, but this host is ${settings.name} at ${settings.peerUrls[0]}`,
+      'Install the directory of this host, or restore again with --initial-cluster.',
+    );
+  const version = `3.${settings.minor}`;
+  const obstacle = obstacles.get(version);
+  if (obstacle !== undefined) throw refuse(obstacle, `Restore again with --target-version ${version}.`);
+}
+
+/** Throws unless the directory can take the place of the data. */
+export function assertRoom(
+  host: Host,
+  facts: DoctorFacts,
+  { memberDir, sizeBytes }: RestoredDirectory,
+): void {
+  const { dataDir, freeBytes } = facts.host;
+  const oldDir = realPathOf(join(dataDir, MEMBER_DIRECTORY));
+  if (isWithin(realPathOf(memberDir), oldDir))
+    throw refuse(`the directory lies inside ${oldDir}`, 'Move it elsewhere.');
+  const mountPoint = findMountPoint(host);
+  if (mountPoint !== undefined)
+    throw refuse(
+      `${mountPoint} is on a file system of its own, and cannot be renamed`,
+      'Follow docs/recovery/all-members-gone.md.',
+    );
+  const neededBytes = sizeBytes + 3 * SEGMENT_SIZE;
+  if (freeBytes < neededBytes)
+    throw refuse(
+      `it needs ${humanizeBytes(neededBytes)} beside the old data, but ${humanizeBytes(freeBytes)} are free`,
+      'Free space outside of member/, or enlarge the volume.',
+    );
+  const quotaBytes = Number(host.settings.values.get('quota-backend-bytes')?.text);
+  if (quotaBytes > 0 && sizeBytes >= quotaBytes)
+    throw refuse(
+      `its database has ${humanizeBytes(sizeBytes)}, so etcd would reject writes`,
+      'Raise quota-backend-bytes on every host.',
+    );
+}
+
+/** Returns the paths of the old data. After an interruption, that is the data which was set aside last. */
+function findOldData({
+  host: { dataDir, walDir },
+}: DoctorFacts): { memberDir: string; walDir: string } | undefined {
+  const latestIn = (directory: string, prefix: string): string[] =>
+    (isDirectory(directory) ? listNames(directory) : [])
+      .map((name) => join(directory, name))
+      .filter((path) => path.startsWith(prefix))
+      .sort()
+      .slice(-1);
+  const walDirs = walDir === undefined ? [] : [walDir, ...latestIn(dirname(walDir), `${walDir}.old-`)];
+  return [join(dataDir, MEMBER_DIRECTORY), ...latestIn(dataDir, join(dataDir, KEPT_PREFIX))]
+    .filter(isDirectory)
+    .map((memberDir) => ({ memberDir, walDir: walDirs.find(isDirectory) ?? join(memberDir, WAL_DIRECTORY) }))
+    .find((paths) => hasMemberData(readMemberSummary(paths)));
+}
+
+/** Throws if clients could see the revision fall. An equal one is accepted, so that mixed runs can be repaired. */
+export function assertRevisionHolds(facts: DoctorFacts, { revision }: RestoredDirectory): void {
+  const old = findOldData(facts);
+  const oldRevision = old && readRevisionWithBumps(old);
+  if (!old || revision >= (oldRevision ?? CLOCK_REVISION_MIN)) return;
+  throw refuse(
+    `its revision ${revision} ${oldRevision ? `is below the ${oldRevision}` : 'may be below that'} of ${old.memberDir}`,
+    'Restore again on this host, or with a copy of that directory as --old-data-dir. If you restart all clients, --allow-lower-revision goes on.',
+  );
+}
+
+/** Throws unless each old and new peer is stopped, runs the restored cluster, or is named as gone. */
+export function assertPeersReady(
+  facts: DoctorFacts,
+  restored: RestoredDirectory,
+  gone: readonly string[],
+): void {
+  const known = [...restored.others, ...facts.store.members];
+  const nameOf = (peer: PeerFacts): string =>
+    (entryOfPeer(peer) ?? known.find(({ peerUrls }) => peerUrls.includes(peer.url)))?.name || peer.url;
+  for (const peer of facts.peers) {
+    const { url, reach, clusterId, members, problem } = peer;
+    const name = nameOf(peer);
+    if (clusterId !== undefined && clusterId !== restored.clusterId)
+      throw refuse(
+        `${name} runs the old cluster, or one of another restore`,
+        'Run etcdkit member stop on its host. All hosts must install the directories of one restore.',
+      );
+    // Raft panics if a member has lost entries that it has acknowledged.
+    if (members.some(({ id, hasStarted }) => id === restored.memberId && hasStarted))
+      throw refuse(
+        `it has already run in the restored cluster, according to ${name}`,
+        'Run etcdkit member replace.',
+      );
+    const isKnown = reach === 'answers' || problem === REFUSED_CONNECTION;
+    if (!isKnown && !gone.includes(name) && !gone.includes(url))
+      throw refuse(
+        `${name} may still run the old cluster: ${problem}`,
+        'Run etcdkit member stop on its host. If that host is gone for good, name it with --gone.',
+      );
+  }
+}

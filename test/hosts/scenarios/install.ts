@@ -1,0 +1,124 @@
+/** Scenarios with `member stop`, `member start` and `member install`. */
+import assert from 'node:assert/strict';
+import type { Cluster } from '../cluster.ts';
+import type { Host } from '../host.ts';
+import type { Operator } from '../operator.ts';
+import type { Scenario } from '../scenario.ts';
+import { EXIT_REFUSED, expectSuccess } from './replace.ts';
+
+const STOP = 'etcdkit member stop --yes';
+const installOf = (host: Host, folder: string): string => `install ${folder}/${host.name}.etcd`;
+
+async function revisionOf(host: Host): Promise<number> {
+  const { header } = JSON.parse(await host.run('ctl get /probe -w json')) as { header: { revision: number } };
+  return header.revision;
+}
+
+/** Restores the backup on h1, and copies the result to the other hosts. */
+async function restore({ h1, h2, h3 }: Cluster, folder: string, flags = ''): Promise<void> {
+  await h1.run(`rm -rf ${folder}; etcdkit restore backup.db --all-members ${folder} ${flags}`);
+  const archive = await h1.run(`tar -cSz ${folder} | base64`);
+  for (const host of [h2, h3]) await host.run(`rm -rf ${folder}; base64 -d | tar -xz`, archive);
+}
+
+async function saveBackup({ h1 }: Cluster): Promise<void> {
+  await h1.run('rm -f backup.db; ctl snapshot save backup.db');
+}
+
+async function install(operator: Operator, host: Host, folder: string): Promise<void> {
+  await expectSuccess(operator, host, `etcdkit member ${installOf(host, folder)} --yes`);
+}
+
+export const stopAndStart: Scenario = {
+  name: 'stop-and-start',
+  title: 'keeps a member stopped past a reboot, until it is started',
+  async run(cluster, operator) {
+    const { h1, h2 } = cluster;
+    await expectSuccess(operator, h2, STOP);
+    await h2.cutPower();
+    await h2.boot();
+    await cluster.writeKeys(h1);
+    await operator.expectCause(h2, 'member-stopped');
+    const { script } = await operator.consult(h2);
+    assert.equal(script.trim(), 'etcdkit member start');
+    await expectSuccess(operator, h2, `${script} --yes`);
+  },
+};
+
+export const restoreTwice: Scenario = {
+  name: 'restore-twice',
+  title: 'returns to a backup twice, and raises the revision each time',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await saveBackup(cluster);
+    for (const folder of ['first', 'second']) {
+      await h1.run('ctl put /rig/later x');
+      if (cluster.installation === 'kubeadm') await h1.waitUntil('kube create configmap rig-later');
+      const before = await revisionOf(h1);
+      await restore(cluster, folder);
+      await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
+      for (const host of cluster.hosts) await install(operator, host, folder);
+      await cluster.assertIntact();
+      assert.ok((await revisionOf(h1)) > before);
+    }
+    await cluster.writeKeys(h1);
+    await install(operator, h1, 'second');
+  },
+};
+
+export const installRefused: Scenario = {
+  name: 'install-refused',
+  title: 'changes nothing for a directory that it must not install',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    const expectRefusal = async (host: Host, words: string, reason: RegExp): Promise<void> => {
+      const probe = 'sha256sum "$SETTINGS"; ls -i "$DATA_DIR"; find /etc/systemd/system; pidof etcd || true';
+      const before = await host.run(probe);
+      const { status, stderr } = await operator.enter(host, `etcdkit member ${words} --yes --timeout 2s`);
+      assert.match(stderr.replaceAll(/\s+/g, ' '), reason);
+      assert.deepEqual([status, await host.run(probe)], [EXIT_REFUSED, before]);
+    };
+    await saveBackup(cluster);
+    await h1.run('ctl put /probe later');
+    await restore(cluster, 'low', '--bump-revision 0');
+    await restore(cluster, 'chosen', '--initial-cluster-token chosen');
+    await restore(cluster, 'other');
+    await restore(cluster, 'out');
+    await expectRefusal(h1, installOf(h1, 'out'), /runs the old cluster/);
+    await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
+    await expectRefusal(h1, installOf(h2, 'out'), /the directory is for h2/);
+    await expectRefusal(h1, installOf(h1, 'low'), /is below the/);
+    await expectRefusal(h1, installOf(h1, 'chosen'), /may share its token/);
+    await h1.run('rm -rf bad; cp -a out bad; truncate -s -8192 bad/h1.etcd/member/snap/db');
+    await expectRefusal(h1, installOf(h1, 'bad'), /is DAMAGED/);
+    await h1.run('disconnect h3');
+    await expectRefusal(h1, installOf(h1, 'out'), /h3 may still run the old cluster/);
+    await expectSuccess(operator, h1, `etcdkit member ${installOf(h1, 'out')} --yes --gone h3`);
+    await h1.run('reconnect');
+    await expectRefusal(h2, installOf(h2, 'other'), /h1 runs the old cluster, or one of another restore/);
+    await h2.run('fill_disk; truncate -s -150M /var/lib/etcd/ballast');
+    await expectRefusal(h2, installOf(h2, 'out'), /are free/);
+    await h2.run('free_disk; restore_disk');
+    for (const host of [h2, h3]) await install(operator, host, 'out');
+  },
+};
+
+export const installKilled: Scenario = {
+  name: 'install-killed',
+  title: 'finishes after a kill at each step, and founds no cluster at a reboot',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await saveBackup(cluster);
+    await restore(cluster, 'out');
+    await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
+    for (const step of ['copy', 'stop', 'move-aside', 'put-in-place', 'start'])
+      await operator.enter(h1, `kill_at ${step} KILL ${installOf(h1, 'out')}`);
+    // No kill can hit the moment between the two renames with certainty.
+    await h2.run('mv "$DATA_DIR/member" "$DATA_DIR/member.old-99999999T999999"');
+    await h2.cutPower();
+    await h2.boot();
+    assert.equal((await operator.enter(h2, 'etcdkit member start --yes')).status, EXIT_REFUSED);
+    await h2.run('is_down; test ! -e "$DATA_DIR/member"');
+    for (const host of cluster.hosts) await install(operator, host, 'out');
+  },
+};
