@@ -5,6 +5,7 @@
 import { execFile } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
 import { isIP, type LookupFunction } from 'node:net';
+import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 
 /** Exit status of getent for an unknown name. */
 const NOT_FOUND = 2;
@@ -13,8 +14,8 @@ const NOT_FOUND = 2;
 class LookupError extends Error {
   readonly code: string;
 
-  constructor(code: string, name: string) {
-    super(`getaddrinfo ${code} ${name}`);
+  constructor(code: string, name: string, call = 'getaddrinfo') {
+    super(`${call} ${code} ${name}`);
     this.code = code;
   }
 }
@@ -33,6 +34,23 @@ export function createLookup(timeoutMs: number, signal?: AbortSignal): LookupFun
       (error: NodeJS.ErrnoException) => done(error, []),
     );
   };
+}
+
+/**
+ * Returns the options with which a socket reaches a host at the address in `connectTo`. TLS still checks the original
+ * host. An empty address refuses the connection.
+ */
+export function redirectionOf(
+  host: string,
+  connectTo: ReadonlyMap<string, string> | undefined,
+): Pick<ConnectionOptions, 'host' | 'lookup' | 'checkServerIdentity'> {
+  const address = connectTo?.get(host);
+  if (address === undefined) return {};
+  if (address !== '')
+    return { host: address, checkServerIdentity: (_, peer) => checkServerIdentity(host, peer) };
+  const refusal = new LookupError('ECONNREFUSED', host, 'connect');
+  // Node calls `lookup` only for a name.
+  return { host: 'refused.invalid', lookup: (_, __, done) => process.nextTick(done, refusal, []) };
 }
 
 function resolveName(name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<string[]> {

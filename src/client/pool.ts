@@ -38,6 +38,8 @@ export interface ConnectionOptions {
   keyFile?: string | undefined;
   /** Skips verification of the server's certificate. */
   skipsVerify?: boolean | undefined;
+  /** Addresses to connect to in place of these hosts, as for the names of containers. TLS still checks the host. */
+  connectTo?: ReadonlyMap<string, string> | undefined;
   /** Credentials, if authentication is enabled. */
   user?: UserLogin | undefined;
   /** Size limit of a response in bytes. Defaults to 2 GiB. */
@@ -159,6 +161,7 @@ export class Pool {
       timeoutMs: options.dialTimeoutMs,
       signal: this.closed,
       tls,
+      connectTo: options.connectTo,
       keepAlive,
       messageSizeMax,
     };

@@ -38,6 +38,15 @@ describe('a channel', () => {
     assert.equal((await channel.unary('/test.Calls/Echo', new Uint8Array())).length, 0);
   });
 
+  test('connects to the address in connectTo, and is refused for an empty one', async () => {
+    const endpoint = under.endpoint.replace('127.0.0.1', 'member.invalid');
+    await (await openChannel(endpoint, { connectTo: new Map([['member.invalid', '127.0.0.1']]) })).close();
+    await assert.rejects(
+      openChannel(under.endpoint, { connectTo: new Map([['127.0.0.1', '']]) }),
+      /ECONNREFUSED/,
+    );
+  });
+
   test('sends channel and call metadata in lower case, without pseudo-headers', async () => {
     const reply = await channel.unary('/test.Calls/Metadata', text(''), {
       metadata: { Extra: 'of the call' },
