@@ -208,7 +208,7 @@ export function dialUrlsOf({ settings, view }: Host, ...flags: ServeFlag[]): str
  */
 export function hostConnectionOf(
   host: Host,
-): Pick<EndpointOptions, 'endpoint' | 'caFile' | 'certFile' | 'keyFile' | 'skipsVerify'> {
+): Pick<EndpointOptions, 'endpoint' | 'caFile' | 'certFile' | 'keyFile' | 'skipsVerify' | 'connectTo'> {
   const { settings, manifestFault: fault, source } = host;
   // The default endpoint may be that of another etcd.
   const obstacle =
@@ -233,11 +233,12 @@ export function hostConnectionOf(
   const fits = (url: string): boolean =>
     !isSecure(url) || !leaf || isForHost(leaf, URL.parse(url)?.hostname ?? '');
   const endpoint = urls.find(fits) ?? urls[0]!;
+  const place = { endpoint, ...(host.network && { connectTo: host.network.connectTo }) };
   // With TLS files, a client would use TLS on a plain socket too.
   if (!server || endpoint.startsWith('unix:'))
-    return { endpoint, skipsVerify: isSecure(endpoint) && isSwitchedOn(settings, 'auto-tls') };
+    return { ...place, skipsVerify: isSecure(endpoint) && isSwitchedOn(settings, 'auto-tls') };
   const client =
     clientPairsOf(pairs, nowMs)[0] ?? pairs.find(({ role, isHidden }) => isHidden && role !== 'peer');
   const caFile = serverTrustOf(pairs, nowMs)!.path;
-  return { endpoint, caFile, certFile: client?.path, keyFile: client?.keyPath };
+  return { ...place, caFile, certFile: client?.path, keyFile: client?.keyPath };
 }

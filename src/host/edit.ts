@@ -29,7 +29,7 @@ const DROP_IN = 'zz-etcdkit.conf';
 export function editSettings(host: Host, changes: SettingChanges): FileTexts | undefined {
   const { service, root, settings } = host;
   // With an error, a setting can be both a flag and a variable.
-  if (!service || isRancher(host) || settings.errors.length > 0) return undefined;
+  if (!service?.files.length || isRancher(host) || settings.errors.length > 0) return undefined;
   const texts: FileTexts = new Map();
   const read: Read = (path) => texts.get(path) ?? root.read(path) ?? '';
   for (const [name, value] of changes) {

@@ -6,6 +6,8 @@ import { identityIfVisible, isSameFile, writersOf } from '../bytes/disk/open-fil
 import { ToolError } from '../errors.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import { dataDirOf, findMisleadingLink, type Host } from './host.ts';
+import { findProgram } from './program.ts';
+import { readContainers } from './readers/container.ts';
 import { readMemberProcess, readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
 import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
@@ -16,7 +18,7 @@ import { settingText } from './settings/launch.ts';
 export interface HostOptions {
   /** Directory below which the files of the host lie. Defaults to `ETCDKIT_ROOT`, or `/`. */
   root?: string | undefined;
-  /** Selects one of several installations, by its kind, its data directory or the path that defines it. */
+  /** Selects one of several installations, by its kind, its data directory, the path that defines it, or its container. */
   installation?: string | undefined;
 }
 
@@ -57,9 +59,17 @@ export function findOtherInstallation(root: Root): ToolError | undefined {
   return other && new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
 }
 
-/** Returns the installations that a service or the kubelet starts. Throws `io.` errors. */
+/** Returns the installations that systemd, the kubelet or Docker starts. Throws `io.` errors. */
 export function listServices(root: Root): Host[] {
   const units = readUnits(root);
+  const containers = readContainers(root);
+  const native = listNativeServices(root, units);
+  if (native.length > 0) return [...native, ...containers.filter(({ isInUse }) => isInUse)];
+  return containers.length > 0 ? containers : units;
+}
+
+/** Returns the static pods, and the units that are in use or have data. */
+function listNativeServices(root: Root, units: ReturnType<typeof readUnits>): Host[] {
   const others = [...readRancherServers(root), ...readStaticPods(root)];
   // A package can leave a unit that is never used.
   const used = units.filter(
@@ -68,7 +78,7 @@ export function listServices(root: Root): Host[] {
   if (others.length + used.length > 0) return [...others, ...used];
   const withData = units.filter((unit) => isDirectory(`${dataDirOf(unit)}/member`));
   const stopped = readStoppedPod(root, withData);
-  return stopped.length > 0 ? stopped : withData.length > 0 ? withData : units;
+  return stopped.length > 0 ? stopped : withData;
 }
 
 /** Returns the root. It is foreign if it is a copy of this machine, whose etcd runs. Throws `io.not-a-directory`. */
@@ -97,7 +107,7 @@ function runsOutsideRoot(host: Host): boolean {
 /** Returns whether `HostOptions.installation` selects the host. */
 export const matchesInstallation = (host: Host, installation: string | undefined): boolean =>
   installation === undefined ||
-  installation === host.kind ||
+  [host.kind, host.source].includes(installation) ||
   [host.source, dataDirOf(host)].includes(resolve(installation));
 
 /**
@@ -110,7 +120,9 @@ export function findHost({ root: path, installation }: HostOptions = {}, { isCli
   const services = listServices(root).filter(isSelected);
   const other = services.length === 0 && installation === undefined && findOtherInstallation(root);
   if (other) throw other;
-  const vague = services.find(({ unresolved }) => unresolved !== undefined);
+  // Among several containers, a process would hide the stopped ones.
+  const isChoice = services.length > 1 && services.some(({ kind }) => kind === 'docker');
+  const vague = isChoice ? undefined : services.find(({ unresolved }) => unresolved !== undefined);
   const hosts = services.length > 0 && !vague ? services : readProcesses(root).filter(isSelected);
   if (vague && hosts.length === 0) throw unresolvedError(`${vague.source} ${vague.unresolved}`);
   const [first, ...rest] = hosts;
@@ -129,14 +141,16 @@ export function findHost({ root: path, installation }: HostOptions = {}, { isCli
   if (hosts.length === 0 && installation !== undefined)
     throw new ToolError(
       'host.none',
-      `no static pod, unit or running process of etcd matches ${installation}`,
+      `no static pod, unit, container or running process of etcd matches ${installation}`,
       {
         hint: 'without --installation, they are listed; for a data directory alone, run: etcdkit verify DIR',
       },
     );
   if (hosts.length === 0) throw noEtcd(root);
   const stateOf = (host: Host): string =>
-    host.manifestFault?.kind === 'invalid' ? host.manifestFault.reason : `data in ${dataDirOf(host)}`;
+    host.manifestFault?.kind === 'invalid'
+      ? host.manifestFault.reason
+      : (host.unresolved ?? `data in ${dataDirOf(host)}`);
   const lines = hosts.map((host) => `  --installation ${host.source}   (${host.kind}, ${stateOf(host)})`);
   throw new ToolError('host.several', `this host has ${hosts.length} installations of etcd`, {
     hint: ['select one:', ...lines].join('\n'),
@@ -178,8 +192,12 @@ function noEtcd(root: Root): ToolError {
       hint: 'unless that is intended, run systemctl unmask etcd, and then etcdkit doctor',
     });
   const where = root.path === '/' ? 'on this host' : `below ${root.path}`;
-  return new ToolError('host.none', `there is no static pod, unit or process of etcd ${where}`, {
-    hint: 'run this as root on the host of a member; for a data directory alone, run: etcdkit verify DIR',
+  const hints = [
+    'run this as root on the host of a member; for a data directory alone, run: etcdkit verify DIR',
+    'if Docker runs etcd, start the engine; after docker compose down, run: docker compose up --no-start',
+  ];
+  return new ToolError('host.none', `there is no static pod, unit, container or process of etcd ${where}`, {
+    hint: hints.slice(0, findProgram(root, 'docker') ? 2 : 1).join('\n'),
   });
 }
 

@@ -10,13 +10,28 @@ import { type Account, linkAt, type Root } from './root.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { type EtcdSettings, settingText } from './settings/launch.ts';
 
-export type HostKind = 'kubeadm' | 'k3s' | 'rke2' | 'systemd' | 'process';
+export type HostKind = 'kubeadm' | 'k3s' | 'rke2' | 'systemd' | 'docker' | 'process';
 
 /** A directory of the host, and the path at which etcd sees it. */
 export interface Mount {
   inside: string;
   outside: string;
   isReadOnly?: boolean;
+  /** Set for the root of a container, which ends with that container. */
+  isEphemeral?: boolean;
+  /** Directories that hold the files which `outside` lacks. */
+  lowerLayers?: readonly string[];
+}
+
+/** The network of a container that does not use that of the host. */
+export interface ContainerNetwork {
+  /** The names of its networks in the engine. */
+  names: string[];
+  addresses: string[];
+  /** The address on this machine for each host in its URLs. It is empty for a stopped container. */
+  connectTo: ReadonlyMap<string, string>;
+  /** False if it runs, but on no bridge of this machine. */
+  isReachable: boolean;
 }
 
 /** The TLS files of a client of this etcd. */
@@ -43,7 +58,7 @@ export const HOLD_DIRECTORY = '/etc/kubernetes/stopped';
 
 /** The means by which etcd is stopped and started. `service.ts` builds the commands. */
 export type ServiceControl = {
-  /** The drop-in or the directory of `member stop`, if it exists. */
+  /** The file or the directory of `member stop`, if it exists. */
   heldBy?: string | undefined;
 } & (
   | { kind: 'unit'; unit: string }
@@ -51,11 +66,13 @@ export type ServiceControl = {
   | { kind: 'rke2'; unit: string }
   /** The kubelet runs etcd while its manifest is at `manifest`. A stop moves that file to `parkedPath`. */
   | { kind: 'pod'; manifest: string; parkedPath: string; isParked: boolean; hasDirectory: boolean }
+  /** `policy` is the restart policy without a hold. `isStopped` is false for a container that has failed. */
+  | { kind: 'container'; name: string; policy: string; holdPath: string; isStopped: boolean }
 );
 
 export interface Service {
   control: ServiceControl;
-  /** A directive of the service that can undo or override a change of the settings at each start. */
+  /** A part of the service that can undo or override a change of the settings at each start. */
   override?: string | undefined;
   /** The files that hold flags or variables, in the order in which they apply. */
   files: Array<{ path: string; form: 'manifest' | 'unit' | 'variables' }>;
@@ -64,7 +81,7 @@ export interface Service {
 export interface Host {
   kind: HostKind;
   root: Root;
-  /** The file that defines etcd. */
+  /** The file that defines etcd, or the name of its container. */
   source: string;
   settings: EtcdSettings;
   view: ProcessView;
@@ -79,10 +96,12 @@ export interface Host {
   /** Files that systemd reads as root, and passes to etcd. */
   credentialFiles?: readonly string[];
   clients: ClientFiles[];
-  /** Undefined for a process that no known service has started. */
+  /** Undefined if no known service can stop and start it. */
   service: Service | undefined;
-  /** The log of a static pod, or that of a unit. */
-  log: { podDirectory: string } | { unit: string } | undefined;
+  /** The reason why a container has no `service`. */
+  unmanaged?: string | undefined;
+  log: { podDirectory: string } | { unit: string } | { containerId: string } | undefined;
+  network?: ContainerNetwork | undefined;
   manifestFault?: ManifestFault | undefined;
   /** A sentence for each configuration file of k3s or RKE2 that does not parse. */
   configFaults?: readonly string[];
@@ -111,9 +130,11 @@ export function mountOf({ mounts, workingDirectory }: ProcessView, path: string)
 export function localPathIn(view: ProcessView, path: string): string {
   const absolute = posix.resolve(view.workingDirectory, path);
   const mount = mountOf(view, path);
-  return view.root.resolve(
-    mount ? posix.join(mount.outside, posix.relative(mount.inside, absolute)) : absolute,
+  if (!mount) return view.root.resolve(absolute);
+  const paths = [mount.outside, ...(mount.lowerLayers ?? [])].map((directory) =>
+    view.root.resolve(posix.join(directory, posix.relative(mount.inside, absolute))),
   );
+  return (paths.length > 1 && paths.find(identityIfVisible)) || paths[0]!;
 }
 
 /** Returns the path on this machine of a setting, or undefined if it is not set. */
@@ -138,6 +159,16 @@ export function hostWalDirOf(host: Host): string {
   return settingPath(host, 'wal-dir') ?? join(dataDirOf(host), MEMBER_DIRECTORY, WAL_DIRECTORY);
 }
 
+/** Returns the value of `--installation` that selects an etcd. A stop moves a manifest, but not the data. */
+export const selectorOf = (host: Pick<Host, 'kind' | 'source'> & { dataDir: string }): string =>
+  host.kind === 'docker' ? host.source : host.dataDir;
+
+/** Returns why the `member` commands cannot stop and start this etcd. */
+export function describeUnmanaged(host: Host): string | undefined {
+  if (!host.service) return host.unmanaged ?? 'no known service starts it';
+  return isRancher(host) ? `${host.kind} manages its own members` : undefined;
+}
+
 /** Returns whether the host's own program manages the membership, the settings and the restore. */
 export const isRancher = ({ kind }: Pick<Host, 'kind'>): boolean => kind === 'k3s' || kind === 'rke2';
 
@@ -153,17 +184,20 @@ export function settingsPlace(host: Host): string {
   const { kind, root, service, settings } = host;
   if (isRancher(host)) return `etcd-arg in ${root.resolve(`/etc/rancher/${kind}/config.yaml`)}`;
   if (settings.file !== undefined) return settings.file;
+  if (kind === 'docker') return `the Compose file or the docker run of ${host.source}`;
   if (!service) return 'the command that starts etcd';
   const editable = service.files.map(({ path }) => path).filter((path) => !isPackagedUnit(path));
   return editable.join(' or ') || 'a drop-in of its unit';
 }
 
-/** Returns a sentence for each setting whose path lies only in the container of a pod, which is new at each start. */
+/** Returns a sentence for each setting whose path lies only in a container. A file may come from its image, but data may not. */
 export function unmountedPaths({ view, settings }: Host, names: readonly ServeFlag[]): string[] {
   return names.flatMap((name) => {
     const given = settingText(settings, name);
     const path = name === 'data-dir' ? etcdDataDirOf(settings) : given;
-    if (path === '' || view.mounts.length === 0 || mountOf(view, path)) return [];
+    const mount = mountOf(view, path);
+    const isKept = mount && !(mount.isEphemeral && name.endsWith('-dir'));
+    if (path === '' || view.mounts.length === 0 || isKept) return [];
     return `--${name} is ${given || `not set, so etcd uses ${path}`}, which is on no volume of the host`;
   });
 }

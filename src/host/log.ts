@@ -5,6 +5,7 @@ import { basename, join } from 'node:path';
 import { isFile } from '../bytes/disk/directory.ts';
 import { openFile, readAt } from '../bytes/disk/source.ts';
 import { ToolError } from '../errors.ts';
+import { readContainerLog } from './docker.ts';
 import { type Host, localPathIn, mountOf } from './host.ts';
 import type { Root } from './root.ts';
 import { settingList } from './settings/launch.ts';
@@ -92,6 +93,7 @@ async function textsOf(
   const tail = file && tailOf(file);
   if (tail) return [{ text: tail }];
   if (!log) return [];
+  if ('containerId' in log) return [{ text: readContainerLog(log.containerId, JOURNAL_LINES) }];
   if ('unit' in log) return [{ text: await readJournal(root, log.unit, { timeoutMs }) }];
   const pods = root.list(log.podDirectory).filter((name) => name.startsWith('kube-system_etcd-'));
   const folders = pods.map((name) => join(log.podDirectory, name, 'etcd'));

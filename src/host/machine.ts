@@ -4,7 +4,7 @@ import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
 import { identityIfVisible, isSameFile, lockersOf, writersOf } from '../bytes/disk/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
-import { addressOf } from '../format/urls.ts';
+import { addressOf, isLoopbackUrl } from '../format/urls.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import { type MinorVersion } from '../store/versions.ts';
 import { withListenHost } from './certificates.ts';
@@ -48,7 +48,7 @@ export interface Holder {
 export interface MachineFacts {
   /** The process of this etcd, if it is visible. */
   pid: number | undefined;
-  /** False if that process has a network namespace of its own. */
+  /** False if this etcd has a network namespace of its own. */
   sharesNetwork: boolean;
   /** The holders of etcd's ports, other than `pid`. */
   portHolders: Array<Holder & { url: string }>;
@@ -78,6 +78,11 @@ export const urlsOnInterfaces = (listenUrl: string, addresses: readonly string[]
     .filter((one) => !one.startsWith('fe80'))
     .slice(0, OWN_ADDRESSES_MAX)
     .map((one) => withListenHost(listenUrl, isIPv6(one) ? `[${one}]` : one));
+
+/** Returns whether this machine reaches the client port of a container through a bridge. */
+export const isBridged = ({ network, settings }: Host): boolean =>
+  network?.isReachable === true &&
+  !settingList(settings, 'listen-client-urls').every((url) => isLoopbackUrl(url) || !tcpEndOf(url));
 
 function tcpEndOf(url: string): SocketEnd | undefined {
   const address = addressOf(url);
@@ -122,14 +127,16 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const lockers = database ? lockersOf(database) : [];
   // With reuse-port, a second etcd listens while it waits for the lock. One that has failed can keep only the lock.
   const pid =
-    listening.find((one) => lockers.includes(one)) ??
-    listening[0] ??
-    lockers.find((one) => hasSameSettings(one, host));
+    host.log && 'containerId' in host.log
+      ? findContainerProcess(host.log.containerId)
+      : (listening.find((one) => lockers.includes(one)) ??
+        listening[0] ??
+        lockers.find((one) => hasSameSettings(one, host)));
   const isBound = await Promise.all(urls.map(canBind));
   const running = (pid === undefined ? undefined : readRunningHost(pid)) ?? host;
-  const addresses = listInterfaces().map(({ address }) => address);
+  const addresses = [...listInterfaces().map(({ address }) => address), ...(host.network?.addresses ?? [])];
   // The ports and addresses here say nothing about a process in a network of its own.
-  const sharesNetwork = pid === undefined || networkOf(pid) === networkOf(process.pid);
+  const sharesNetwork = pid === undefined ? !host.network : networkOf(pid) === networkOf(process.pid);
   return {
     pid,
     sharesNetwork,
@@ -138,9 +145,12 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     unboundUrls: urls.filter((_, at) => sharesNetwork && !isBound[at]),
     addresses,
     ...sortClientUrls({ ...host, settings: running.settings }, { addresses, sockets }),
-    callerUrls: callersOf(host, sockets),
+    callerUrls: host.network ? [] : callersOf(host, sockets),
   };
 }
+
+const findContainerProcess = (id: string): number | undefined =>
+  listPids().find((pid) => readProcessFile(`/proc/${pid}/cgroup`)?.includes(id) && readRunningHost(pid));
 
 function findPortHolders(
   url: string,

@@ -82,6 +82,7 @@ export async function askedOrHostCluster(
     certFile,
     keyFile,
     caFile: given.caFile ?? own.caFile,
+    connectTo: own.connectTo,
     skipsVerify: given.skipsVerify || (!isAsked && own.skipsVerify),
   };
 }

@@ -44,7 +44,7 @@ export async function readHostConnection(
         hint: `leave out ${flagText('root')}, and pass ${flagText('endpoints')} with the TLS files`,
       },
     );
-  const { findOutdatedProcess, readMachine, readRunningHost, withLoadedPorts } =
+  const { findOutdatedProcess, isBridged, readMachine, readRunningHost, withLoadedPorts } =
     await import('../host/machine.ts');
   const machine = await readMachine(host);
   const { leadsToProcess } = await import('../host/endpoint.ts');
@@ -54,7 +54,9 @@ export async function readHostConnection(
     withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
   );
   const { endpoint } = connection;
-  if (!needsEndpoint || (pid !== undefined && (await leadsToProcess(endpoint, pid))))
+  const address = connection.connectTo?.get(URL.parse(endpoint)?.hostname ?? '');
+  const leadsToContainer = isBridged(host) && host.network!.addresses.includes(address ?? '');
+  if (!needsEndpoint || leadsToContainer || (pid !== undefined && (await leadsToProcess(endpoint, pid))))
     return { ...connection, source: host.source };
   const message = `cannot show that ${endpoint} leads to the etcd of ${host.source}`;
   throw new ToolError('host.unresolved', `${message}: ${describeObstacle(machine, pid)}`, {
@@ -63,7 +65,7 @@ export async function readHostConnection(
 }
 
 function describeObstacle(machine: MachineFacts | undefined, pid: number | undefined): string {
-  if (machine?.sharesNetwork === false)
+  if (pid !== undefined && machine?.sharesNetwork === false)
     return `process ${pid} has a network of its own, which nsenter can enter`;
   const other = machine?.portHolders.find(({ isMember }) => isMember);
   if (other) return `${other.description} has the port of ${other.url}, but not the data`;

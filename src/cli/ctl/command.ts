@@ -25,6 +25,8 @@ export interface CtlCall<F extends Flags = typeof CTL_FLAGS> extends CtlArgument
   program: string;
   environment: Readonly<Record<string, string | undefined>>;
   stdin: CtlInput;
+  /** The addresses behind the names of containers, if `--host` has selected one. */
+  connectTo?: ReadonlyMap<string, string> | undefined;
   display: Display;
   /**
    * Returns the client, which is closed after the command. Its unary calls default to `--command-timeout`. With

@@ -7,11 +7,14 @@ import { withoutBrokenBlocks } from '../../format/tls/pem.ts';
 import { assertNoLogin } from '../../format/urls.ts';
 import { type FlagValues, flagText } from '../../library/flags.ts';
 import { writeError } from '../output.ts';
+import type { CtlCall } from './command.ts';
 import { CtlError, ctlErrorText } from './exit.ts';
 import type { CTL_FLAGS } from './global-flags.ts';
 import type { CtlInput } from './stdin.ts';
 
 type Settings = FlagValues<typeof CTL_FLAGS>;
+
+type ClientSource = Pick<CtlCall, 'flags' | 'stdin' | 'connectTo'>;
 
 /** gRPC's lower limit. etcd disconnects a client that pings too often. */
 const PING_INTERVAL_MS_MIN = 10_000;
@@ -19,8 +22,8 @@ const PING_INTERVAL_MS_MIN = 10_000;
 const NEVER_MS = 2 ** 31 - 1;
 
 /** Returns a client that has logged in, if there is a user and not `defersLogin`. Otherwise its first call connects. */
-export async function openClient(flags: Settings, stdin: CtlInput, defersLogin = false): Promise<Client> {
-  const options = await clientOptions(flags, stdin);
+export async function openClient(call: ClientSource, defersLogin = false): Promise<Client> {
+  const options = await clientOptions(call);
   const { Client } = await import('../../client/client.ts');
   let client: Client | undefined;
   try {
@@ -36,7 +39,7 @@ export async function openClient(flags: Settings, stdin: CtlInput, defersLogin =
 }
 
 /** Returns the settings of a client. Asks for the password if necessary. */
-export async function clientOptions(flags: Settings, stdin: CtlInput): Promise<ClientOptions> {
+export async function clientOptions({ flags, stdin, connectTo }: ClientSource): Promise<ClientOptions> {
   for (const name of ['cert', 'key', 'cacert'] as const)
     if (flags[name] === '')
       throw new CtlError('badArguments', `empty string is passed to ${flagText(name)} option`);
@@ -57,6 +60,7 @@ export async function clientOptions(flags: Settings, stdin: CtlInput): Promise<C
       intervalMs: pingMs === 0 ? NEVER_MS : Math.max(pingMs, PING_INTERVAL_MS_MIN),
       timeoutMs: flags['keepalive-timeout'] || NEVER_MS,
     },
+    connectTo,
     caFile: flags.cacert,
     certFile: flags.cert,
     keyFile: flags.key,

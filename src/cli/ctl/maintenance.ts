@@ -32,7 +32,7 @@ export const explicitTimeoutMs = ({ flags, given }: CtlCall): number | undefined
 
 async function saveBackup(call: CtlCall, output: string): Promise<void> {
   const { TIMER_MS_MAX } = await import('../../client/client-stream.ts');
-  const { endpoints, ...connection } = await clientOptions(call.flags, call.stdin);
+  const { endpoints, ...connection } = await clientOptions(call);
   if (endpoints.length !== 1)
     throw new CtlError(
       'interrupted',

@@ -76,7 +76,9 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
     isDebug = args.flags.debug;
     if (isDebug) printSettings(args);
     checkCtlOperands(command.operands, args.operands);
-    return (await runWithClient(command, args, { ...invocation, environment }, program)) ?? CTL_EXIT.good;
+    return (
+      (await runWithClient(command, args, { ...invocation, environment, host }, program)) ?? CTL_EXIT.good
+    );
   } catch (error) {
     writeError(describeError(reworded(error), styleOf(undefined), { isVerbose: isDebug, isWrapped: false }));
     if (error instanceof UsageError && !error.hint)
@@ -106,7 +108,7 @@ function hostAsFlags(
 async function runWithClient(
   command: CtlCommand,
   args: Arguments,
-  { environment, stdin: stream, run }: CtlInvocation,
+  { environment, stdin: stream, run, host }: CtlInvocation & { host: HostConnection | undefined },
   program: string,
 ): Promise<number | void> {
   const { flags } = args;
@@ -118,11 +120,12 @@ async function runWithClient(
     program,
     environment,
     stdin,
+    connectTo: host?.connectTo,
     display,
     client(options) {
       // An unknown format must fail before any request is sent.
       void display.format;
-      return (opening ??= openClient(flags, stdin, options?.defersLogin));
+      return (opening ??= openClient(call, options?.defersLogin));
     },
     async request(method, request, options) {
       const client = await call.client();

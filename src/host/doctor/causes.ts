@@ -161,9 +161,9 @@ const STORAGE = {
     avoid: 'Do not restart or defragment etcd: both add load to the disk.',
   },
   'data-off-volume': {
-    summary: 'etcd keeps its data in its container, which is new at each start',
-    advice: (place) => `In ${place}, correct that path, or give it a hostPath volume.`,
-    avoid: 'Do not edit the manifest of a running etcd before its data is saved.',
+    summary: 'etcd keeps its data in its container, and loses it with that container',
+    advice: (place) => `Save a backup. Then, in ${place}, correct that path, or put a volume there.`,
+    avoid: 'Do not change the settings of a running etcd before its data is saved.',
   },
   'data-detached': {
     summary: 'etcd runs on files that are no longer in its data directory',

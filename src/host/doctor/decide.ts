@@ -1,5 +1,6 @@
 /** The decision table. The first row that matches is the cause, and names at most one action. */
 import { humanizeBytes, joinWithAnd } from '../../bytes/text/humanize.ts';
+import { isRancher } from '../host.ts';
 import type { CauseId } from './causes.ts';
 import type { LocalFault, LocalFix, MemberStatus, PeerFacts } from './facts.ts';
 import { findUnmetNeed, type GatedAction, QUOTA_SHARE_MAX, type UnmetNeed } from './gate.ts';
@@ -93,7 +94,7 @@ function describeQuota(model: ClusterModel): string[] {
     lines.push(`live keys take ${live}, their history takes ${history}, and the rest is mostly free pages`);
   }
   if (settings.hasAutoCompaction) return [...lines, 'automatic compaction is on'];
-  const isKubernetes = host.kind !== 'systemd' && host.kind !== 'process';
+  const isKubernetes = host.kind === 'kubeadm' || isRancher(host);
   const effect = isKubernetes
     ? 'only a running API server compacts'
     : 'history grows until auto-compaction-retention is set';
@@ -230,6 +231,14 @@ const LAST_ROWS: readonly Row[] = [
       host.inactiveUnits.flatMap(({ name, hasFailed }) => (hasFailed ? [] : `the unit ${name} is inactive`)),
     'start',
   ],
+  [
+    'service-stopped',
+    ({ facts: { host, isRunning } }) =>
+      !isRunning &&
+      host.control?.kind === 'container' &&
+      host.control.isStopped && [`the container ${host.control.name} is stopped`],
+    'start',
+  ],
 ];
 
 /** Returns a line for each other member that has started, and does not serve. */
@@ -252,6 +261,13 @@ function provePeersDown({ facts, members, entry, peers }: ClusterModel): string[
 /** The warnings about a cluster that serves. */
 const WARNINGS: readonly Row[] = [
   ['peer-down', provePeersDown],
+  [
+    'member-stopped',
+    ({ facts: { host } }) =>
+      host.control?.heldBy !== undefined && [
+        `it was started by hand, and ${host.control.heldBy} still exists`,
+      ],
+  ],
   ['near-quota', (model) => quotaShareOf(findFullest(model)!) >= QUOTA_SHARE_MAX && describeQuota(model)],
   ['learner', ({ entry }) => entry?.isLearner && ['it has no vote, and serves only serializable reads']],
 ];

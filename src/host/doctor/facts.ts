@@ -111,10 +111,18 @@ const CONTROL = z.discriminatedUnion('kind', [
     isParked: flag,
     hasDirectory: flag,
   }),
+  z.object({
+    kind: z.literal('container'),
+    ...HELD,
+    name: text,
+    policy: text,
+    holdPath: text,
+    isStopped: flag,
+  }),
 ]);
 
 const HOST = z.object({
-  kind: z.enum(['kubeadm', 'k3s', 'rke2', 'systemd', 'process']),
+  kind: z.enum(['kubeadm', 'k3s', 'rke2', 'systemd', 'docker', 'process']),
   root: text,
   /** Whether a command needs `--installation` to find this etcd. */
   isSelected: flag,

@@ -2,6 +2,7 @@
 import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { CAUSES } from './causes.ts';
+import { listMissingJoinSettings } from './join.ts';
 import {
   areAllEqual,
   type ClusterModel,
@@ -121,6 +122,12 @@ export const NEEDS = {
     return hasOtherLearner && serving.length === 1 && 'another learner must first be promoted or removed';
   },
 
+  /** Only a new container can have other settings, and its definition belongs to the operator. */
+  joins(model) {
+    const missing = model.facts.host.kind === 'docker' ? listMissingJoinSettings(model) : [];
+    return missing.length > 0 && `its container needs ${missing.join(' and ')}`;
+  },
+
   othersUnblamed: (model) => isOtherVoterBlamed(model) && 'another member may have caused the alarm CORRUPT',
 
   nothingLost(model) {
@@ -159,8 +166,9 @@ export type NeedName = keyof typeof NEEDS;
 /** The needs that the operator waives with `--copy-from`. They come last, so that the waiver skips no other one. */
 export const WAIVABLE_NEEDS: readonly NeedName[] = ['othersUnblamed', 'nothingLost'];
 
-const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
+const GATE: Record<GatedAction | 'resume' | 'finish-join', readonly NeedName[]> = {
   start: ['observed', 'ownData', 'oneHistory', 'onlyCopy', 'compared', 'version'],
+  resume: ['observed', 'oneHistory', 'onlyCopy', 'compared', 'version'],
   stop: ['observed', 'saved', 'spare'],
   replace: [
     'observed',
@@ -172,6 +180,7 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
     'hostIsReady',
     'version',
     'canJoin',
+    'joins',
     ...WAIVABLE_NEEDS,
   ],
   // The rest of a replacement, once this host has the data of the new member.
@@ -209,6 +218,8 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   supported: 'Replace it by hand, as in docs/recovery/corrupt-member.md.',
   hostIsReady: CHECK_AGAIN,
   canJoin: CHECK_AGAIN,
+  joins:
+    'Set that in its Compose file, in place of any flag of that name. Recreate it with "docker compose up --no-start SERVICE", and try again.',
   othersUnblamed: `${CHOOSE} Then name a member that has it in etcdkit member replace --copy-from NAME.`,
   nothingLost:
     'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, follow docs/recovery/quorum-lost.md.',

@@ -10,12 +10,13 @@ import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../input/context.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editSettings } from '../edit.ts';
-import { dataDirOf, type Host, isRancher, settingPath, settingsPlace } from '../host.ts';
+import { dataDirOf, describeUnmanaged, type Host, settingPath, settingsPlace } from '../host.ts';
 import { advertisedUrlsOf, listensForPeersAt, movedUrlsOf } from '../listeners.ts';
-import { readMachine } from '../machine.ts';
+import { isBridged, readMachine } from '../machine.ts';
 import { findMountPoint } from '../mounts.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
 import type { DoctorFacts, LocalFault } from './facts.ts';
+import { compactTime } from './gather/nearby.ts';
 import { type Observation, observe } from './gather/observation.ts';
 import { peerUrlsIn } from './gather/peers.ts';
 import type { PeerAnswer } from './gather/probes.ts';
@@ -110,7 +111,7 @@ function factsOf(seen: Observation, { peerUrls, isCompareAsked }: GatherOptions)
   const isNamed = discovered.some((url) => seen.namedUrls.includes(url));
   const clientUrl = own.status && !host.settings.fileFault ? hostConnectionOf(host).endpoint : undefined;
   return {
-    time: new Date(seen.nowMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, ''),
+    time: compactTime(seen.nowMs),
     host: hostFactsOf(seen),
     settings: settingsOf(seen),
     isRunning,
@@ -187,7 +188,8 @@ function findUnobserved(
   if (host.settings.fileFault || local.some(({ id }) => id === 'manifest-invalid'))
     return 'its settings are unknown';
   if (data.accessError !== undefined) return `${data.accessError}; run this as root`;
-  if (!machine.sharesNetwork) return `it has a network of its own, which nsenter -n -t ${machine.pid} enters`;
+  if (machine.pid !== undefined && !machine.sharesNetwork && !isBridged(host))
+    return `it has a network of its own, which nsenter -n -t ${machine.pid} enters`;
   const holders = [...machine.portHolders, ...machine.lockHolders];
   if (holders.some(({ pid }) => pid === undefined))
     return 'the process on its ports is hidden; run this as root';
@@ -199,9 +201,8 @@ function findUnobserved(
 /** Returns why the settings or the data of this host cannot be changed with certainty. */
 function findObstacle(host: Host): string | undefined {
   const { service, settings } = host;
-  if (!service) return 'no known service starts it';
-  if (isRancher(host)) return `${host.kind} manages its own members`;
-  if (service.override) return `its unit has ${service.override}, which can undo a change of the settings`;
+  if (!service || describeUnmanaged(host)) return describeUnmanaged(host);
+  if (service.override) return `its service has ${service.override}, which can undo a change of the settings`;
   const discovery = (['discovery', 'discovery-srv', 'discovery-endpoints'] as const).find((name) =>
     settingText(settings, name),
   );
@@ -209,13 +210,13 @@ function findObstacle(host: Host): string | undefined {
   const changes = (['initial-cluster', 'initial-cluster-state'] as const).map(
     (name) => [name, 'new-value'] as const,
   );
-  if (!editSettings(host, new Map(changes)))
+  if (host.kind !== 'docker' && !editSettings(host, new Map(changes)))
     return `the settings in ${settingsPlace(host)} cannot be edited with certainty`;
   const walDir = settingPath(host, 'wal-dir');
   // etcd builds a new WAL beside wal-dir, and renames it.
   if (walDir && !canEtcdWrite(host, dirname(walDir)))
     return `the user of etcd may not write to ${dirname(walDir)}`;
-  const mountPoint = findMountPoint(host);
+  const mountPoint = findMountPoint({ dataDir: dataDirOf(host), walDir });
   return mountPoint && `${mountPoint} is on a file system of its own, and cannot be renamed`;
 }
 

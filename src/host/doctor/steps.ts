@@ -5,13 +5,14 @@ import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts'
 import { recoverCommand } from '../../check/advice.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
-import { afterStop, startCommands, stopCommands } from '../service.ts';
+import { startCommands, stopCommands } from '../service.ts';
 import { type CauseId, CAUSES } from './causes.ts';
 import { findFullest, type PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { type GatedAction, NEED_ADVICE, QUOTA_SHARE_MAX } from './gate.ts';
 import { type ClusterModel, nameOfMember, statusesOf } from './model.ts';
 import type { RemedyStep } from './report.ts';
+import { selectorOf } from '../host.ts';
 
 const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
 
@@ -35,7 +36,7 @@ const START_CAUTION =
 function hostFlags({ host }: DoctorFacts): ShellText[] {
   return [
     ...(host.root === '/' ? [] : [option('root', host.root)]),
-    ...(host.isSelected ? [option('installation', host.dataDir)] : []),
+    ...(host.isSelected ? [option('installation', selectorOf(host))] : []),
   ];
 }
 
@@ -230,7 +231,7 @@ function withStoppedService(model: ClusterModel): ClusterModel {
   if (host.control?.kind !== 'pod') return model;
   const settingsPlace =
     host.settingsPlace === host.control.manifest ? host.control.parkedPath : host.settingsPlace;
-  const stopped = { ...host, settingsPlace, control: afterStop(host.control) };
+  const stopped = { ...host, settingsPlace, control: { ...host.control, isParked: true } };
   return { ...model, facts: { ...model.facts, host: stopped } };
 }
 

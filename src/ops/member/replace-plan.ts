@@ -2,7 +2,6 @@
 import { RefusedError, UsageError } from '../../errors.ts';
 import { findUnmetNeed, NEED_ADVICE, type UnmetNeed, WAIVABLE_NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, isAwaited, nameOfPeer } from '../../host/doctor/model.ts';
-import type { SettingChanges } from '../../host/edit.ts';
 
 export type ReplaceStepId =
   | 'stop'
@@ -52,7 +51,7 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
   const isLearner = isAdded ? entry!.isLearner : joinsAsLearner(model);
   const isNeeded: Record<ReplaceStepId, boolean> = {
     stop: !hasJoined(model),
-    'set-join': !hasJoined(model),
+    'set-join': !hasJoined(model) && facts.host.kind !== 'docker',
     remove: !isAdded && entry !== undefined,
     'move-aside': !hasJoined(model),
     add: !isAdded,
@@ -65,8 +64,11 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
 }
 
 /** Returns the unmet need of a replacement, unless the operator has waived it. Throws `usage` for an unknown member. */
-export function findRefusal(model: ClusterModel, { copyFrom }: ReplaceChoices): UnmetNeed | undefined {
+export function findRefusal(model: ClusterModel, choices: ReplaceChoices): UnmetNeed | undefined {
+  const { copyFrom } = choices;
   const unmet = findUnmetNeed(hasJoined(model) ? 'finish-join' : 'replace', model);
+  // A sound member keeps its container.
+  if (unmet?.need === 'joins' && planReplacement(model, choices).length === 0) return undefined;
   if (copyFrom === undefined || (unmet && !WAIVABLE_NEEDS.includes(unmet.need))) return unmet;
   const names = model.serving.map(nameOfPeer);
   if (names.includes(copyFrom) || isAwaited(model)) return undefined;
@@ -79,24 +81,4 @@ export function refusalError({ need, reason }: UnmetNeed): RefusedError {
   return new RefusedError('member.refused', `cannot replace this member: ${reason}`, {
     hint: NEED_ADVICE[need],
   });
-}
-
-/** Returns the settings with which this host joins the other members. */
-export function joinSettingsOf({ facts: { settings }, members, entry }: ClusterModel): SettingChanges {
-  const others = members.filter((one) => one !== entry);
-  const names = [settings.name, ...others.map(({ name }) => name)];
-  // A cluster allows equal names, but etcd reads them in this list as one member.
-  const isUsable = (name: string): boolean =>
-    /^[\w.-]+$/.test(name) && names.indexOf(name) === names.lastIndexOf(name);
-  const listed = [
-    ...others.flatMap(({ id, name, peerUrls }) =>
-      peerUrls.map((url) => `${isUsable(name) ? name : id}=${url}`),
-    ),
-    ...settings.peerUrls.map((url) => `${settings.name}=${url}`),
-  ];
-  return new Map([
-    ['initial-cluster-state', 'existing'],
-    ['initial-cluster', listed.sort().join()],
-    ['initial-advertise-peer-urls', settings.peerUrls.join()],
-  ]);
 }

@@ -12,6 +12,7 @@ import { hostConnectionOf } from '../../host/certificates.ts';
 import { describeUncompared } from '../../host/doctor/diagnosis.ts';
 import { type NeedName, NEEDS } from '../../host/doctor/gate.ts';
 import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import { joinSettingsOf } from '../../host/doctor/join.ts';
 import {
   type ClusterModel,
   entryOfPeer,
@@ -29,7 +30,6 @@ import {
   findRefusal,
   isSound,
   joinsAsLearner,
-  joinSettingsOf,
   planReplacement,
   refusalError,
   type ReplaceChoices,

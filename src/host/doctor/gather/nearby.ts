@@ -13,6 +13,10 @@ const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
 /** The start of the name under which `member replace` keeps the old data. */
 export const KEPT_PREFIX = `${MEMBER_DIRECTORY}.old-`;
 
+/** Returns a time for the name of a file, such as `20270104T041624`. */
+export const compactTime = (timeMs: number): string =>
+  new Date(timeMs).toISOString().slice(0, 19).replaceAll(/[-:]/g, '');
+
 export interface NearbyMember {
   memberDir: string;
   data: MemberSummary;

@@ -15,6 +15,7 @@ import { type LoggedRun, readRuns } from '../../log.ts';
 import {
   findOutdatedProcess,
   HEALTH_FLAGS,
+  isBridged,
   type MachineFacts,
   readHostVersion,
   readMachine,
@@ -93,7 +94,7 @@ export async function observe(host: Host, options: ObserveOptions): Promise<Obse
     ? [...initialMembersOf(host.settings).values()].flat()
     : [];
 
-  const access = accessOf(pairs, options);
+  const access = accessOf(pairs, { ...options, connectTo: host.network?.connectTo });
   // Without the right to see the processes, only an answer shows that the listener is etcd.
   const mayRun =
     machine && (machine.pid !== undefined || machine.portHolders.some(({ pid }) => pid === undefined));
@@ -121,7 +122,7 @@ export async function observe(host: Host, options: ObserveOptions): Promise<Obse
   const isIdentified = own?.metrics !== undefined && own.metrics.id === (data.memberId ?? own.metrics.id);
   const isRunning = machine?.pid !== undefined || isIdentified;
   // The ports here can be those of another etcd if this one has a network of its own.
-  const isReachable = isRunning && (isIdentified || machine?.sharesNetwork === true);
+  const isReachable = isRunning && (isIdentified || machine?.sharesNetwork === true || isBridged(host));
   return {
     ...results,
     host,

@@ -38,7 +38,7 @@ export type PortAccess = Record<'peer' | 'client', ProbeAccess>;
 /** Returns the credentials for the peer ports and for the client ports. */
 export function accessOf(
   pairs: readonly PairFile[],
-  options: Pick<ProbeAccess, 'timeoutMs' | 'signal'>,
+  options: Pick<ProbeAccess, 'timeoutMs' | 'signal' | 'connectTo'>,
 ): PortAccess {
   const clients = clientPairsOf(pairs, Date.now());
   const own = pairs.find(({ role }) => role === 'peer client') ?? pairs.find(({ role }) => role === 'peer');
@@ -51,6 +51,7 @@ export function accessOf(
   const shared = {
     timeoutMs: options.timeoutMs,
     signal: options.signal,
+    connectTo: options.connectTo,
     lookup: createLookup(options.timeoutMs),
   };
   return {

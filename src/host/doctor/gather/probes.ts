@@ -10,6 +10,7 @@ import { TLSSocket } from 'node:tls';
 import { onDispose } from '../../../bytes/closing.ts';
 import { Channel, GO_TRUST } from '../../../client/channel.ts';
 import { callOnce } from '../../../client/client.ts';
+import { redirectionOf } from '../../../client/lookup.ts';
 import { tryQuorumRead } from '../../../client/quorum-read.ts';
 import { ToolError } from '../../../errors.ts';
 import { formatId, parseId } from '../../../format/ids.ts';
@@ -35,6 +36,7 @@ export interface ProbeAccess {
   timeoutMs: number;
   signal: AbortSignal | undefined;
   lookup: LookupFunction;
+  connectTo?: ReadonlyMap<string, string> | undefined;
 }
 
 interface Answer {
@@ -113,15 +115,16 @@ async function askOnce(
     clearTimeout(timer);
     signal?.removeEventListener('abort', abort);
   });
+  const host = address.kind === 'tcp' ? address.host : '';
   const options = {
     ...(address.kind === 'tcp' ? { host: address.host, port: address.port } : { socketPath: address.path }),
     path: question.path,
     headers: { ...question.headers, 'content-length': Buffer.byteLength(question.body ?? '') },
     agent: false,
     lookup: access.lookup,
+    ...redirectionOf(host, access.connectTo),
     signal: deadline.signal,
   };
-  const host = address.kind === 'tcp' ? address.host : '';
   // An untrusted answer still shows that the member runs, and what is wrong with its certificate.
   const tls = {
     ...GO_TRUST,
@@ -137,7 +140,7 @@ async function askOnce(
     const sent = address.isSecure
       ? requestHttps({ ...options, ...tls }, resolve)
       : requestHttp(options, resolve);
-    let isResolving = host !== '' && isIP(host) === 0;
+    let isResolving = host !== '' && isIP(options.host ?? host) === 0;
     let isConnected = false;
     sent.on('socket', (socket) => {
       socket.once('connect', () => (isConnected = true));
@@ -443,13 +446,18 @@ export async function askClientPort(url: string, access: ProbeAccess): Promise<P
  */
 async function withGrpc<T>(
   url: string,
-  { pairs, timeoutMs, signal }: ProbeAccess,
+  { pairs, timeoutMs, signal, connectTo }: ProbeAccess,
   use: (channel: Channel, timeoutMs: number) => Promise<T>,
 ): Promise<T | undefined> {
   for (const pair of pairs.length > 0 && addressOf(url).isSecure ? pairs : [undefined]) {
     let channel: Channel | undefined;
     try {
-      channel = await Channel.connect(url, { tls: { ...pair?.pem, isInsecure: true }, timeoutMs, signal });
+      channel = await Channel.connect(url, {
+        tls: { ...pair?.pem, isInsecure: true },
+        timeoutMs,
+        signal,
+        connectTo,
+      });
       return await use(channel, timeoutMs);
     } catch (error) {
       if (!(error instanceof ToolError) && !signal?.aborted) throw error;

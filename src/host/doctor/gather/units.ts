@@ -64,7 +64,7 @@ async function readUnitError({ root }: Host, name: string, timeoutMs: number): P
 export async function readInactiveUnits(host: Host, timeoutMs: number): Promise<InactiveUnit[]> {
   const control = host.service?.control;
   // systemd knows nothing about the files below another root.
-  if (!control || host.root.path !== '/') return [];
+  if (!control || control.kind === 'container' || host.root.path !== '/') return [];
   const needs = control.kind === 'pod' ? [RUNTIMES, ['kubelet']] : [[control.unit]];
   const inactive: InactiveUnit[] = [];
   for (const names of needs) {

@@ -68,6 +68,8 @@ function listDenials({ host, pairs }: Observation, account: Account): Denial[] {
   const parents = hasParents ? [dataDir, walDir, ...files].flatMap(parentsOf) : [];
   const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [
     ['parent', ['x'], parents.filter((path) => !directories.includes(path))],
+    // A new volume belongs to root, and etcd must create its directory there.
+    ['parent', ['w'], host.kind === 'docker' && !statIfVisible(dataDir) ? [dirname(dataDir)] : []],
     ['data', ['r', 'w', 'x'], directories],
     [
       'data',

@@ -53,9 +53,11 @@ function saveFix(pid: number | undefined): LocalFix | undefined {
   return path === undefined ? undefined : { kind: 'save', path };
 }
 
+/** The kubelet creates a container at each start. Docker keeps one until it is removed or recreated. */
 export const checkDataVolume: LocalCheck = ({ host, machine }) => ({
   proof: unmountedPaths(host, ['data-dir', 'wal-dir']),
   fix: saveFix(machine?.pid),
+  level: warningIf(host.kind === 'docker'),
 });
 
 /** etcd keeps its database and its last WAL segments open, and serves from them whatever happens to their paths. */

@@ -1,0 +1,33 @@
+/** Controls a systemd unit. A drop-in holds it, whose assertion fails while that file exists. */
+import { dirname } from 'node:path';
+import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { HOLD_DROP_IN } from '../host.ts';
+import type { ControlOf, ServiceKind } from './service-kind.ts';
+
+type Control = ControlOf<'unit' | 'rke2'>;
+
+function stop({ kind, unit }: Control): ShellText[] {
+  return [sh`systemctl stop ${argument(unit)}`, ...(kind === 'rke2' ? [sh`rke2-killall.sh`] : [])];
+}
+
+export const UNIT_SERVICE: ServiceKind<Control> = {
+  stop,
+
+  hold(control, root) {
+    const inner = `/etc/systemd/system/${control.unit}.service.d/${HOLD_DROP_IN}`;
+    const path = root.resolve(inner);
+    return [
+      sh`mkdir -p ${argument(dirname(path))}`,
+      sh`printf '[Unit]\\nAssertPathExists=!%s\\n' ${argument(inner)} > ${argument(path)}`,
+      sh`sync ${argument(path)} ${argument(dirname(path))}`,
+      sh`systemctl daemon-reload`,
+      ...stop(control),
+    ];
+  },
+
+  start: ({ heldBy, unit }) => [
+    ...(heldBy === undefined ? [] : [sh`rm ${argument(heldBy)}`]),
+    sh`systemctl daemon-reload`,
+    sh`systemctl start --no-block ${argument(unit)}`,
+  ],
+};
