@@ -13,7 +13,10 @@ export const MEMBER_DIRECTORY = 'member';
 export const SNAP_DIRECTORY = 'snap';
 export const WAL_DIRECTORY = 'wal';
 export const DATABASE_NAME = 'db';
-/** An empty file in `member`, by which `restore` records that no other restore has its ids. etcd ignores it. */
+/**
+ * A file in `member`, by which `restore` records that no other restore has its ids. It holds the hash of `snapshot
+ * status` in decimal, if that was computed. etcd ignores it.
+ */
 export const RANDOM_TOKEN_NAME = 'random-token';
 
 /** Kind of a directory entry. The last eight are leftovers of unfinished operations, or do not belong to etcd. */

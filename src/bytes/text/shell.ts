@@ -2,7 +2,6 @@
  * Commands that the operator copies into a shell. Only {@link sh} builds one, from text in the source code and from quoted
  * words. A value from the data therefore cannot become an option or a second command.
  */
-import { basename, dirname } from 'node:path';
 
 declare const KIND: unique symbol;
 
@@ -56,23 +55,21 @@ export function isHostName(host: string): boolean {
   return /^(?:\w[\w.-]*|\[[\da-f:.]+\])$/i.test(host);
 }
 
-/**
- * Returns a command that runs on the host of a URL, quoted again for the shell there. A host that is not a name or an address
- * is replaced, because ssh can pass it to a shell through `ProxyCommand`.
- */
+/** ssh can pass a host to a shell through `ProxyCommand`, so one that is not a name or an address is replaced. */
+const safeHostOf = (host: string): string => (isHostName(host) ? host : NO_HOST);
+
+/** Returns a command that runs on the host of a URL, with a terminal. It is quoted again for the shell there. */
 export function overSsh(host: string, command: ShellText): ShellText {
-  const name = isHostName(host) ? host.replaceAll(/[[\]]/g, '') : NO_HOST;
+  const name = safeHostOf(host).replaceAll(/[[\]]/g, '');
   const isPlain = command.split(' ').every((word) => PLAIN_WORD.test(word));
-  return sh`ssh ${argument(name)} ${isPlain ? command : argument(command)}`;
+  return sh`ssh -t ${argument(name)} ${isPlain ? command : argument(command)}`;
 }
 
-/** Returns a command that copies the tree at `source` into `directory` on the host of a URL. */
-export function copyOverSsh(host: string, source: string, directory: string): ShellText {
-  // scp reads a colon as the end of a host, and only some versions pass the remote path to a shell.
-  if (isHostName(host) && PLAIN_WORD.test(directory) && !/^[^/]*:/.test(source))
-    return sh`scp -rp ${argument(source)} ${host as ShellWord}:${argument(directory)}/`;
-  const unpack = overSsh(host, sh`tar -xpof - -C ${argument(directory)}`);
-  return sh`tar -cf - -C ${argument(dirname(source))} ${argument(basename(source))} | ${unpack}`;
+/** Returns a command that copies a tree to the host of a URL. `name` must be plain: some versions pass it to a shell. */
+export function copyOverSsh(host: string, source: string, name: string): ShellText {
+  // scp reads a colon before the first slash as the end of a host.
+  const local = /^[^/]*:/.test(source) ? `./${source}` : source;
+  return sh`scp -rp ${argument(local)} ${argument(`${safeHostOf(host)}:${name}`)}`;
 }
 
 /**

@@ -124,8 +124,8 @@ export async function runRestore(
   const { restoreSnapshot } = await import('../../ops/snapshot/restore.ts');
   if (etcdutl) return await restoreSnapshot(input, options, context);
   const { prepareHost } = await import('../../ops/snapshot/restore-host.ts');
-  const service = await prepareHost(input, { ...options, ...hostOptionsOf(call), environment }, context);
-  return await restoreSnapshot(input, { ...options, service }, context);
+  const services = await prepareHost(input, { ...options, ...hostOptionsOf(call), environment }, context);
+  return await restoreSnapshot(input, { ...options, services }, context);
 }
 
 function readLayout({ flags }: FlagCall<typeof RESTORE_FLAGS>): 'quick' | 'preserved' | undefined {

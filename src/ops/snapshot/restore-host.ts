@@ -1,10 +1,8 @@
 /** Adapts a restore to the host on which it runs. */
-import { statSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { isDirectory, realPathOf } from '../../bytes/disk/directory.ts';
-import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { option } from '../../bytes/text/shell.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
-import { listNearbyMemberDirs } from '../../host/doctor/gather/nearby.ts';
 import {
   findOtherInstallation,
   type HostOptions,
@@ -13,16 +11,15 @@ import {
   openRoot,
 } from '../../host/find.ts';
 import {
-  writtenMsOf,
   dataDirOf,
+  describeUnmanaged,
   type Host,
   hostWalDirOf,
   isRancher,
+  selectorOf,
   settingPath,
-  unmountedPaths,
 } from '../../host/host.ts';
 import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/listeners.ts';
-import { readRuns } from '../../host/log.ts';
 import { listInterfaces, readHostVersion } from '../../host/machine.ts';
 import { findUnmounted, describeMissingMount } from '../../host/mounts.ts';
 import {
@@ -31,12 +28,9 @@ import {
   type RancherKind,
   rancherServerDirectory,
 } from '../../host/readers/rancher.ts';
-import { STOP_MS_MAX } from '../../host/readers/static-pod.ts';
 import type { Root } from '../../host/root.ts';
-import { afterStop, startCommands, stopCommands } from '../../host/service.ts';
-import { isSwitchedOn, settingList } from '../../host/settings/launch.ts';
+import { settingText } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
-import { memberDatabaseOf } from '../../member/paths.ts';
 import { formatMinor, knownVersion, type Version } from '../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
 import type { RestoreOptions } from './restore.ts';
@@ -47,17 +41,19 @@ const TIMEOUT_MS = 2000;
 type Options = RestoreOptions & HostOptions & Pick<HandoverOptions, 'environment'>;
 
 /**
- * Returns the service of the host's etcd, if there is exactly one. For k3s and RKE2 it throws `restore.handover`, unless
+ * Returns the installations of the host whose settings are known. For k3s and RKE2 it throws `restore.handover`, unless
  * the target is a data directory of its own elsewhere.
  */
-export async function prepareHost(
-  path: string,
-  options: Options,
-  context: Context,
-): Promise<HostService | undefined> {
+export async function prepareHost(path: string, options: Options, context: Context): Promise<HostService[]> {
   const root = openRoot(options.root);
-  const hosts = (ifReadable(() => listServices(root)) ?? []).filter((host) =>
-    matchesInstallation(host, options.installation),
+  const all = ifReadable(() => listServices(root)) ?? [];
+  const selected = all.filter((host) => matchesInstallation(host, options.installation));
+  // One container selects the other members in its network too.
+  const networks = selected
+    .flatMap(({ network }) => network?.names ?? [])
+    .filter((name) => name !== 'bridge');
+  const hosts = all.filter(
+    (host) => selected.includes(host) || host.network?.names.some((name) => networks.includes(name)),
   );
   const { target } = options;
   const isAllMembers = 'allMembers' in target;
@@ -84,17 +80,11 @@ export async function prepareHost(
     throw await planHandover(path, { ...options, kind, root, targetVersion, hostVersion }, context);
   }
   if (!isAllMembers) for (const host of hosts) assertWalInPlace(host, target);
-  // The steps of a service would control this machine, and copy to the mount point on the other hosts.
-  if (root.isForeign) return undefined;
+  if (root.isForeign) return [];
   const other = hosts.length === 0 && ifReadable(() => findOtherInstallation(root));
   if (other) context.notice?.(`${other.message}, which the printed steps do not fit: ${other.hint}`);
-  if (hosts.length > 1)
-    context.notice?.(
-      `for the steps of this host, pass --installation with one of: ${hosts.map(({ source }) => source).join(', ')}`,
-    );
-  const [host] = hosts;
-  const isUsable = hosts.length === 1 && !host!.unresolved && host!.settings.values.size > 0;
-  return isUsable ? await serviceOf(host!, options) : undefined;
+  const known = hosts.filter(({ unresolved, settings }) => !unresolved && settings.values.size > 0);
+  return await Promise.all(known.map((host) => serviceOf(host, { isSelected: all.length > 1 })));
 }
 
 /** The disk can have later data than the backup, and would hide the restored data. */
@@ -119,7 +109,7 @@ function assertWalInPlace(
   throw new RefusedError(
     'restore.target-exists',
     `the etcd of this host would start from ${dataDir} with the WAL in ${wanted}, not with the restored one`,
-    { hint: 'restore to a new directory; the printed steps stop etcd, and then put both in place' },
+    { hint: 'restore with --all-members; the printed steps stop etcd, and then put both in place' },
   );
 }
 
@@ -159,89 +149,23 @@ function peerUrlsOf(host: Host): string[] | undefined {
     : undefined;
 }
 
-async function serviceOf(host: Host, { installation }: HostOptions): Promise<HostService> {
-  const { service, settings } = host;
-  const quotaBytes = Number(settings.values.get('quota-backend-bytes')?.text);
+async function serviceOf(host: Host, { isSelected }: { isSelected: boolean }): Promise<HostService> {
+  const { kind, root, settings } = host;
+  const dataDir = dataDirOf(host);
+  const selector = selectorOf({ ...host, dataDir });
   return {
-    version: await knownVersionOf(host),
-    restorer: isRancher(host) ? host.kind : undefined,
-    stop: stopCommandsOf(host),
-    start: startCommands(afterStop(service!.control)),
-    name: settings.values.get('name')?.text,
+    selector,
+    flags: [
+      ...(root.path === '/' ? [] : [option('root', root.path)]),
+      ...(isSelected ? [option('installation', selector)] : []),
+    ],
+    restorer: isRancher(host) ? kind : undefined,
+    isManaged: describeUnmanaged(host) === undefined,
+    isControlPlane: kind === 'kubeadm',
+    name: settingText(settings, 'name'),
     peerUrls: peerUrlsOf(host),
-    forcedBy: isSwitchedOn(settings, 'force-new-cluster')
-      ? settings.values.get('force-new-cluster')!.origin
-      : undefined,
-    quotaBytes: quotaBytes > 0 ? quotaBytes : undefined,
-    fault: faultOf(host),
-    doubt: installation && resolve(installation) === host.source ? undefined : await doubtAboutManifest(host),
-    dataDir: dataDirOf(host),
+    dataDir,
     walDir: settingPath(host, 'wal-dir'),
-    owner: chownArgumentOf(host),
+    version: await knownVersionOf(host),
   };
-}
-
-/** A user has the same name on all hosts, but often another number. chown knows only the names of this machine. */
-function chownArgumentOf({ account, root }: Host): string | undefined {
-  if (!account || account.uid === 0) return undefined;
-  return account.name && root.path === '/' ? `${account.name}:` : `${account.uid}:${account.gids[0]}`;
-}
-
-/** Returns commands for every host of this kind, whether its etcd runs, is stopped or has no data. */
-function stopCommandsOf(host: Host): ShellText[] {
-  const { control } = host.service!;
-  const database = argument(memberDatabaseOf(join(dataDirOf(host), 'member')));
-  const port = /:\d+$/.exec(settingList(host.settings, 'listen-peer-urls')[0] ?? '')?.[0];
-  // An etcd whose data was moved or deleted keeps only its port, and one that is ending keeps only its lock.
-  const waits = [
-    ...(port
-      ? [
-          sh`timeout 120 sh -c ${argument(sh`while ss -Hltn sport = ${argument(port)} | grep LISTEN; do sleep 2; done`)}`,
-        ]
-      : []),
-    sh`test ! -e ${database} || flock --verbose -w 120 ${database} true`,
-  ];
-  if (control.kind !== 'pod') return [...stopCommands(control), ...waits];
-  const manifest = argument(control.manifest);
-  return [
-    ...(control.isParked ? [sh`mkdir -p ${argument(dirname(control.parkedPath))}`] : []),
-    sh`test ! -e ${manifest} || mv -b ${manifest} ${argument(control.parkedPath)}`,
-    ...waits,
-  ];
-}
-
-/** Returns why the next start would not use what the steps put into the data directory. */
-function faultOf(host: Host): string | undefined {
-  if (host.manifestFault?.kind === 'doubled') return 'the kubelet has several manifests of etcd';
-  const missing = findUnmounted(host);
-  return missing ? describeMissingMount(missing) : unmountedPaths(host, ['data-dir', 'wal-dir'])[0];
-}
-
-/** Returns the evidence that a manifest outside of the kubelet's directory is not the one that ran last. */
-async function evidenceOfOldCopy(host: Host): Promise<string | undefined> {
-  const writtenMs = writtenMsOf(dataDirOf(host));
-  // Operators rename the data directory before a restore, and it then counts as a newer one.
-  const siblings = writtenMs === 0 ? [] : listNearbyMemberDirs(host).map(dirname);
-  const newer = siblings.find((dataDir) => writtenMsOf(dataDir) > writtenMs);
-  if (newer !== undefined) return `${newer} has newer data than its directory`;
-  // A manifest also moves with its directory. A rename changes the ctime of that, and a new entry its mtime too.
-  const folder = statSync(dirname(host.source));
-  const movedMs = Math.max(
-    statSync(host.source).ctimeMs,
-    folder.ctimeMs > folder.mtimeMs ? folder.ctimeMs : 0,
-  );
-  const runs = await readRuns(host, TIMEOUT_MS);
-  if (writtenMs > movedMs + STOP_MS_MAX || runs.some(({ startedMs }) => startedMs > movedMs))
-    return 'etcd has run since it was put there';
-  return host.manifestFault?.kind === 'moved' && host.manifestFault.isCertain
-    ? undefined
-    : 'it has another name';
-}
-
-async function doubtAboutManifest(host: Host): Promise<string | undefined> {
-  const evidence = host.manifestFault?.kind === 'moved' ? await evidenceOfOldCopy(host) : undefined;
-  return (
-    evidence &&
-    `${host.source} may be an old copy: ${evidence}. Move the current manifest to /etc/kubernetes, or confirm this one with --installation ${argument(host.source)}`
-  );
 }

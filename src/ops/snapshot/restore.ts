@@ -58,7 +58,7 @@ import {
 } from './restore/directory.ts';
 import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
-import { type HostService, isOfThisHost } from './restore/next-steps.ts';
+import { type HostService, servicesOf } from './restore/next-steps.ts';
 import {
   isBehind,
   type OldMembers,
@@ -88,8 +88,8 @@ export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pic
   disablesAuth?: boolean;
   isHashCheckSkipped?: boolean;
   layout?: PageLayout | undefined;
-  /** The service of this host, for the next steps. */
-  service?: HostService | undefined;
+  /** The installations of this host, for the revision and the next steps. */
+  services?: readonly HostService[] | undefined;
   /** Owner of the created files. */
   owner?: Owner | undefined;
   /** Accepted for compatibility and only logged. etcdkit does not use mmap. */
@@ -277,7 +277,7 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
   const { database, cluster, facts, original } = start;
   const { layout = 'packed', targetVersion = facts.version } = options;
-  const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoryOf(start, options)];
+  const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoriesOf(start, options)];
   const requested = requestedBump(options);
   const isRaised =
     requested === undefined &&
@@ -297,17 +297,19 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
   return { ...start, isRaised, targetVersion, bump, edits, job, pacer };
 }
 
-/** Returns the data directory of this host, if `--all-members` replaces its member, and no flag names it. */
-function replacedDirectoryOf({ cluster: { members } }: Start, options: RestoreOptions): OldPaths[] {
-  const { service, target, oldDataDirs = [] } = options;
-  if (!service || !('allMembers' in target) || oldDataDirs.some((path) => isSameFile(path, service.dataDir)))
-    return [];
-  const isReplaced = members.some((member) => isOfThisHost(member, { service, members }));
-  const memberDir = join(service.dataDir, MEMBER_DIRECTORY);
-  const summary = readMemberSummary({ memberDir, walDir: walDirOf(service) });
-  return isReplaced && hasMemberData(summary)
-    ? oldDirectoriesOf({ oldDataDirs: [service.dataDir], service })
-    : [];
+/** Returns the data directories of this host whose members `--all-members` replaces, unless a flag names them. */
+function replacedDirectoriesOf({ cluster: { members } }: Start, options: RestoreOptions): OldPaths[] {
+  const { services, target, oldDataDirs = [] } = options;
+  const replaced =
+    'allMembers' in target ? members.flatMap((one) => servicesOf(one, { services, members })) : [];
+  const hasData = (service: HostService): boolean =>
+    hasMemberData(
+      readMemberSummary({ memberDir: join(service.dataDir, MEMBER_DIRECTORY), walDir: walDirOf(service) }),
+    );
+  const paths = replaced
+    .filter((service) => hasData(service) && !oldDataDirs.some((path) => isSameFile(path, service.dataDir)))
+    .map(({ dataDir }) => dataDir);
+  return oldDirectoriesOf({ oldDataDirs: paths, services });
 }
 
 /** Runs all checks without writing. */
@@ -346,7 +348,12 @@ async function build(plan: Plan, options: RestoreOptions, context: Context): Pro
     for (const { disk, snapDir, target } of places)
       // Only a member directory that this run stages can take the file.
       if (!isDirectory(dirname(snapDirOf(target))))
-        writeSynced(disk, join(dirname(snapDir), RANDOM_TOKEN_NAME), new Uint8Array(), 0o600);
+        writeSynced(
+          disk,
+          join(dirname(snapDir), RANDOM_TOKEN_NAME),
+          Buffer.from(String(result.hash ?? '')),
+          0o600,
+        );
   digest.assertUnchanged();
   pacer.check();
   // etcd also writes to the directories themselves, so existing ones need the owner too.
@@ -386,7 +393,7 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     snapshot: facts,
     token: plan.token,
     oldMembers: plan.oldMembers,
-    service: options.service,
+    services: options.services,
     choices: {
       isAllMembers: 'allMembers' in options.target,
       isTokenRandom: options.token === undefined && hasOwnDefaults(options),

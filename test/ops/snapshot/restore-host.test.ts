@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -15,7 +14,6 @@ import { buildDatabase, metaRows, put, sealed, text } from '../../store/database
 import { zipOf } from '../../support/archives.ts';
 import { pod } from '../../support/doctor-facts.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
-import { needsLinux } from '../../support/needs.ts';
 import { until } from '../../support/wait.ts';
 
 const PASSWORD = 'hunter2';
@@ -171,53 +169,6 @@ test('keeps the wanted state in the command that precedes a hand-over', async (t
   });
 });
 
-test(
-  'stops the pod of any host, although that of this host is stopped',
-  needsLinux('mv', 'mkdir', 'grep'),
-  async (t) => {
-    const manifest = podManifest({
-      args: ['--data-dir=/var/lib/etcd', '--listen-peer-urls=http://127.0.0.1:0'],
-    });
-    const root = hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest });
-    const service = await prepareHost(
-      'b.db',
-      { root, target: { allMembers: 'out' }, environment: {} },
-      plainContext(),
-    );
-    const { stop, start } = service!;
-    const runsAfter = (commands: readonly string[]): boolean => {
-      execFileSync('sh', ['-ec', commands.join('\n')]);
-      return existsSync(join(root, 'etc/kubernetes/manifests/etcd.yaml'));
-    };
-    assert.deepEqual([stop, start, stop, start].map(runsAfter), [false, true, false, true]);
-  },
-);
-
-test('names the faults with which a pod would not use the restored data', async (t) => {
-  const faultIn = async (dataDir: string, names: string[]): Promise<string> => {
-    const manifest = podManifest({ args: [`--data-dir=${dataDir}`] });
-    const root = hostTree(
-      t,
-      Object.fromEntries(names.map((name) => [`etc/kubernetes/manifests/${name}`, manifest])),
-    );
-    const options = { root, target: { allMembers: 'out' }, environment: {} };
-    return (await prepareHost('b.db', options, plainContext()))!.fault ?? 'none';
-  };
-  assert.equal(await faultIn('/var/lib/etcd', ['etcd.yaml']), 'none');
-  assert.match(await faultIn('/var/lib/new', ['etcd.yaml']), /on no volume/);
-  assert.match(await faultIn('/var/lib/etcd', ['etcd.yaml', 'etcd.yaml.bak']), /several manifests/);
-});
-
-test('doubts a manifest with another name, unless it is selected', async (t) => {
-  const name = 'etc/kubernetes/etcd.yaml.orig';
-  const root = hostTree(t, { [name]: podManifest({ args: ['--data-dir=/var/lib/etcd'] }) });
-  const options = { root, target: { allMembers: 'out' }, environment: {} };
-  const doubtWith = async (installation?: string): Promise<string | undefined> =>
-    (await prepareHost('b.db', { ...options, installation }, plainContext()))!.doubt;
-  assert.match((await doubtWith())!, /old copy/);
-  assert.equal(await doubtWith(join(root, name)), undefined);
-});
-
 test('does not take a later copy for the stopped manifest', async (t) => {
   const manifest = podManifest({ args: ['--data-dir=/var/lib/etcd'] });
   const root = hostTree(t, { 'etc/kubernetes/etcd.yaml': manifest });
@@ -236,10 +187,6 @@ test('does not take a later copy for the stopped manifest', async (t) => {
   await copy(`${manifest}# edited\n`);
   assert.throws(() => findHost({ root }), { code: 'host.several' });
   assert.equal(findHost({ root }, { isClient: true }).source, parked);
-  assert.equal(
-    await prepareHost('b.db', { root, target: { allMembers: 'out' }, environment: {} }, plainContext()),
-    undefined,
-  );
 });
 
 for (const [title, path, text] of [
@@ -258,22 +205,13 @@ for (const [title, path, text] of [
     assert.throws(() => findHost({ root }), { code: 'host.several' });
   });
 
-test('does not doubt a stopped manifest whose data directory was renamed', async (t) => {
-  const root = hostTree(t, {
-    'etc/kubernetes/etcd.yaml': podManifest({ args: ['--data-dir=/var/lib/etcd'] }),
-    'var/lib/etcd.old/member/snap/db': '',
-  });
-  const options = { root, target: { allMembers: 'out' }, environment: {} };
-  assert.equal((await prepareHost('b.db', options, plainContext()))!.doubt, undefined);
-});
-
 test("takes no steps from the service on another machine's disk", async (t) => {
   const root = hostTree(t, {
     'etc/kubernetes/manifests/etcd.yaml': podManifest({ args: ['--data-dir=/var/lib/etcd'] }),
     'etc/machine-id': 'another',
   });
   const options = { root, target: { allMembers: 'out' }, environment: {} };
-  assert.equal(await prepareHost('b.db', options, plainContext()), undefined);
+  assert.deepEqual(await prepareHost('b.db', options, plainContext()), []);
 });
 
 for (const [listened, isMoved] of [
@@ -288,7 +226,7 @@ for (const [listened, isMoved] of [
     ];
     const root = hostTree(t, { 'etc/kubernetes/manifests/etcd.yaml': podManifest({ args }) });
     const options = { root, target: { allMembers: 'out' }, environment: {} };
-    const service = await prepareHost('b.db', options, plainContext());
+    const [service] = await prepareHost('b.db', options, plainContext());
     assert.equal(service!.peerUrls!.includes('http://127.0.0.1:2390'), isMoved);
   });
 

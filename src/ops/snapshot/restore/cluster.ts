@@ -60,6 +60,7 @@ export interface NewCluster {
 }
 
 const TOKEN_SIZE = 8;
+const UNNAMED_PREFIX = 'unnamed-';
 
 /** Returns whether this run creates the directory of every member. */
 export function isWholeCluster({ target, initialCluster = DEFAULT_CLUSTER }: NewClusterOptions): boolean {
@@ -130,10 +131,11 @@ function isDirectoryName(name: string): boolean {
  * not update the rows when it promoted or removed a member.
  */
 export function initialClusterOf(
-  { members, confState }: Pick<SchemaState, 'members' | 'confState'>,
+  { members: rows, confState }: Pick<SchemaState, 'members' | 'confState'>,
   { learners = [], commandLine = sh`etcdkit restore BACKUP --all-members DIR` }: NewClusterOptions,
   old: readonly OldMembers[] = [],
 ): string {
+  const members = rows.map((row) => (confState?.voters.includes(row.id) ? asVoter(row) : row));
   const inRaft = [...(confState?.voters ?? []), ...(confState?.learners ?? [])];
   // After `etcdutl snapshot restore`, the configuration still lists the members of the cluster before.
   const isRaftKnown = members.some(({ id }) => inRaft.includes(id));
@@ -170,6 +172,19 @@ export function initialClusterOf(
   const message = `cannot take the members from the input: ${problems.join('; ')}`;
   throw new UsageError('restore.membership', message, { steps });
 }
+
+/** The row of a promoted learner can still be that from before its first start, which has no name. */
+function asVoter(row: Member): Member {
+  return row.isLearner
+    ? { ...row, isLearner: false, name: row.name || UNNAMED_PREFIX + formatId(row.id) }
+    : row;
+}
+
+/** Returns whether a restore has made up the name. etcd replaces it at its start. */
+export const isUnnamed = ({ name }: Pick<Member, 'name'>): boolean => name.startsWith(UNNAMED_PREFIX);
+
+export const mayHaveName = (member: Pick<Member, 'name'>, name: string): boolean =>
+  member.name === name || isUnnamed(member);
 
 function hasInvalidHost(url: string): boolean {
   const host = URL.parse(url)?.hostname;

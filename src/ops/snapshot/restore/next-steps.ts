@@ -1,21 +1,14 @@
-/** The steps that an operator takes after a restore, ending with the start command of each member. */
+/** The steps that an operator takes after a restore. They name a service of this host only if it runs one of the members. */
 import { isIP } from 'node:net';
-import { join, resolve } from 'node:path';
-import { realPathOf } from '../../../bytes/disk/directory.ts';
-import { isSameFile } from '../../../bytes/disk/open-file-holders.ts';
-import {
-  argument,
-  copyOverSsh,
-  option,
-  overSsh,
-  sh,
-  type ShellPart,
-  type ShellText,
-} from '../../../bytes/text/shell.ts';
+import { basename, resolve } from 'node:path';
+import { joinWithAnd } from '../../../bytes/text/humanize.ts';
+import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../../bytes/text/shell.ts';
+import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../../format/urls.ts';
 import { DEFAULT_QUOTA } from '../../../member/start.ts';
 import { compareVersions, TRAITS, type Version } from '../../../store/versions.ts';
+import { mayHaveName } from './cluster.ts';
 
 export interface RestoredMember {
   id: bigint;
@@ -33,29 +26,24 @@ export interface NextStep {
   commands: ShellText[];
 }
 
-/** The etcd service of the host on which the restore runs. */
+/** An etcd of the host on which the restore runs. */
 export interface HostService {
+  /** The value of `--installation` that selects it. */
+  selector: string;
+  /** The flags with which a `member` command finds it. */
+  flags: readonly ShellText[];
   /** The program that must restore this etcd itself, if there is one. */
   restorer?: string | undefined;
-  stop: readonly ShellText[];
-  start: readonly ShellText[];
-  /** The name of its member, if the settings have one. */
-  name: string | undefined;
+  /** Whether the `member` commands can stop and start it. */
+  isManaged: boolean;
+  /** Whether the API server of this host uses it. */
+  isControlPlane?: boolean;
+  name: string;
   /** The advertised peer URLs, if the settings have any. */
   peerUrls?: readonly string[] | undefined;
-  /** The origin of `force-new-cluster`, if that is on. */
-  forcedBy?: string | undefined;
-  /** A fault that keeps etcd from using `dataDir`. */
-  fault?: string | undefined;
-  /** The reason why these may not be the current settings, and how to settle that. */
-  doubt?: string | undefined;
-  /** The quota, if the settings have one. */
-  quotaBytes?: number | undefined;
   dataDir: string;
   /** Set if the WAL has a directory of its own. */
   walDir: string | undefined;
-  /** The argument of chown, unless etcd runs as root. */
-  owner: string | undefined;
   /** The version that it starts, if that is known. */
   version?: Version | undefined;
 }
@@ -69,15 +57,17 @@ interface Data {
 interface Restored extends Data {
   /** The members in the backup. A member with the same name keeps its client URLs. */
   oldMembers: readonly Member[];
+  clusterId: bigint;
   token: string;
+  isTokenRandom: boolean;
   /** Whether this run created the directories of all members in one place. */
   isAllMembers: boolean;
-  service?: HostService | undefined;
+  services?: readonly HostService[] | undefined;
 }
 
-const STOP_TEXT = 'stop etcd on every old host, also on those that joined after the backup';
-const USUAL_DATA_DIR = sh`/var/lib/etcd`;
-const KUBEADM_STOP = sh`mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/  # with kubeadm, instead`;
+const STOP_TEXT = 'stop every old member, also those that joined after the backup';
+/** The name of a pod of a StatefulSet, in its headless service. */
+const POD_HOST = /^[\w-]+-\d+\.[\w.-]*(?:\.svc|-headless)(?:\.|$)/;
 const CLIENT_PORT = 2379;
 /** Distance between the client ports of members on one host. */
 const PORT_STEP = 100;
@@ -109,173 +99,111 @@ function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
   return isAllMembers && hosts.size === members.length && [...hosts].some((host) => host !== 'localhost');
 }
 
-/** A member for a look at the data, or a namesake in another cluster, must not replace the member of the host. */
-export function isOfThisHost(
-  { name, peerUrls }: RestoredMember,
-  { service, members }: Pick<Restored, 'service' | 'members'>,
-): boolean {
-  const isReachable =
-    members.length === 1 || (service?.peerUrls?.some((url) => peerUrls.includes(url)) ?? true);
-  return name === (service?.name ?? 'default') && isReachable;
-}
-
-/** scp overwrites files, so the command fails if that host still has a member. */
-function remoteCopyOf(member: RestoredMember, dataDir: string): ShellText {
-  const host = hostOf(member.peerUrls[0]!);
-  const create = overSsh(host, sh`mkdir ${argument(dataDir)}/member`);
-  return sh`${create} && ${copyOverSsh(host, join(member.dataDir!, 'member'), dataDir)}`;
-}
-
-/** Names the hosts of the new cluster. Any other old host would go on with the old cluster, or found an empty one. */
-function placeOf(members: readonly RestoredMember[]): string {
-  const names = members.map(({ name }) => name).sort();
-  return names.length > 1 ? `only on the hosts of ${names.join(', ')}` : 'only on the host of this member';
+/**
+ * Returns the services that run a member. A member for a look at the data, or a namesake in another cluster, must not
+ * replace the member of the host.
+ */
+export function servicesOf(
+  member: RestoredMember,
+  { services = [], members }: Pick<Restored, 'services' | 'members'>,
+): HostService[] {
+  return services.filter(({ name, peerUrls }) => {
+    const hasUrl = peerUrls?.some((url) => member.peerUrls.includes(url));
+    return members.length > 1 && hasUrl !== undefined
+      ? hasUrl && mayHaveName(member, name)
+      : member.name === name;
+  });
 }
 
 /** Returns whether an etcd exits at a restore for a later version. One without storage versions does not notice. */
 export const isTooOld = (version: Version, restoredFor: Version): boolean =>
   TRAITS[version].hasStorageVersion && compareVersions(version, restoredFor) < 0;
 
+const step = (text: string, commands: ShellText[] = []): NextStep => ({ text, commands });
+
 export function nextStepsOf(restored: Restored): NextStep[] {
-  const { members, service: { restorer } = {} } = restored;
-  if (restorer !== undefined) {
-    const text = `use this directory only as a copy; ${restorer} must restore its etcd itself, and a restore without --data-dir shows those steps`;
-    return [{ text, commands: [] }];
-  }
+  const { members, services = [], isAllMembers, isTokenRandom, targetVersion } = restored;
+  const restorer = services.find((one) => one.restorer !== undefined)?.restorer;
+  if (restorer !== undefined)
+    return [
+      step(
+        `use this directory only as a copy; ${restorer} must restore its etcd itself, and a restore without --data-dir shows those steps`,
+      ),
+    ];
+  if (members.some(({ peerUrls }) => POD_HOST.test(hostOf(peerUrls[0]!))))
+    return [step('these members are pods of a StatefulSet; follow docs/recovery/statefulset.md')];
+  const matches = members.map((member) => servicesOf(member, restored));
+  const own = matches.flat();
+  if (!isAllMembers || !isTokenRandom || own.length === 0 || own.some(({ isManaged }) => !isManaged))
+    return manualSteps(restored);
+  const rivals = matches.find((list) => list.length > 1)?.map(({ selector }) => selector);
+  if (rivals)
+    return [
+      step(`${joinWithAnd(rivals)} run the same member: restore again, and select one with --installation`),
+    ];
+  const version = own.find((one) => one.version && isTooOld(one.version, targetVersion))?.version;
+  if (version === undefined) return installSteps(restored);
+  return [
+    step(
+      `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`,
+    ),
+  ];
+}
+
+/** Returns the `member` commands. Those of this host's members come first, so that their checks precede any start. */
+function installSteps(restored: Restored): NextStep[] {
+  // An earlier restore may have left its directory on that host.
+  const copyName = `restore-${formatId(restored.clusterId).slice(0, 8)}.etcd`;
+  const places = restored.members
+    .map((member) => ({
+      member,
+      host: hostOf(member.peerUrls[0]!),
+      service: servicesOf(member, restored)[0],
+    }))
+    .sort((a, b) => Number(!a.service) - Number(!b.service) || a.member.name.localeCompare(b.member.name));
+  type Place = (typeof places)[number];
+  const commandAt = ({ host, service }: Place, words: ShellText): ShellText =>
+    service ? sh`etcdkit member ${[words, service.flags]}` : overSsh(host, sh`etcdkit member ${words}`);
+  const installAt = (place: Place): ShellText =>
+    commandAt(place, sh`install ${argument(place.service ? place.member.dataDir! : copyName)}`);
+  const [first, ...others] = places as [Place, ...Place[]];
+  if (others.length === 0)
+    return [step('stop any other old member, and install the directory', [installAt(first)])];
+  const copies = others
+    .filter(({ service }) => !service)
+    .map(({ host, member }) => copyOverSsh(host, member.dataDir!, copyName));
+  const repeat = step('restart the API server of this host, which has waited for the quorum', [
+    installAt(first),
+  ]);
+  return [
+    ...(copies.length > 0
+      ? [step('copy the directories; each host needs etcdkit, and a login as root', copies)]
+      : []),
+    step(
+      'stop the other members, and also any that joined after the backup',
+      others.map((place) => commandAt(place, sh`stop`)),
+    ),
+    step('install each directory; the first member waits for the next ones', places.map(installAt)),
+    ...(first.service!.isControlPlane ? [repeat] : []),
+  ];
+}
+
+function manualSteps(restored: Restored): NextStep[] {
+  const { members, isAllMembers, isTokenRandom } = restored;
   const locals = members.filter(({ dataDir }) => dataDir !== undefined);
-  const place = placeOf(members);
-  const own = locals.find((member) => isOfThisHost(member, restored));
-  if (restored.service && own) return serviceSteps(restored, restored.service, own);
-  const steps: NextStep[] = [{ text: STOP_TEXT, commands: [sh`systemctl stop etcd`, KUBEADM_STOP] }];
-  if (restored.service?.name !== undefined) {
-    const { name, peerUrls } = restored.service;
-    const urls = peerUrls ? `, whose settings have ${peerUrls[0]}` : '';
-    const text = `this is not the member ${name} of this host${urls}; for its steps, restore with --all-members, and with its name and peer URL in --initial-cluster`;
-    steps.unshift({ text, commands: [] });
-  }
-  if (isForOtherHosts(restored)) {
-    const copies = locals.map((member) => remoteCopyOf(member, USUAL_DATA_DIR));
-    steps.push(
-      {
-        text: `move the old data away ${place}; these commands assume --data-dir ${USUAL_DATA_DIR}`,
-        commands: [
-          sh`mv ${USUAL_DATA_DIR}/member ${USUAL_DATA_DIR}.old-$(date +%s)`,
-          sh`mkdir -p -m 700 ${USUAL_DATA_DIR}`,
-        ],
-      },
-      { text: 'copy each directory to its host, and make the user of etcd its owner', commands: copies },
-    );
-  } else {
-    const text = 'if a service starts etcd, move its data directory away, and put the restored one there';
-    steps.push({ text, commands: [] });
-    const others = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
-    if (others.length > 0)
-      steps.push({ text: `restore the same input on the hosts of ${others.join(', ')}`, commands: [] });
-  }
-  const walText = locals.some(hasSeparateWal)
-    ? 'if the service has another --wal-dir, move that directory away, and put the restored WAL there'
-    : 'if the service has a --wal-dir, move that directory away, and put member/wal there';
-  steps.push({ text: walText, commands: [] });
+  const others = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
   const commands = locals.map((member) => startCommand(member, restored));
   const tls = commands.some((command) => command.includes('https://')) ? ' with its TLS flags' : '';
-  return [...steps, { text: `start the service ${place}; without a service, start etcd${tls}`, commands }];
-}
-
-function serviceSteps(
-  { members, targetVersion, databaseBytes }: Restored,
-  service: HostService,
-  own: RestoredMember,
-): NextStep[] {
-  const { version = targetVersion } = service;
-  if (isTooOld(version, targetVersion)) {
-    const text = `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`;
-    return [{ text, commands: [] }];
-  }
-  const obstacle = service.doubt ?? obstacleIn(service, { members, databaseBytes }, own);
-  if (obstacle)
-    return [
-      {
-        text: `${obstacle}; for the other steps, restore again to a new directory`,
-        commands: [],
-      },
-    ];
-  const dataDir = argument(service.dataDir);
-  const walDir = service.walDir ? argument(service.walDir) : undefined;
-  const isInPlace = isSameFile(own.dataDir!, service.dataDir);
-  const aside = (path: ShellPart): ShellText => sh`test ! -e ${path} || mv ${path} ${path}.old-$(date +%s)`;
-  const copyOf = (member: RestoredMember): ShellText =>
-    member === own
-      ? sh`cp -a ${argument(join(own.dataDir!, 'member'))} ${dataDir}/`
-      : remoteCopyOf(member, service.dataDir);
-  const locals = members.filter((member) => member.dataDir !== undefined);
-  const remote = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
-  const restoredWal = hasSeparateWal(own) ? argument(resolve(own.walDir!)) : sh`${dataDir}/member/wal`;
-  const wantedWal = walDir ?? sh`${dataDir}/member/wal`;
-  const isWalInPlace = restoredWal === wantedWal || isSameFile(own.walDir!, service.walDir ?? '');
-  // The operator repeats the last step if a start times out.
-  const moveWal = isWalInPlace
-    ? []
-    : [sh`test ! -d ${restoredWal} || { ${aside(wantedWal)} && mv ${restoredWal} ${wantedWal}; }`];
-  // The data directory can also hold the files of other programs.
-  const trees = sh`${dataDir}/member/${walDir ? sh` ${walDir}/` : ''}`;
-  const { owner } = service;
-  const chown =
-    owner === undefined
-      ? []
-      : [sh`chown ${argument(owner)} ${dataDir}`, sh`chown -R ${argument(owner)} ${trees}`];
-  // A host that keeps its old data would go on with the old cluster.
-  const probes = locals
-    .filter((one) => one !== own && !isInPlace)
-    .map((one) => overSsh(hostOf(one.peerUrls[0]!), sh`ls -d ${dataDir}`));
-  const check = `read the settings of each other host, and remove force-new-cluster. If they name ${dataDir} and it is missing, create it. If they name other paths, use those in all steps`;
-  const steps = [
-    ...(probes.length > 0 ? [{ text: check, commands: probes }] : []),
-    {
-      text: `${STOP_TEXT}. If a wait fails, etcd still runs; only a running kubelet stops a pod`,
-      commands: [...service.stop],
-    },
-    ...(isInPlace
-      ? []
-      : [
-          {
-            text: `move the old data aside ${placeOf(locals)}`,
-            commands: [aside(sh`${dataDir}/member`), sh`mkdir -p -m 700 ${dataDir}`],
-          },
-          {
-            text: 'copy the restored data to its host',
-            commands: locals.map(copyOf),
-          },
-        ]),
-    ...(remote.length > 0
-      ? [
-          {
-            text: `unless that is done, restore the same input on the hosts of ${remote.join(', ')}, and follow its steps up to this one`,
-            commands: [],
-          },
-        ]
-      : []),
+  const withService =
+    isAllMembers && isTokenRandom
+      ? 'if systemd, kubeadm or Docker runs etcd, run etcdkit member stop on every host, and then etcdkit member install NAME.etcd; for a StatefulSet, follow docs/recovery/statefulset.md'
+      : `if a service runs etcd, restore again ${isAllMembers ? 'without --initial-cluster-token' : 'with --all-members'}, so that etcdkit member install accepts the result`;
+  return [
+    ...(others.length > 0 ? [step(`restore the same input on the hosts of ${others.join(', ')}`)] : []),
+    ...(isForOtherHosts(restored) ? [step('copy each directory to the host of its member')] : []),
+    step(withService),
+    step(`otherwise, ${STOP_TEXT}, and start etcd${tls}`, commands),
   ];
-  // Without its data, the first node of kubeadm founds an empty cluster.
-  const start = [sh`ls ${dataDir}/member/snap/db`, ...moveWal, ...chown, ...service.start];
-  const together = members.length > 1 ? ', on all at once, because each waits for a quorum' : '';
-  return [...steps, { text: `start etcd ${placeOf(members)}${together}`, commands: start }];
-}
-
-/** Returns the change of the settings that must precede a start from the restored data. */
-function obstacleIn(
-  { fault, forcedBy, dataDir, quotaBytes = Infinity }: HostService,
-  { members, databaseBytes }: Omit<Data, 'targetVersion'>,
-  own: RestoredMember,
-): string | undefined {
-  if (fault !== undefined) return `${fault}: follow etcdkit doctor`;
-  const memberDir = join(dataDir, 'member');
-  if (`${realPathOf(own.dataDir!)}/`.startsWith(`${realPathOf(memberDir)}/`))
-    return `etcd does not use a restore inside ${memberDir}, and would begin empty if that has no other data`;
-  if (forcedBy !== undefined && members.length > 1)
-    return `${forcedBy} would split the new cluster: remove it on every host`;
-  return databaseBytes >= quotaBytes
-    ? `the database has ${databaseBytes} bytes, so etcd would reject writes: raise quota-backend-bytes on every host`
-    : undefined;
 }
 
 function hasSeparateWal({ dataDir = '', walDir = '' }: RestoredMember): boolean {
@@ -298,7 +226,7 @@ function startCommand(member: RestoredMember, restored: Restored): ShellText {
   const clientUrls = isSameHost ? known!.clientUrls : peerUrls.map((url) => url.replace(/:\d+$/, `:${port}`));
   const flags = {
     name,
-    'data-dir': isForOtherHosts(restored) ? USUAL_DATA_DIR : resolve(dataDir),
+    'data-dir': isForOtherHosts(restored) ? basename(dataDir) : resolve(dataDir),
     ...(hasSeparateWal(member) && { 'wal-dir': resolve(walDir) }),
     'initial-cluster': members.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)).join(','),
     'initial-cluster-token': token,

@@ -33,16 +33,15 @@ export interface OldPaths {
 /** Returns the old data directories. That of this host's etcd gets its separate WAL directory, if it exists. */
 export function oldDirectoriesOf({
   oldDataDirs = [],
-  service,
+  services = [],
 }: {
   oldDataDirs?: readonly string[] | undefined;
-  service?: HostService | undefined;
+  services?: readonly HostService[] | undefined;
 }): OldPaths[] {
-  const walDir = service?.walDir !== undefined && isDirectory(service.walDir) ? service.walDir : undefined;
-  return oldDataDirs.map((path) => ({
-    path,
-    walDir: resolve(path) === service?.dataDir ? walDir : undefined,
-  }));
+  return oldDataDirs.map((path) => {
+    const walDir = services.find(({ dataDir }) => dataDir === resolve(path))?.walDir;
+    return { path, walDir: walDir !== undefined && isDirectory(walDir) ? walDir : undefined };
+  });
 }
 
 /** Returns the members that each data directory lists. Skips backups, and directories whose members are unreadable. */

@@ -5,6 +5,7 @@ import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
+import { isUnnamed } from './cluster.ts';
 import { endsDowngrade } from './edits.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
 import {
@@ -90,7 +91,7 @@ type Facts = Omit<
 > & {
   choices: Choices;
   oldMembers: readonly OldMembers[];
-  service?: HostService | undefined;
+  services?: readonly HostService[] | undefined;
   snapshot: { state: SchemaState; version: Version; revision: number };
   result: DatabaseResult;
 };
@@ -100,7 +101,7 @@ export function makeReport({
   result,
   choices,
   oldMembers,
-  service,
+  services,
   ...given
 }: Facts): RestoreReport {
   const { state, version, revision } = snapshot;
@@ -128,7 +129,7 @@ export function makeReport({
       : nextStepsOf({
           ...given,
           ...choices,
-          service,
+          services,
           oldMembers: state.members,
           databaseBytes: result.sizeBytes,
         }),
@@ -168,5 +169,7 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
     notes.push('the snapshot has no SHA-256, so its content could not be checked against one');
   if (report.digest === 'skipped') notes.push('the SHA-256 of the snapshot was not checked');
   if (report.layout === 'quick') notes.push('pages and records were not checked');
+  if (report.members.some(isUnnamed))
+    notes.push('the backup wrongly lists voters as learners without a name; each takes the name of its host');
   return [...notes, ...peerUrlNotes(report)];
 }

@@ -114,6 +114,11 @@ describe('the members of an input', () => {
     assert.equal(listed([a, { ...b, isLearner: true }], undefined, ['b']), both);
   });
 
+  test('count as voters if raft says so, although their rows are those of unstarted learners', () => {
+    const stale = { ...b, name: '', isLearner: true };
+    assert.equal(listed([a, stale], [1n, 2n]), 'a=http://10.0.0.1:2380,unnamed-2=http://10.0.0.2:2380');
+  });
+
   const cases: Array<[string, Member[], bigint[] | undefined, string]> = [
     ['b is listed as a learner', [a, { ...b, isLearner: true }], undefined, 'b=http://10.0.0.2:2380'],
     ['b may have been removed', [a, b], [1n], 'b=http://10.0.0.2:2380'],
@@ -146,7 +151,8 @@ test('the start command has a quota above the size of a large database, and room
       dataDir: 'd',
     }));
     const restored = { members, oldMembers: [], token: 't', isAllMembers: true, databaseBytes };
-    return nextStepsOf({ ...restored, targetVersion: '3.6' }).at(-1)!.commands[0]!;
+    return nextStepsOf({ ...restored, clusterId: 1n, isTokenRandom: true, targetVersion: '3.6' }).at(-1)!
+      .commands[0]!;
   };
   assert.doesNotMatch(commandFor(1e9, 1), /quota|learners/);
   assert.match(commandFor(2.1e9), / --quota-backend-bytes 4294967296$/);

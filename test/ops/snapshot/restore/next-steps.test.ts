@@ -1,106 +1,90 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { sh } from '../../../../src/bytes/text/shell.ts';
-import {
-  type HostService,
-  type NextStep,
-  nextStepsOf,
-} from '../../../../src/ops/snapshot/restore/next-steps.ts';
-import { needsLinux } from '../../../support/needs.ts';
-import { scratch } from '../../../support/scratch.ts';
+import { option } from '../../../../src/bytes/text/shell.ts';
+import { type HostService, nextStepsOf } from '../../../../src/ops/snapshot/restore/next-steps.ts';
 
-const MEMBERS = ['a', 'b', 'c'].map((name, at) => ({
-  id: BigInt(at + 1),
+type Restored = Parameters<typeof nextStepsOf>[0];
+
+const memberAt = (name: string, host = name): Restored['members'][number] => ({
+  id: 1n,
+  name,
+  peerUrls: [`http://${host}:2380`],
+  isLearner: false,
+  dataDir: `out/${name}.etcd`,
+  walDir: `out/${name}.etcd/member/wal`,
+});
+
+const serviceOf = (name: string, over: Partial<HostService> = {}): HostService => ({
+  selector: `app_${name}`,
+  flags: [],
+  isManaged: true,
   name,
   peerUrls: [`http://${name}:2380`],
-  isLearner: false,
-}));
-
-const SERVICE: HostService = {
-  stop: [sh`halt`],
-  start: [sh`launch`],
-  name: 'a',
   dataDir: '/data',
   walDir: undefined,
-  owner: undefined,
-};
-
-/** Returns the commands for a restore of three members, on the host of a. */
-function commandsFor(over: Partial<HostService>, dataDir = 'out'): string {
-  const members = MEMBERS.map((one) => ({ ...one, dataDir, walDir: join(dataDir, 'member/wal') }));
-  const restored = { members, oldMembers: [], token: 't', isAllMembers: true, databaseBytes: 100 };
-  const steps = nextStepsOf({ ...restored, targetVersion: '3.7', service: { ...SERVICE, ...over } });
-  return steps.flatMap(({ commands }) => commands).join('\n');
-}
-
-test('checks the directory of each other host first, and overwrites no member there', () => {
-  assert.match(commandsFor({}), /^ssh b ls -d \/data\nssh c ls -d \/data\nhalt/);
-  assert.match(commandsFor({}), /^ssh b mkdir \/data\/member && scp /m);
+  ...over,
 });
 
-test('gives the user of etcd no other files in its data directory', () => {
-  assert.deepEqual(commandsFor({ owner: 'etcd:' }).match(/^chown -R.*/gm), ['chown -R etcd: /data/member/']);
+/** Returns the steps after a restore of the members a, b and c, on the host of b. */
+const stepsOf = (over: Partial<Restored> = {}): ReturnType<typeof nextStepsOf> =>
+  nextStepsOf({
+    members: ['a', 'b', 'c'].map((name) => memberAt(name)),
+    oldMembers: [],
+    clusterId: 0x1234567890n,
+    token: 't',
+    isTokenRandom: true,
+    isAllMembers: true,
+    databaseBytes: 100,
+    targetVersion: '3.7',
+    services: [serviceOf('b')],
+    ...over,
+  });
+
+const commandsOf = (over?: Partial<Restored>): string[] => stepsOf(over).flatMap(({ commands }) => commands);
+
+test('stops the other hosts, and installs on this one first', () => {
+  assert.deepEqual(commandsOf(), [
+    'scp -rp out/a.etcd a:restore-12345678.etcd',
+    'scp -rp out/c.etcd c:restore-12345678.etcd',
+    'ssh -t a etcdkit member stop',
+    'ssh -t c etcdkit member stop',
+    'etcdkit member install out/b.etcd',
+    'ssh -t a etcdkit member install restore-12345678.etcd',
+    'ssh -t c etcdkit member install restore-12345678.etcd',
+  ]);
 });
 
-const OBSTACLES: Record<string, Partial<HostService>> = {
-  'would force a new cluster': { forcedBy: '--force-new-cluster' },
-  'has too small a quota': { quotaBytes: 99 },
-  'would not use its data directory': { fault: '/data is not mounted' },
-  'may have other settings': { doubt: 'its manifest may be an old copy' },
-  'restores itself': { restorer: 'k3s' },
-  'is too old': { version: '3.6' },
-  'has only the name of a member': { peerUrls: ['http://staging:2380'] },
+test('repeats the first install on a control plane, unless it is the only member', () => {
+  const services = [serviceOf('b', { isControlPlane: true })];
+  assert.equal(commandsOf({ services }).at(-1), 'etcdkit member install out/b.etcd');
+  assert.deepEqual(commandsOf({ services, members: [memberAt('b')] }), ['etcdkit member install out/b.etcd']);
+});
+
+test('selects each container of this host, without ssh', () => {
+  const services = ['a', 'b'].map((name) => serviceOf(name, { flags: [option('installation', name)] }));
+  assert.deepEqual(commandsOf({ services, members: [memberAt('a'), memberAt('b')] }), [
+    'etcdkit member stop --installation b',
+    'etcdkit member install out/a.etcd --installation a',
+    'etcdkit member install out/b.etcd --installation b',
+  ]);
+});
+
+test('finds the host of a member without a name by its peer URL', () => {
+  const commands = commandsOf({ members: [memberAt('a'), memberAt('unnamed-2', 'b')] });
+  assert.ok(commands.includes('etcdkit member install out/unnamed-2.etcd'));
+});
+
+const OBSTACLES: Record<string, Partial<Restored>> = {
+  'a service that restores itself': { services: [serviceOf('b', { restorer: 'k3s' })] },
+  'a service that is too old': { services: [serviceOf('b', { version: '3.6' })] },
+  'a service that cannot be stopped': { services: [serviceOf('b', { isManaged: false })] },
+  'a namesake in another cluster': { services: [serviceOf('b', { peerUrls: ['http://staging:2380'] })] },
+  'two projects with the same member': { services: [serviceOf('b'), serviceOf('b')] },
+  'a chosen token': { isTokenRandom: false },
+  'a pod of a StatefulSet': { members: [memberAt('b', 'etcd-0.etcd-headless.apisix.svc.cluster.local')] },
 };
 
 for (const [title, over] of Object.entries(OBSTACLES))
-  test(`does not stop or start a service that ${title}`, () => {
-    assert.doesNotMatch(commandsFor(over), /halt|launch/);
+  test(`names no command or path of this host for ${title}`, () => {
+    assert.doesNotMatch(commandsOf(over).join('\n'), /etcdkit|systemctl|\/data|\/var\/lib/);
   });
-
-test('leaves a restore in place that a link leads to', (t) => {
-  const [real, link] = [scratch(t), join(scratch(t), 'link')];
-  symlinkSync(real, link);
-  assert.equal(commandsFor({ dataDir: link }, real), `halt\nls ${link}/member/snap/db\nlaunch`);
-});
-
-test('does not move a restore aside that lies inside the member directory', () => {
-  assert.equal(commandsFor({}, '/data/member'), '');
-});
-
-/** Returns the steps for a run that restores only member a. */
-function stepsOfOne(over: Partial<HostService>): NextStep[] {
-  const members = MEMBERS.map((one, at) => ({
-    ...one,
-    ...(at === 0 && { dataDir: 'a', walDir: 'a/member/wal' }),
-  }));
-  const restored = { members, oldMembers: [], token: 't', isAllMembers: false, databaseBytes: 100 };
-  return nextStepsOf({ ...restored, targetVersion: '3.7', service: { ...SERVICE, ...over } });
-}
-
-test('moves the old data aside only where this run replaces it', () => {
-  assert.equal(stepsOfOne({})[1]!.text, 'move the old data aside only on the host of this member');
-});
-
-test(
-  'starts no host without data, and keeps the restored WAL if the start is repeated',
-  needsLinux('ls', 'mv'),
-  (t) => {
-    const dataDir = scratch(t);
-    const walDir = join(dataDir, 'wal');
-    const script = stepsOfOne({ dataDir, walDir, start: [sh`echo started`] })
-      .at(-1)!
-      .commands.join('\n');
-    assert.equal(String(spawnSync('sh', ['-ec', script]).stdout), '');
-    for (const name of ['member/snap', 'member/wal', 'wal'])
-      mkdirSync(join(dataDir, name), { recursive: true });
-    for (const name of ['member/snap/db', 'member/wal/new', 'wal/old'])
-      writeFileSync(join(dataDir, name), '');
-    for (let count = 0; count < 2; count++) {
-      assert.match(String(execFileSync('sh', ['-ec', script])), /started/);
-      assert.deepEqual(readdirSync(walDir), ['new']);
-    }
-  },
-);
