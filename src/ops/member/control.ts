@@ -2,7 +2,7 @@
 import { RefusedError } from '../../errors.ts';
 import { findUnmetNeed, NEED_ADVICE, NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, nameOfMember, votersIn } from '../../host/doctor/model.ts';
-import { isRancher } from '../../host/host.ts';
+import { describeUnmanaged } from '../../host/host.ts';
 import type { Context } from '../../input/context.ts';
 import { carryOut, LocalMember, type MemberStep, type PlanOptions } from './local-member.ts';
 
@@ -10,8 +10,8 @@ import { carryOut, LocalMember, type MemberStep, type PlanOptions } from './loca
 export interface ControlReport {
   name: string;
   steps: MemberStep[];
-  /** `waiting` means that etcd runs, and that too few voters answer for a quorum. */
-  state: 'stopped' | 'waiting' | 'running' | 'serving';
+  /** `waiting` means that etcd runs, and that too few voters answer for a quorum. `installed` has no service. */
+  state: 'installed' | 'stopped' | 'waiting' | 'running' | 'serving';
   /** The names of the other voters that do not answer. */
   absent: string[];
   revision: number | undefined;
@@ -53,12 +53,7 @@ export const refusal = (verb: string, reason: string, hint: string): RefusedErro
 /** Throws `member.refused` unless this process can stop and start the etcd of the host. */
 export function assertControllable(member: LocalMember, verb: string): void {
   const { host } = member;
-  const obstacles = [
-    host.root.isForeign && 'the files are those of another machine',
-    !host.service && 'no known service starts it',
-    isRancher(host) && `${host.kind} manages its own members`,
-  ];
-  const obstacle = obstacles.find(Boolean);
+  const obstacle = host.root.isForeign ? 'the files are those of another machine' : describeUnmanaged(host);
   if (obstacle) throw refusal(verb, obstacle, NEED_ADVICE.observed);
   member.assertRoot();
 }
@@ -106,6 +101,10 @@ export function stopMember(options: ControlOptions, context: Context): Promise<C
   return carryOut({ plan, run }, options, context);
 }
 
+/** Returns whether `member stop` holds sound data of this member. That may be empty, or a restore without a quorum so far. */
+const undoesStop = ({ facts: { host, store, settings }, data }: ClusterModel): boolean =>
+  host.control?.heldBy !== undefined && data === 'own' && !store.damage && !settings.isForced;
+
 /** Starts etcd, if its data is fit for its cluster. Throws like {@link stopMember}. */
 export function startMember(options: ControlOptions, context: Context): Promise<ControlReport> {
   const member = new LocalMember(options, context);
@@ -114,7 +113,7 @@ export function startMember(options: ControlOptions, context: Context): Promise<
     const model = await member.look();
     const { isRunning, host } = model.facts;
     if (isRunning && host.control?.heldBy === undefined) return controlReportOf(member, []);
-    const unmet = findUnmetNeed('start', model);
+    const unmet = findUnmetNeed(undoesStop(model) ? 'resume' : 'start', model);
     if (unmet) throw refusal('start', unmet.reason, NEED_ADVICE[unmet.need]);
     return controlReportOf(member, [START_STEP]);
   };

@@ -1,8 +1,10 @@
 /** The conditions of `member install`: the restored directory, this host, the old revision, and the peers. */
-import { dirname, join } from 'node:path';
+import { statfsSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, realPathOf } from '../../bytes/disk/directory.ts';
 import { isWithin } from '../../bytes/disk/staging.ts';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
+import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
 import type { RefusedError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, RANDOM_TOKEN_NAME, WAL_DIRECTORY } from '../../format/datadir.ts';
@@ -16,10 +18,15 @@ import { REFUSED_CONNECTION } from '../../host/doctor/gather/probes.ts';
 import { entryOfPeer, haveCommonUrl } from '../../host/doctor/model.ts';
 import type { Host } from '../../host/host.ts';
 import { findMountPoint } from '../../host/mounts.ts';
+import { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
+import { findMemberDir, memberDatabaseOf } from '../../member/paths.ts';
 import { hasMemberData, readMemberSummary, readRevisionWithBumps } from '../../member/summary.ts';
 import { CLOCK_REVISION_MIN } from '../snapshot/restore/bump.ts';
+import { mayHaveName } from '../snapshot/restore/cluster.ts';
+import { snapshotStatus } from '../snapshot/status.ts';
 import { refusal } from './control.ts';
+import type { DataPlace } from './exchange.ts';
 
 const RESTORE_AGAIN = 'Restore again with --all-members, and without --initial-cluster-token.';
 const ASK_DOCTOR = 'Correct that first. etcdkit doctor shows how.';
@@ -43,11 +50,11 @@ const refuse = (reason: string, hint: string): RefusedError => refusal('install'
 
 /** Checks every byte of the directory. Throws `member.refused` unless it is a sound restore with a random token. */
 export async function readRestoredDirectory(path: string, context: Context): Promise<RestoredDirectory> {
-  const memberDir = join(path, MEMBER_DIRECTORY);
-  if (!isDirectory(memberDir))
+  const memberDir = findMemberDir(path);
+  if (memberDir === undefined)
     throw refuse(`${path} has no directory member`, 'Name the directory NAME.etcd that restore has written.');
   const report = await verify(path, { signal: context.signal, progress: context.progress?.('verifying') });
-  if (report.verdict !== 'GOOD')
+  if (worstOutcome([report]) !== 'good')
     throw refuse(
       `${path} is ${report.verdict}`,
       'Copy or restore it again. etcdkit verify shows the findings.',
@@ -57,8 +64,13 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
   const own = schema?.members.find(({ id }) => id === memberId);
   if (!isUnusedRestore(summary) || !own) throw refuse(`${path} is not an unused restore`, RESTORE_AGAIN);
   // With a chosen token, the directories of two different backups would form one cluster.
-  if (!isFile(join(memberDir, RANDOM_TOKEN_NAME)))
-    throw refuse(`${path} may share its token with another restore`, RESTORE_AGAIN);
+  const marker = join(memberDir, RANDOM_TOKEN_NAME);
+  if (!isFile(marker)) throw refuse(`${path} may share its token with another restore`, RESTORE_AGAIN);
+  // etcd has no checksum that covers the values.
+  const { notice: _, ...quiet } = context;
+  const { hash } = await snapshotStatus(memberDatabaseOf(memberDir), quiet);
+  if (!['', String(hash)].includes(new Root().read(resolve(marker))!))
+    throw refuse(`the database in ${path} has changed since the restore`, 'Copy or restore it again.');
   return {
     memberDir,
     clusterId: formatId(clusterId!),
@@ -71,11 +83,29 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
   };
 }
 
-/** Returns whether the data of this host began as that directory. */
-export const isInstalled = ({ store }: DoctorFacts, { clusterId, memberId }: RestoredDirectory): boolean =>
-  store.clusterId === clusterId &&
-  store.memberId === memberId &&
-  store.members.some(({ id }) => id === memberId);
+/** Returns whether the data in that place began as the directory. */
+export function isInstalled({ dataDir, walDir }: DataPlace, restored: RestoredDirectory): boolean {
+  const memberDir = join(dataDir, MEMBER_DIRECTORY);
+  const { clusterId, memberId, schema } = readMemberSummary({
+    memberDir,
+    walDir: walDir ?? join(memberDir, WAL_DIRECTORY),
+  });
+  const { id } = restored.own;
+  const isListed = schema?.members.some((one) => one.id === id) === true;
+  return isListed && memberId === id && formatId(clusterId!) === restored.clusterId;
+}
+
+/** Throws if the old data is that of another member of the restored cluster, as after a mix-up of two volumes. */
+export function assertNotOfOtherMember(place: DataPlace, { own, others }: RestoredDirectory): void {
+  const old = findOldData(place);
+  const { memberId, schema } = old ? readMemberSummary(old) : {};
+  const name = schema?.members.find(({ id }) => id === memberId)?.name;
+  if (others.some((one) => one.name === name))
+    throw refuse(
+      `the directory is for ${own.name}, but ${place.dataDir} has the data of ${name}`,
+      `Install ${name}.etcd here.`,
+    );
+}
 
 /** Throws unless the next start of this host would run that member. */
 export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: RestoredDirectory): void {
@@ -86,7 +116,7 @@ export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: R
   if (fault) throw refuse(CAUSES[fault.id].summary, ASK_DOCTOR);
   if (settings.isForced) throw refuse(CAUSES['force-new-cluster'].summary, ASK_DOCTOR);
   const isReachable = others.length === 0 || haveCommonUrl(own.peerUrls, settings.peerUrls);
-  if (own.name !== settings.name || !isReachable)
+  if (!mayHaveName(own, settings.name) || !isReachable)
     throw refuse(
       `the directory is for ${own.name} at ${own.peerUrls[0]}, but this host is ${settings.name} at ${settings.peerUrls[0]}`,
       'Install the directory of this host, or restore again with --initial-cluster.',
@@ -96,17 +126,22 @@ export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: R
   if (obstacle !== undefined) throw refuse(obstacle, `Restore again with --target-version ${version}.`);
 }
 
+function freeBytesIn(path: string): number {
+  const { bavail, bsize } = statfsSync(path);
+  return bavail * bsize;
+}
+
 /** Throws unless the directory can take the place of the data. */
 export function assertRoom(
-  host: Host,
-  facts: DoctorFacts,
+  place: DataPlace,
   { memberDir, sizeBytes }: RestoredDirectory,
+  freeBytes = freeBytesIn(place.dataDir),
 ): void {
-  const { dataDir, freeBytes } = facts.host;
+  const { dataDir } = place;
   const oldDir = realPathOf(join(dataDir, MEMBER_DIRECTORY));
   if (isWithin(realPathOf(memberDir), oldDir))
     throw refuse(`the directory lies inside ${oldDir}`, 'Move it elsewhere.');
-  const mountPoint = findMountPoint(host);
+  const mountPoint = findMountPoint(place);
   if (mountPoint !== undefined)
     throw refuse(
       `${mountPoint} is on a file system of its own, and cannot be renamed`,
@@ -118,6 +153,10 @@ export function assertRoom(
       `it needs ${humanizeBytes(neededBytes)} beside the old data, but ${humanizeBytes(freeBytes)} are free`,
       'Free space outside of member/, or enlarge the volume.',
     );
+}
+
+/** Throws if etcd would reject writes to the restored database. */
+export function assertQuota(host: Host, { sizeBytes }: RestoredDirectory): void {
   const quotaBytes = Number(host.settings.values.get('quota-backend-bytes')?.text);
   if (quotaBytes > 0 && sizeBytes >= quotaBytes)
     throw refuse(
@@ -127,9 +166,7 @@ export function assertRoom(
 }
 
 /** Returns the paths of the old data. After an interruption, that is the data which was set aside last. */
-function findOldData({
-  host: { dataDir, walDir },
-}: DoctorFacts): { memberDir: string; walDir: string } | undefined {
+function findOldData({ dataDir, walDir }: DataPlace): { memberDir: string; walDir: string } | undefined {
   const latestIn = (directory: string, prefix: string): string[] =>
     (isDirectory(directory) ? listNames(directory) : [])
       .map((name) => join(directory, name))
@@ -144,8 +181,8 @@ function findOldData({
 }
 
 /** Throws if clients could see the revision fall. An equal one is accepted, so that mixed runs can be repaired. */
-export function assertRevisionHolds(facts: DoctorFacts, { revision }: RestoredDirectory): void {
-  const old = findOldData(facts);
+export function assertRevisionHolds(place: DataPlace, { revision }: RestoredDirectory): void {
+  const old = findOldData(place);
   const oldRevision = old && readRevisionWithBumps(old);
   if (!old || revision >= (oldRevision ?? CLOCK_REVISION_MIN)) return;
   throw refuse(
@@ -162,7 +199,7 @@ export function assertPeersReady(
 ): void {
   const known = [...restored.others, ...facts.store.members];
   const nameOf = (peer: PeerFacts): string =>
-    (entryOfPeer(peer) ?? known.find(({ peerUrls }) => peerUrls.includes(peer.url)))?.name || peer.url;
+    entryOfPeer(peer)?.name || known.find(({ peerUrls }) => peerUrls.includes(peer.url))?.name || peer.url;
   for (const peer of facts.peers) {
     const { url, reach, clusterId, members, problem } = peer;
     const name = nameOf(peer);

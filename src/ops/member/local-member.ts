@@ -1,13 +1,11 @@
 /** The member of this host, as the `member` commands observe, stop and start it. */
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isThere } from '../../bytes/disk/directory.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
-import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
-import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
 import { type ClusterModel, modelOf } from '../../host/doctor/model.ts';
-import { dataDirOf, type Host } from '../../host/host.ts';
+import { dataDirOf, type Host, selectorOf } from '../../host/host.ts';
 import { readMachine } from '../../host/machine.ts';
 import {
   holdCommands,
@@ -18,6 +16,7 @@ import {
 } from '../../host/service.ts';
 import type { Context } from '../../input/context.ts';
 import { type DiagnosisOptions, findDiagnosedHost } from '../doctor.ts';
+import { moveDataAside } from './exchange.ts';
 
 const POLL_MS = 500;
 /** The kubelet can still start a container just after its manifest has left. */
@@ -78,8 +77,8 @@ export class LocalMember {
 
   constructor(options: DiagnosisOptions, context: Context) {
     this.host = findDiagnosedHost(options);
-    // A stop moves the manifest, but not the data.
-    this.#options = this.host.isSelected ? { ...options, installation: dataDirOf(this.host) } : options;
+    const installation = selectorOf({ ...this.host, dataDir: dataDirOf(this.host) });
+    this.#options = this.host.isSelected ? { ...options, installation } : options;
     this.#context = context;
   }
 
@@ -158,18 +157,9 @@ export class LocalMember {
     });
   }
 
-  /** Renames the data within its file system. etcd ignores other names in its data directory. */
   moveAside(): void {
-    const { disk } = this.#context;
     const { time, host } = this.model.facts;
-    const memberDir = join(host.dataDir, MEMBER_DIRECTORY);
-    for (const path of [memberDir, host.walDir]) {
-      if (path === undefined || !isThere(path)) continue;
-      const kept = path === memberDir ? join(host.dataDir, KEPT_PREFIX + time) : `${path}.old-${time}`;
-      disk.rename(path, kept);
-      disk.syncDirectory(dirname(path));
-      this.keptPaths.push(kept);
-    }
+    this.keptPaths.push(...moveDataAside(host, time, this.#context.disk));
   }
 
   /** The owner of etcd's files, unless that is root or unknown. */

@@ -68,6 +68,7 @@ export async function runControl(
 
 function stateText({ name, state, absent, revision }: ControlReport): string {
   const texts = {
+    installed: `is installed${revision === undefined ? '' : ` at revision ${revision}`}; start etcd when all members are installed`,
     stopped: 'is stopped, also after a reboot; etcdkit member start undoes that',
     waiting: `runs, and waits for ${joinWithAnd(absent)}. When they run, repeat this command`,
     running: 'runs, but has served no read',

@@ -22,7 +22,7 @@ export const replace = defineCommand({
   name: 'member replace',
   summary: "Replace this host's member with a copy from the healthy others",
   detail:
-    'Works for a static pod and for a systemd unit. Run it as root. It refuses with 4 unless all other voters serve, agree and are a quorum, and unless they have every write of this member. It checks that again after it has stopped etcd. The old data is kept as member.old-TIME, and a second run continues an interrupted one. A member that serves is left alone, except with --copy-from. If the cluster has users, set ETCDCTL_USER and ETCDCTL_PASSWORD.',
+    'Works for a static pod, a systemd unit and a Docker container. Run it as root. It refuses with 4 unless all other voters serve, agree and are a quorum, and unless they have every write of this member. It checks that again after it has stopped etcd. The old data is kept as member.old-TIME, and a second run continues an interrupted one. A member that serves is left alone, except with --copy-from. If the cluster has users, set ETCDCTL_USER and ETCDCTL_PASSWORD.',
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: FLAGS,
   examples: [

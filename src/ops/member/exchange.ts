@@ -1,0 +1,68 @@
+/** Exchanges the data of a member by renames within its file system. The old data is kept. */
+import { dirname, join } from 'node:path';
+import { isDirectory, isThere, listNames } from '../../bytes/disk/directory.ts';
+import type { Disk } from '../../bytes/disk/disk.ts';
+import { removeTree, syncTree } from '../../bytes/disk/staging.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import type { Context } from '../../input/context.ts';
+import { copyFile } from '../snapshot/restore/database.ts';
+
+/** The end of the name of a copy until it is put in place. A second run replaces it. */
+const COPY_SUFFIX = '.etcdkit-new';
+
+/** The place of a member's data. */
+export interface DataPlace {
+  dataDir: string;
+  /** Set if the WAL has a directory of its own. */
+  walDir?: string | undefined;
+}
+
+/** Returns the directories of a member. A WAL is first, because a directory with a database looks complete. */
+const directoriesOf = ({ dataDir, walDir }: DataPlace): string[] => [
+  ...(walDir === undefined ? [] : [walDir]),
+  join(dataDir, MEMBER_DIRECTORY),
+];
+
+/** Copies a member directory beside the data, and syncs the copy. */
+export async function copyBeside(
+  memberDir: string,
+  place: DataPlace,
+  { disk, signal }: Pick<Context, 'disk' | 'signal'>,
+): Promise<void> {
+  const pacer = new Pacer({ signal });
+  const separateWal = place.walDir === undefined ? undefined : join(memberDir, WAL_DIRECTORY);
+  const copyTree = async (from: string, to: string): Promise<void> => {
+    if (!isDirectory(from)) return await copyFile(disk, from, to, pacer);
+    disk.makeDirectory(to, 0o700);
+    for (const name of listNames(from))
+      if (join(from, name) !== separateWal) await copyTree(join(from, name), join(to, name));
+  };
+  for (const path of directoriesOf(place)) {
+    removeTree(disk, path + COPY_SUFFIX);
+    await copyTree(path === place.walDir ? separateWal! : memberDir, path + COPY_SUFFIX);
+    syncTree(disk, path + COPY_SUFFIX);
+  }
+}
+
+/** Renames the data, and returns its new paths. etcd ignores other names in its data directory. */
+export function moveDataAside(place: DataPlace, time: string, disk: Disk): string[] {
+  return directoriesOf(place)
+    .toReversed()
+    .filter(isThere)
+    .map((path) => {
+      const kept = path === place.walDir ? `${path}.old-${time}` : join(place.dataDir, KEPT_PREFIX + time);
+      disk.rename(path, kept);
+      disk.syncDirectory(dirname(path));
+      return kept;
+    });
+}
+
+/** Renames the result of {@link copyBeside} to the place of the data. */
+export function putInPlace(place: DataPlace, disk: Disk): void {
+  for (const path of directoriesOf(place)) {
+    disk.rename(path + COPY_SUFFIX, path);
+    disk.syncDirectory(dirname(path));
+  }
+}
