@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { Host, outputOf, runScript } from './host.ts';
 
-export type Installation = 'systemd' | 'kubeadm';
+export type Installation = 'systemd' | 'kubeadm' | 'compose';
 
 /** A key in the middle of the first batch, which each member has long since written to its database. */
 export const OLD_KEY = '/rig/0/50';
@@ -17,10 +17,10 @@ interface Member {
 
 export class Cluster {
   readonly installation: Installation;
-  readonly h1 = new Host('h1');
-  readonly h2 = new Host('h2');
-  readonly h3 = new Host('h3');
-  readonly hosts = [this.h1, this.h2, this.h3];
+  readonly h1: Host;
+  readonly h2: Host;
+  readonly h3: Host;
+  readonly hosts: Host[];
   /** Acknowledged writes. */
   readonly #values = new Map<string, string>();
   #batchCount = 0;
@@ -28,6 +28,8 @@ export class Cluster {
 
   private constructor(installation: Installation) {
     this.installation = installation;
+    this.hosts = ['h1', 'h2', 'h3'].map((name) => new Host(name, installation === 'compose' ? 'h1' : name));
+    [this.h1, this.h2, this.h3] = this.hosts as [Host, Host, Host];
   }
 
   /** Replaces the hosts of the rig with a new cluster. */

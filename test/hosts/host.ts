@@ -82,14 +82,18 @@ export function outputOf({ status, stdout, stderr }: Outcome, command: string): 
 /** A host of the rig. Its commands are lines of bash, and can call the functions in `rig/guest`. */
 export class Host {
   readonly name: string;
+  /** The host on which the commands run. It differs for a member in a container. */
+  readonly machine: string;
 
-  constructor(name: string) {
+  constructor(name: string, machine = name) {
     this.name = name;
+    this.machine = machine;
   }
 
   /** Runs a command that may fail. */
   attempt(command: string, input?: string): Promise<Outcome> {
-    return runScript('host.sh', ['run', this.name, command], input);
+    const selection = this.machine === this.name ? '' : `MEMBER=${this.name}; source rig.sh; `;
+    return runScript('host.sh', ['run', this.machine, selection + command], input);
   }
 
   /** Runs a command and returns its output. Throws at the first error. */
@@ -105,10 +109,10 @@ export class Host {
 
   /** Kills all processes at once. Unlike in a real power cut, the page cache survives. */
   async cutPower(): Promise<void> {
-    outputOf(await runScript('host.sh', ['cut', this.name]), `power cut of ${this.name}`);
+    outputOf(await runScript('host.sh', ['cut', this.machine]), `power cut of ${this.name}`);
   }
 
   async boot(): Promise<void> {
-    outputOf(await runScript('host.sh', ['up', this.name]), `boot of ${this.name}`);
+    outputOf(await runScript('host.sh', ['up', this.machine]), `boot of ${this.name}`);
   }
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Installation } from './cluster.ts';
 import { killScripts, runScriptAloud, scriptPath } from './host.ts';
 import { declareTest, nameOf, type Scenario } from './scenario.ts';
+import { COMPOSE_SCENARIOS } from './scenarios/compose.ts';
 import { KUBEADM_SCENARIOS } from './scenarios/kubeadm.ts';
 import { SYSTEMD_SCENARIOS } from './scenarios/systemd.ts';
 
@@ -12,7 +13,7 @@ const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
 const EXIT_INTERRUPTED = 130;
 
-const SCENARIOS = { systemd: SYSTEMD_SCENARIOS, kubeadm: KUBEADM_SCENARIOS };
+const SCENARIOS = { systemd: SYSTEMD_SCENARIOS, kubeadm: KUBEADM_SCENARIOS, compose: COMPOSE_SCENARIOS };
 const INSTALLATIONS = Object.keys(SCENARIOS) as Installation[];
 
 type Test = [Installation, Scenario];

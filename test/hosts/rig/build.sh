@@ -62,9 +62,9 @@ build_kubernetes() {
   rm -r "$prefix"
 }
 
-# Prints the shared libraries of a program. ldd calls the programs of Kubernetes static, but they need the loader.
+# Prints the shared libraries of programs. ldd calls the programs of Kubernetes static, but they need the loader.
 libraries_of() {
-  { ldd /bin/true && ldd "$1" || true; } 2>/dev/null | grep -o '/[^ ]*'
+  { ldd /bin/true && ldd "$@" || true; } 2>/dev/null | grep -oP '\s\K/[^ ]*'
 }
 
 # Writes an image with one program and no shell, for Docker and containerd: write_image FOLDER NAME TAG PROGRAM
@@ -73,7 +73,7 @@ write_image() {
   local staging=$1/$name.new library digest
   install -D "$program" "$staging/root/usr/local/bin/$name"
   install -d -m 1777 "$staging/root/tmp"
-  for library in $(libraries_of "$program"); do
+  for library in $(libraries_of "$staging"/root/usr/local/bin/*); do
     install -D "$library" "$staging/root$library"
   done
   tar -cf "$staging/layer.tar" -C "$staging/root" .
@@ -113,6 +113,17 @@ share_etcdkit() {
   install "$CHECKOUT/dist/package/etcdkit.cjs" "$SHARE/bin/etcdkit"
 }
 
+# Shares an image with the programs of the released one. It lies apart, because the nodes import all other images.
+share_etcdkit_image() {
+  local root=$SHARE/etcdkit.new/root applet
+  install -D -t "$root/usr/local/bin" "$SHARE/bin/node" "$DEBIAN"/root/usr/bin/{busybox,flock}
+  for applet in sleep tar gzip; do
+    ln -sf busybox "$root/usr/local/bin/$applet"
+  done
+  install -D "$DEBIAN/root/usr/bin/env" "$root/usr/bin/env"
+  write_image "$SHARE" etcdkit "$(jq -r .version "$PROJECT/package.json")" "$SHARE/bin/etcdkit"
+}
+
 mkdir -p "$SHARE"
 # Another rig may be filling the same cache.
 exec {lock}>"$CACHE/lock"
@@ -129,3 +140,4 @@ cp -alf "$DEBIAN/debs" "$KUBERNETES"/{bin,images} "$SHARE/"
 cp -r "$SCRIPTS/guest" "$SHARE/"
 share_etcd
 share_etcdkit
+share_etcdkit_image

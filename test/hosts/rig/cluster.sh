@@ -1,5 +1,5 @@
 #!/bin/bash
-# Replaces the hosts of the rig with a new cluster on h1, h2 and h3: cluster.sh systemd|kubeadm
+# Replaces the hosts of the rig with a new cluster on h1, h2 and h3: cluster.sh systemd|kubeadm|compose
 set -euo pipefail
 
 HOSTS=(h1 h2 h3)
@@ -54,8 +54,13 @@ case ${1:-} in
     "start_$1"
     on_each 'wait_until is_serving'
     ;;
+  compose)
+    HOSTS=(h1)
+    boot compose
+    on h1 'install_project h1 h2 h3; for MEMBER in h1 h2 h3; do wait_until is_serving; done'
+    ;;
   *)
-    echo 'usage: cluster.sh systemd|kubeadm' >&2
+    echo 'usage: cluster.sh systemd|kubeadm|compose' >&2
     exit 2
     ;;
 esac

@@ -27,6 +27,19 @@ export const stoppedService: Scenario = {
   },
 };
 
+export const wrongOwner: Scenario = {
+  name: 'wrong-owner',
+  title: 'returns files that root owns to the user of etcd',
+  async run(cluster, operator) {
+    const { h1 } = cluster;
+    await cluster.stopMember(h1);
+    await h1.run('chown -R root: "$DATA_DIR/member"; start_etcd');
+    await h1.waitUntil('has_failed');
+    await operator.expectCause(h1, 'permissions');
+    await operator.follow(h1);
+  },
+};
+
 export const badFlag: Scenario = {
   name: 'bad-flag',
   title: 'names an unknown flag',

@@ -1,11 +1,13 @@
 /** Scenarios with `member stop`, `member start` and `member install`. */
 import assert from 'node:assert/strict';
+import { shellQuote } from '../../../src/bytes/text/shell.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { EXIT_REFUSED, expectSuccess } from './replace.ts';
 
+const COMMANDS_MAX = 10;
 const STOP = 'etcdkit member stop --yes';
 const installOf = (host: Host, folder: string): string => `install ${folder}/${host.name}.etcd`;
 
@@ -18,7 +20,8 @@ async function revisionOf(host: Host): Promise<number> {
 async function restore({ h1, h2, h3 }: Cluster, folder: string, flags = ''): Promise<void> {
   await h1.run(`rm -rf ${folder}; etcdkit restore backup.db --all-members ${folder} ${flags}`);
   const archive = await h1.run(`tar -cSz ${folder} | base64`);
-  for (const host of [h2, h3]) await host.run(`rm -rf ${folder}; base64 -d | tar -xz`, archive);
+  for (const host of [h2, h3].filter(({ machine }) => machine !== h1.machine))
+    await host.run(`rm -rf ${folder}; base64 -d | tar -xz`, archive);
 }
 
 async function saveBackup({ h1 }: Cluster): Promise<void> {
@@ -29,6 +32,26 @@ async function install(operator: Operator, host: Host, folder: string): Promise<
   await expectSuccess(operator, host, `etcdkit member ${installOf(host, folder)} --yes`);
 }
 
+/** Runs a restore on h1, and then each printed command on a terminal. Returns these commands. */
+async function restoreAsPrinted({ h1 }: Cluster, operator: Operator, words: string): Promise<string[]> {
+  const { status, stdout } = await operator.enter(
+    h1,
+    `rm -rf out; etcdkit restore ${words} --all-members out`,
+  );
+  assert.equal(status, 0);
+  const commands = stdout.match(/(?<=^ {7})\S.*/gm) ?? [];
+  // The restore is a command too.
+  assert.ok(commands.length > 0 && commands.length + 1 <= COMMANDS_MAX);
+  for (const command of commands)
+    await expectSuccess(
+      operator,
+      h1,
+      `script --quiet --return --command ${shellQuote(command)} /dev/null`,
+      'y\n',
+    );
+  return commands;
+}
+
 export const stopAndStart: Scenario = {
   name: 'stop-and-start',
   title: 'keeps a member stopped past a reboot, until it is started',
@@ -37,10 +60,12 @@ export const stopAndStart: Scenario = {
     await expectSuccess(operator, h2, STOP);
     await h2.cutPower();
     await h2.boot();
+    if (cluster.installation === 'kubeadm') await h2.waitUntil('curl -sf http://127.0.0.1:10248/healthz');
+    await h1.waitUntil('is_serving');
     await cluster.writeKeys(h1);
     await operator.expectCause(h2, 'member-stopped');
     const { script } = await operator.consult(h2);
-    assert.equal(script.trim(), 'etcdkit member start');
+    assert.match(script, /^ +etcdkit member start(?: --installation \S+)?$/);
     await expectSuccess(operator, h2, `${script} --yes`);
   },
 };
@@ -49,20 +74,47 @@ export const restoreTwice: Scenario = {
   name: 'restore-twice',
   title: 'returns to a backup twice, and raises the revision each time',
   async run(cluster, operator) {
-    const { h1, h2, h3 } = cluster;
+    const { h1 } = cluster;
+    const isKubernetes = cluster.installation === 'kubeadm';
     await saveBackup(cluster);
-    for (const folder of ['first', 'second']) {
+    for (let round = 0; round < 2; round++) {
       await h1.run('ctl put /rig/later x');
-      if (cluster.installation === 'kubeadm') await h1.waitUntil('kube create configmap rig-later');
+      if (isKubernetes) await h1.waitUntil('kube create configmap rig-later');
       const before = await revisionOf(h1);
-      await restore(cluster, folder);
-      await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
-      for (const host of cluster.hosts) await install(operator, host, folder);
+      await restoreAsPrinted(cluster, operator, 'backup.db');
       await cluster.assertIntact();
       assert.ok((await revisionOf(h1)) > before);
+      if (isKubernetes) await h1.run(`deploy after-${round}`);
     }
     await cluster.writeKeys(h1);
-    await install(operator, h1, 'second');
+    await install(operator, h1, 'out');
+  },
+};
+
+export const restoreAlone: Scenario = {
+  name: 'restore-alone',
+  title: 'restores a cluster of one member in two commands, and then three members again',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await saveBackup(cluster);
+    const url = await h1.run(`ctl member list -w simple | awk -F ', ' '$3 == "h1" { printf $4 }'`);
+    await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
+    const commands = await restoreAsPrinted(cluster, operator, `backup.db --initial-cluster h1=${url}`);
+    assert.equal(commands.length, 1);
+    await h1.run('is_serving');
+    await restoreAsPrinted(cluster, operator, 'backup.db');
+  },
+};
+
+export const lostQuorum: Scenario = {
+  name: 'lost-quorum',
+  title: 'returns to three members with every write of the only survivor',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await cluster.writeKeys(h1);
+    for (const host of [h2, h3]) await host.run(`${STOP}; wipe_member`);
+    await expectSuccess(operator, h1, STOP);
+    await restoreAsPrinted(cluster, operator, '"$DATA_DIR" --keep-tail');
   },
 };
 
@@ -117,6 +169,7 @@ export const installKilled: Scenario = {
     await h2.run('mv "$DATA_DIR/member" "$DATA_DIR/member.old-99999999T999999"');
     await h2.cutPower();
     await h2.boot();
+    await h2.waitUntil('systemctl is-active multi-user.target');
     assert.equal((await operator.enter(h2, 'etcdkit member start --yes')).status, EXIT_REFUSED);
     await h2.run('is_down; test ! -e "$DATA_DIR/member"');
     for (const host of cluster.hosts) await install(operator, host, 'out');

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { commandsOf } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
-import { restoreTwice, stopAndStart } from './install.ts';
+import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
 import { killedAfter, replaceWithoutQuorum, wipedFirstNode, wipedMember, zeroedPage } from './replace.ts';
+import { statefulSet } from './statefulset.ts';
 
 /** Causes for a unit that does not run. One that systemd restarts in a loop may be seen in either state. */
 const SERVICE_CAUSES = ['service-failed', 'service-stopped'];
@@ -97,6 +98,9 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   killedAfter('remove'),
   stopAndStart,
   restoreTwice,
+  restoreAlone,
+  lostQuorum,
+  statefulSet,
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,
 ];

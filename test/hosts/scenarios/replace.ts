@@ -15,7 +15,7 @@ export const STEPS = ['stop', 'set-join', 'remove', 'move-aside', 'add', 'start'
 type Step = (typeof STEPS)[number];
 
 /** Stops a member, damages its files with a command, and lets it fail at its next start. */
-async function damage(cluster: Cluster, host: Host, command: string): Promise<void> {
+export async function damage(cluster: Cluster, host: Host, command: string): Promise<void> {
   await cluster.stopMember(host);
   await host.run(command);
   await host.run('start_etcd');

@@ -2,8 +2,23 @@
 import assert from 'node:assert/strict';
 import { assertManualStep } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
-import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
-import { installKilled, installRefused, restoreTwice, stopAndStart } from './install.ts';
+import {
+  badFlag,
+  fullDisk,
+  healthy,
+  nospace,
+  powerCut,
+  stoppedService,
+  wrongOwner,
+} from './cluster-faults.ts';
+import {
+  installKilled,
+  installRefused,
+  lostQuorum,
+  restoreAlone,
+  restoreTwice,
+  stopAndStart,
+} from './install.ts';
 import {
   deletedHome,
   killedAfter,
@@ -26,19 +41,6 @@ const expiredCertificates: Scenario = {
       await host.run('issue_certificate 365');
     }
     await operator.follow(...cluster.hosts);
-  },
-};
-
-const wrongOwner: Scenario = {
-  name: 'wrong-owner',
-  title: 'returns files that root owns to the user of etcd',
-  async run(cluster, operator) {
-    const { h1 } = cluster;
-    await cluster.stopMember(h1);
-    await h1.run('chown -R root: "$DATA_DIR/member"; start_etcd');
-    await h1.waitUntil('has_failed');
-    await operator.expectCause(h1, 'permissions');
-    await operator.follow(h1);
   },
 };
 
@@ -94,6 +96,8 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   ...STEPS.slice(0, -1).map(killedAfter),
   stopAndStart,
   restoreTwice,
+  restoreAlone,
+  lostQuorum,
   installRefused,
   installKilled,
   // This one is last, because a new member would replay its writes and raise the alarm again.

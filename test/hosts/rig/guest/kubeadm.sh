@@ -136,3 +136,40 @@ print_log() {
   newest=$(ls -t /var/log/pods/kube-system_etcd-*/etcd/*.log | head -n 1)
   tail -n 10 "$newest" | cut -d" " -f4- | cut -c-240
 }
+
+# Creates a Deployment, and waits until its pod runs.
+deploy() {
+  kube create deployment "$1" --image localhost/pause:3.10.1 --dry-run=client -o json |
+    jq '.spec.template.spec += {hostNetwork: true, tolerations: [{operator: "Exists"}]}' >deployment.json
+  wait_until kube apply -f deployment.json
+  wait_until kube wait deployment "$1" --for=condition=Available --timeout=5s
+}
+
+# Starts another etcd in a StatefulSet, with local volumes in /srv.
+install_statefulset() {
+  local number
+  import_images /rig/etcdkit.tar
+  for number in 0 1 2; do
+    mkdir -p "/srv/etcd-$number"
+    kube apply -f - <<END
+apiVersion: v1
+kind: PersistentVolume
+metadata: { name: etcd-$number }
+spec:
+  capacity: { storage: 1Gi }
+  accessModes: [ReadWriteOnce]
+  claimRef: { namespace: default, name: data-etcd-$number }
+  local: { path: /srv/etcd-$number }
+  nodeAffinity:
+    required:
+      nodeSelectorTerms:
+        - matchExpressions: [{ key: kubernetes.io/hostname, operator: In, values: [$HOSTNAME] }]
+END
+  done
+  sed "s/@ETCD_TAG@/$(tag_of etcd)/" /rig/guest/kubeadm/statefulset.yaml | kube apply -f -
+}
+
+# Runs etcd's own client against a pod of that StatefulSet: pod_ctl NUMBER WORD…
+pod_ctl() {
+  etcdctl --endpoints "http://127.0.0.1:1237$1" "${@:2}"
+}

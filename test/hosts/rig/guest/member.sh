@@ -6,6 +6,8 @@ ADDRESS=$(hostname -i)
 QUOTA_BYTES=$((32 * 1024 * 1024))
 # The kubelet takes up to 70 s to start etcd.
 WAIT_SECONDS=150
+# The flags that select this member on its host.
+SELECTION=()
 
 # Repeats a command until it succeeds. Fails after WAIT_SECONDS, with the last output.
 wait_until() {
@@ -132,7 +134,7 @@ fill_quota() {
 #   kill_at STEP SIGNAL COMMAND…
 kill_at() {
   local output pid line
-  exec {output}< <(exec etcdkit member "${@:3}" --yes 2>&1)
+  exec {output}< <(exec etcdkit member "${@:3}" "${SELECTION[@]}" --yes 2>&1)
   pid=$!
   while read -r line <&"$output"; do
     echo "$line"

@@ -1,0 +1,43 @@
+/** The scenario that runs the runbook for a StatefulSet. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { projectRoot } from '../../support/project.ts';
+import type { Scenario } from '../scenario.ts';
+import { expectSuccess } from './replace.ts';
+
+const NUMBERS = [0, 1, 2];
+
+const readProjectFile = (path: string): string => readFileSync(join(projectRoot(), path), 'utf8');
+
+export const statefulSet: Scenario = {
+  name: 'statefulset',
+  title: 'restores three pods that do not run as root, with the commands of the runbook',
+  async run({ h1 }, operator) {
+    await h1.run('install_statefulset');
+    await h1.waitUntil('pod_ctl 0 put kept value');
+    for (const number of NUMBERS) await h1.waitUntil(`pod_ctl ${number} get kept`);
+    const blocks = readProjectFile('docs/recovery/statefulset.md').matchAll(/^```sh\n([^]*?)^```/gm);
+    const script = Array.from(blocks, ([, block]) => block).join('');
+    await h1.run(
+      'mkdir runbook; cat >runbook/volume-pod.yaml',
+      readProjectFile('packaging/statefulset/volume-pod.yaml'),
+    );
+    await expectSuccess(
+      operator,
+      h1,
+      'cd runbook; cat >steps.sh; bash -e -o pipefail steps.sh </dev/null',
+      script,
+    );
+    for (const number of NUMBERS) {
+      await h1.waitUntil(`pod_ctl ${number} put later value`);
+      const { header, count } = JSON.parse(await h1.run(`pod_ctl ${number} get kept -w json`)) as {
+        header: { revision: number };
+        count: number;
+      };
+      assert.ok(count === 1 && header.revision > 1e9);
+    }
+    assert.equal(await h1.run('find /srv/etcd-*/data ! -user 1001'), '');
+    await h1.run('kube delete statefulset etcd');
+  },
+};
