@@ -25,17 +25,17 @@ spec:
         - name: etcd
           image: localhost/etcd:@ETCD_TAG@
           env:
-            - name: N
+            - name: INDEX
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
           command:
             - etcd
-            - --name=etcd-$(N)
+            - --name=etcd-$(INDEX)
             - --data-dir=/volume/data
-            - --listen-client-urls=http://127.0.0.1:1237$(N)
-            - --advertise-client-urls=http://etcd-$(N).etcd-headless:1237$(N)
-            - --listen-peer-urls=http://127.0.0.1:1238$(N)
-            - --initial-advertise-peer-urls=http://etcd-$(N).etcd-headless:1238$(N)
+            - --listen-client-urls=http://127.0.0.1:1237$(INDEX)
+            - --advertise-client-urls=http://etcd-$(INDEX).etcd-headless:1237$(INDEX)
+            - --listen-peer-urls=http://127.0.0.1:1238$(INDEX)
+            - --initial-advertise-peer-urls=http://etcd-$(INDEX).etcd-headless:1238$(INDEX)
             - --initial-cluster=etcd-0=http://etcd-0.etcd-headless:12380,etcd-1=http://etcd-1.etcd-headless:12381,etcd-2=http://etcd-2.etcd-headless:12382
           volumeMounts:
             - { name: data, mountPath: /volume }
