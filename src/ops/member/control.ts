@@ -4,7 +4,7 @@ import { findUnmetNeed, NEED_ADVICE, NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, nameOfMember, votersIn } from '../../host/doctor/model.ts';
 import { describeUnmanaged } from '../../host/host.ts';
 import type { Context } from '../../input/context.ts';
-import { carryOut, LocalMember, type MemberStep, type PlanOptions } from './local-member.ts';
+import { carryOut, LocalMember, type MemberStep, type MemberCommandOptions } from './local-member.ts';
 
 /** The plan, and after the run also the result, of `member stop`, `member start` and `member install`. */
 export interface ControlReport {
@@ -21,7 +21,7 @@ export interface ControlReport {
   notes: string[];
 }
 
-export type ControlOptions = PlanOptions<ControlReport>;
+export type ControlOptions = MemberCommandOptions<ControlReport>;
 
 export function controlReportOf(
   member: LocalMember,
@@ -81,8 +81,8 @@ export function startAndWait(member: LocalMember): Promise<void> {
   });
 }
 
-/** Stops etcd until {@link startMember}. Throws `member.refused`, `member.deadline`, and `host.` errors. */
-export function stopMember(options: ControlOptions, context: Context): Promise<ControlReport> {
+/** Stops etcd until {@link startLocalMember}. Throws `member.refused`, `member.deadline`, and `host.` errors. */
+export function stopLocalMember(options: ControlOptions, context: Context): Promise<ControlReport> {
   const member = new LocalMember(options, context);
   const step = stopStepOf(member);
   const plan = async (): Promise<ControlReport> => {
@@ -105,8 +105,8 @@ export function stopMember(options: ControlOptions, context: Context): Promise<C
 const undoesStop = ({ facts: { host, store, settings }, data }: ClusterModel): boolean =>
   host.control?.heldBy !== undefined && data === 'own' && !store.damage && !settings.isForced;
 
-/** Starts etcd, if its data is fit for its cluster. Throws like {@link stopMember}. */
-export function startMember(options: ControlOptions, context: Context): Promise<ControlReport> {
+/** Starts etcd, if its data is fit for its cluster. Throws like {@link stopLocalMember}. */
+export function startLocalMember(options: ControlOptions, context: Context): Promise<ControlReport> {
   const member = new LocalMember(options, context);
   const plan = async (): Promise<ControlReport> => {
     assertControllable(member, 'start');

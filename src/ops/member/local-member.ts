@@ -29,7 +29,7 @@ export interface MemberStep<Id extends string = string> {
 }
 
 /** The options of each command that changes the member of this host. */
-export interface PlanOptions<Plan> extends DiagnosisOptions {
+export interface MemberCommandOptions<Plan> extends DiagnosisOptions {
   isDryRun: boolean;
   /** Time limit of all steps together, in milliseconds. */
   deadlineMs: number;
@@ -39,7 +39,7 @@ export interface PlanOptions<Plan> extends DiagnosisOptions {
   onStep(step: MemberStep): void;
 }
 
-export interface Operation<Plan> {
+export interface MemberOperation<Plan> {
   /** Checks the conditions, and returns the remaining steps. It changes nothing. */
   plan(): Promise<Plan>;
   run(): Promise<Plan>;
@@ -47,8 +47,8 @@ export interface Operation<Plan> {
 
 /** Plans, asks and runs. Returns the plan if there is nothing to run. */
 export async function carryOut<Plan extends { steps: readonly MemberStep[] }>(
-  operation: Operation<Plan>,
-  options: PlanOptions<Plan>,
+  operation: MemberOperation<Plan>,
+  options: MemberCommandOptions<Plan>,
   { signal }: Context,
 ): Promise<Plan> {
   const plan = await operation.plan();

@@ -25,7 +25,7 @@ import {
 import { editSettings } from '../../host/edit.ts';
 import { restartApiServer, runServiceCommands, startCommands } from '../../host/service.ts';
 import type { Context } from '../../input/context.ts';
-import { carryOut, LocalMember, type MemberStep, type PlanOptions } from './local-member.ts';
+import { carryOut, LocalMember, type MemberStep, type MemberCommandOptions } from './local-member.ts';
 import {
   findRefusal,
   isSound,
@@ -69,7 +69,7 @@ export interface ReplaceReport {
   alarms: string[];
 }
 
-export interface ReplaceOptions extends PlanOptions<ReplaceReport>, ReplaceChoices {
+export interface ReplaceOptions extends MemberCommandOptions<ReplaceReport>, ReplaceChoices {
   user: UserLogin | undefined;
 }
 

@@ -5,7 +5,7 @@ import { diagnosisOptionsOf, GATHER_FLAGS } from '../../../library/functions/doc
 import type { ReportEntry } from '../../../library/report-entry.ts';
 import type { Context } from '../../../input/context.ts';
 import type { ControlOptions, ControlReport } from '../../../ops/member/control.ts';
-import type { MemberStep, PlanOptions } from '../../../ops/member/local-member.ts';
+import type { MemberStep, MemberCommandOptions } from '../../../ops/member/local-member.ts';
 import type { CommandCall } from '../../command.ts';
 import { askToContinue } from '../../confirm.ts';
 import { writeError, writeReport } from '../../output.ts';
@@ -28,7 +28,7 @@ export function planOptionsOf<Plan>(
   call: PlanCall,
   { signal }: Context,
   textOf: (plan: Plan) => string,
-): PlanOptions<Plan> {
+): MemberCommandOptions<Plan> {
   const { flags } = call;
   return {
     ...diagnosisOptionsOf({ ...call, flags: { compare: false, ...flags } }),

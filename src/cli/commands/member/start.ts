@@ -11,7 +11,7 @@ export const start = defineCommand({
   flags: PLAN_FLAGS,
   examples: [['member start', 'check the data, ask, and start the member']],
   async run(call) {
-    const { startMember } = await import('../../../ops/member/control.ts');
-    await runControl(call, 'start', startMember);
+    const { startLocalMember } = await import('../../../ops/member/control.ts');
+    await runControl(call, 'start', startLocalMember);
   },
 });

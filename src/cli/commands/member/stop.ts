@@ -11,7 +11,7 @@ export const stop = defineCommand({
   flags: PLAN_FLAGS,
   examples: [['member stop', 'show the plan, ask, and stop the member']],
   async run(call) {
-    const { stopMember } = await import('../../../ops/member/control.ts');
-    await runControl(call, 'stop', stopMember);
+    const { stopLocalMember } = await import('../../../ops/member/control.ts');
+    await runControl(call, 'stop', stopLocalMember);
   },
 });
