@@ -73,7 +73,7 @@ export function containerHostsOf(state: DockerState, root: Root): ContainerHost[
 const nameOf = ({ Name }: DockerContainer): string => Name.slice(1);
 const labelOf = ({ Config }: DockerContainer, name: string): string | undefined => Config.Labels?.[name];
 
-/** Returns undefined unless the container starts a member. Those of Kubernetes belong to their pods. */
+/** Returns undefined unless the container starts a member. A container of Kubernetes belongs to its pod. */
 function launchOf(container: DockerContainer): ContainerLaunch | undefined {
   const isOneOff = labelOf(container, 'com.docker.compose.oneoff') === 'True';
   if (isOneOff || labelOf(container, 'io.kubernetes.pod.name')) return undefined;

@@ -150,7 +150,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
   ];
 }
 
-/** Returns the `member` commands. Those of this host's members come first, so that their checks precede any start. */
+/** Returns the `member` commands. This host's members come first, so that their checks precede any start. */
 function installSteps(restored: Restored): NextStep[] {
   // An earlier restore may have left its directory on that host.
   const copyName = `restore-${formatId(restored.clusterId).slice(0, 8)}.etcd`;
@@ -196,12 +196,17 @@ function manualSteps(restored: Restored): NextStep[] {
   const tls = commands.some((command) => command.includes('https://')) ? ' with its TLS flags' : '';
   const withService =
     isAllMembers && isTokenRandom
-      ? 'if systemd, kubeadm or Docker runs etcd, run etcdkit member stop on every host, and then etcdkit member install NAME.etcd; for a StatefulSet, follow docs/recovery/statefulset.md'
-      : `if a service runs etcd, restore again ${isAllMembers ? 'without --initial-cluster-token' : 'with --all-members'}, so that etcdkit member install accepts the result`;
+      ? [
+          'if systemd, kubeadm or Docker runs etcd, run etcdkit member stop on every host, and then etcdkit member install NAME.etcd',
+          'if a StatefulSet runs etcd, follow docs/recovery/statefulset.md',
+        ]
+      : [
+          `if a service runs etcd, restore again ${isAllMembers ? 'without --initial-cluster-token' : 'with --all-members'}, so that etcdkit member install accepts the result`,
+        ];
   return [
     ...(others.length > 0 ? [step(`restore the same input on the hosts of ${others.join(', ')}`)] : []),
     ...(isForOtherHosts(restored) ? [step('copy each directory to the host of its member')] : []),
-    step(withService),
+    ...withService.map((text) => step(text)),
     step(`otherwise, ${STOP_TEXT}, and start etcd${tls}`, commands),
   ];
 }

@@ -14,7 +14,6 @@ import { readFinalCluster, readWal } from '../../../member/reader.ts';
 import { readDatabaseSchema } from '../../../member/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../../state/base.ts';
 import { decodeSchema, type SchemaState } from '../../../store/schema/state.ts';
-import type { HostService } from './next-steps.ts';
 
 export interface OldMembers {
   path: string;
@@ -36,7 +35,7 @@ export function oldDirectoriesOf({
   services = [],
 }: {
   oldDataDirs?: readonly string[] | undefined;
-  services?: readonly HostService[] | undefined;
+  services?: ReadonlyArray<{ dataDir: string; walDir: string | undefined }> | undefined;
 }): OldPaths[] {
   return oldDataDirs.map((path) => {
     const walDir = services.find(({ dataDir }) => dataDir === resolve(path))?.walDir;
