@@ -30,7 +30,7 @@ test('every example is valid and fits on one line', async () => {
     for (const [line] of command.examples) {
       assert.ok(line.length <= 90, line);
       // Splits the line as a shell would.
-      const words = line.split(/ [|>] /)[0]!.match(/'[^']*'|\S+/g)!;
+      const words = line.split(/ [|<>] /)[0]!.match(/'[^']*'|\S+/g)!;
       const read = await readCommandLine(words, 'etcdkit');
       assert.equal(read.problem, undefined, line);
       assert.equal(read.command, command, line);

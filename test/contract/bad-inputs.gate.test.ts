@@ -94,7 +94,7 @@ function lineOf({ name, examples, flags }: Command): { argv: string[]; form: str
       .map((word) => (word === "''" ? '' : word));
     const isOutput = (at: number): boolean => outputFlags.includes(words[at - 1]!);
     const sample = words.find((word, at) => SAMPLE_INPUT.test(word) && !isOutput(at));
-    if (!sample || words.includes('--endpoints') || name === 'serve') continue;
+    if (!sample || words.includes('--endpoints') || ['serve', 'member install'].includes(name)) continue;
     const argv = words.map((word, at) =>
       isOutput(at) ? basename(word) : SAMPLE_INPUT.test(word) ? INPUT : word,
     );

@@ -167,7 +167,7 @@ test('restore refuses a peer URL from the backup whose host is a command or an o
     assert.match(refusal, /member a has a peer URL whose host/);
     assert.ok(!existsSync(join(root, 'out')));
     const steps = await outputOf([...line, `--initial-cluster=a=${url}`], root);
-    assert.match(steps, /ssh HOST\.invalid /);
+    assert.match(steps, /^ +etcd --name a /m);
     assert.deepEqual(paste(refusal + steps), []);
   }
 });

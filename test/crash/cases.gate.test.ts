@@ -18,6 +18,7 @@ const COMMAND_TABLE = join(SOURCE_DIR, 'cli/commands.js');
 const RELATIVE_IMPORT = /\b(?:from |import ?\(?)['"](\.[^'"]+)['"]/g;
 
 const ONLY_PLANS = 'imports recover only to plan a recovery, without an output';
+const ONLY_SERVICE = 'changes only the service of a host, which test/hosts covers';
 
 /** Commands that import the staging code but have no case, each with the reason. */
 const EXEMPT: Readonly<Record<string, string>> = {
@@ -27,6 +28,8 @@ const EXEMPT: Readonly<Record<string, string>> = {
   drill: 'writes a disposable directory with restore, which has cases',
   'member install': 'needs a host, and test/hosts kills it after each step',
   'member replace': 'needs a cluster, and test/hosts kills it after each step',
+  'member start': ONLY_SERVICE,
+  'member stop': ONLY_SERVICE,
   serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',
 };
 

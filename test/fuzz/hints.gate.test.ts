@@ -24,7 +24,8 @@ const STARTS = [
 ];
 const DEPTH_MAX = 3;
 /** Commands that need a host or a server, or have a placeholder for the operator to fill in. */
-const NOT_RUNNABLE = /^(?:doctor|ctl)\b|\b(?:DIR|BACKUP-OR-DATA-DIR)\b|^verify restored/;
+const NOT_RUNNABLE =
+  /^(?:doctor|ctl|member (?:stop|install))\b|\b(?:DIR|BACKUP-OR-DATA-DIR)\b|^verify restored/;
 
 interface Subject {
   path: string;

@@ -35,7 +35,7 @@ async function edit(dataDir: string, changes: EditChanges): Promise<EditReport &
 
 /** Restores all members next to the backup, and returns the directory of each by its name. */
 async function restoreAll(backup: string): Promise<(name?: string) => string> {
-  await restoreSnapshot(backup, { target: { allMembers: `${backup}.out` } }, plainContext());
+  await restoreSnapshot(backup, { target: { allMembers: `${backup}.out` }, bump: 0 }, plainContext());
   return (name = 'default') => join(`${backup}.out`, `${name}.etcd`);
 }
 

@@ -209,7 +209,7 @@ async function restoreThree(
   const ports = await Promise.all(names.map(() => freeMemberPorts()));
   const initialCluster = names.map((name, i) => `${name}=${peerUrlOf(ports[i]!)}`).join(',');
   const options = { target: { allMembers: join(dir, 'out') }, initialCluster, targetVersion: to, learners };
-  const report = await restoreSnapshot(snapshot, options, plainContext());
+  const report = await restoreSnapshot(snapshot, { ...options, bump: 0 }, plainContext());
   const servers = await startCluster(
     to,
     names.map((name, i) => ({ name, dataDir: join(dir, 'out', `${name}.etcd`), ports: ports[i]! })),

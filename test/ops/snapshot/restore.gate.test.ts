@@ -258,7 +258,7 @@ for (const pageSize of [1024, 16_384, 65_536]) {
 describe('members', () => {
   test('restores all members in one run, with the same database and separate WALs', async (t) => {
     const out = join(scratch(t), 'not/yet/there');
-    const report = await restoreA('', { target: { allMembers: out } });
+    const report = await restoreA('', { target: { allMembers: out }, bump: 0 });
     assert.deepEqual(readdirSync(out).sort(), ['a.etcd', 'b.etcd', 'c.etcd']);
     const alone = join(scratch(t), 'alone');
     await restoreA(alone);

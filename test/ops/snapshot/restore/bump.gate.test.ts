@@ -169,12 +169,12 @@ describe('a bump from an old data directory', () => {
     assert.deepEqual([await isOutdated(lost), await isOutdated(recreated)], [undefined, true]);
   });
 
-  test('follows the clock if a recreated directory has repeated the first writes of the backup', async (t) => {
-    const [lost, recreated] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
-    lost.apply(...puts(8));
-    recreated.apply(...puts(5));
-    const { old } = (await auto(9, await recreated.directory(), rowsOf(await lost.directory())))!;
-    assert.equal(old[0]!.isOutdated, true);
+  test('does not follow the clock if a directory lags behind the backup', async (t) => {
+    const [leader, follower] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
+    leader.apply(...puts(8));
+    follower.apply(...puts(5));
+    const bump = await auto(9, await follower.directory(), rowsOf(await leader.directory()));
+    assert.equal(bump!.newRevision, 9 + BUMP_MARGIN);
   });
 
   test('trusts a directory with a pending database from the leader', async (t) => {
@@ -217,12 +217,12 @@ describe('a bump from an old data directory', () => {
       name: string,
       options: Partial<RestoreOptions> = {},
     ): Promise<number | undefined> => {
-      const service = { name, dataDir, walDir: undefined, owner: undefined, stop: [], start: [] };
+      const services = [{ selector: name, flags: [], isManaged: true, name, dataDir, walDir: undefined }];
       const cluster = {
         target: { allMembers: join(scratch(t), 'out') },
         initialCluster: 'a=http://127.0.0.1:1',
       };
-      const given = { ...cluster, service, isDryRun: true, ...options };
+      const given = { ...cluster, services, isDryRun: true, ...options };
       return (await restoreSnapshot(fixture('snap/snap-3.6.db'), given, plainContext())).bump?.newRevision;
     };
     assert.equal(await revisionWith('a'), revision + BUMP_MARGIN);

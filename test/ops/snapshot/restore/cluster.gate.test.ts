@@ -56,15 +56,9 @@ describe('a restore of the whole cluster', () => {
     assert.deepEqual([name, peerUrls], ['m', ['http://10.0.0.1:2380']]);
   });
 
-  test('raises the revision of Kubernetes data only', async (t) => {
-    const others = Array.from({ length: 300 }, (_, i) => put(`key${i}`, '/registry/pods'));
-    const cases: Array<[Request[], number | undefined]> = [
-      [[...others, POD, ...others], 1e9],
-      [[put('/kubernetes.io/pods/a/b', 'k8s\0object')], 1e9],
-      [[put('/cluster/secrets/a/b', 'k8s:enc:aescbc:v1:key:data')], 1e9],
-      [[...others, put('/registry-of-images', 'k8s')], undefined],
-    ];
-    for (const [writes, amount] of cases) assert.equal((await rehearse(t, writes)).bump?.amount, amount);
+  test('raises the revision of any data, unless the bump is 0', async (t) => {
+    for (const write of [POD, put('key', 'value')])
+      assert.equal((await rehearse(t, [write])).bump?.amount, 1e9);
     assert.equal((await rehearse(t, [POD], { bump: 0 })).bump, undefined);
   });
 

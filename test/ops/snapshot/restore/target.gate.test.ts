@@ -119,7 +119,7 @@ describe('accepted targets', () => {
     mkdirSync(join(dir, 'b.etcd'));
     await restore({ allMembers: dir });
     assert.deepEqual(readdirSync(dir).sort(), ['a.etcd', 'b.etcd', 'notes.txt']);
-    assert.deepEqual(tree(join(dir, 'b.etcd')), MEMBER);
+    assert.deepEqual(tree(join(dir, 'b.etcd')), [...MEMBER, 'member/random-token'].sort());
   });
 });
 
@@ -268,7 +268,7 @@ describe('when an operation fails', () => {
         const dir = scratch(t);
         const target = prepare(dir);
         const disk = faultyDisk({ kind: 'go dead', at }, { disk: hastyDisk() });
-        await assert.rejects(restore(target, plainContext({ disk }), { layout }));
+        await assert.rejects(restore(target, plainContext({ disk }), { layout, bump: 0 }));
         const databases = tree(dir).filter(
           (path) => path.endsWith('member/snap/db') && !path.includes('.etcdkit-'),
         );
