@@ -55,6 +55,8 @@ export type ManifestFault =
 /** The drop-in of a unit, and the directory for the manifests of a control plane, with which `member stop` holds etcd. */
 export const HOLD_DROP_IN = 'etcdkit-stop.conf';
 export const HOLD_DIRECTORY = '/etc/kubernetes/stopped';
+/** The static pods besides etcd, whose caches must not outlast a restore. */
+export const CONTROL_PLANE = ['kube-apiserver.yaml', 'kube-controller-manager.yaml', 'kube-scheduler.yaml'];
 
 /** The means by which etcd is stopped and started. `service.ts` builds the commands. */
 export type ServiceControl = {
@@ -64,8 +66,15 @@ export type ServiceControl = {
   | { kind: 'unit'; unit: string }
   /** The unit of RKE2 leaves the pod of etcd running. */
   | { kind: 'rke2'; unit: string }
-  /** The kubelet runs etcd while its manifest is at `manifest`. A stop moves that file to `parkedPath`. */
-  | { kind: 'pod'; manifest: string; parkedPath: string; isParked: boolean; hasDirectory: boolean }
+  /** The kubelet runs etcd while its manifest is at `manifest`. A stop moves it to `parkedPath`, and a hold also moves `heldManifests`. */
+  | {
+      kind: 'pod';
+      manifest: string;
+      parkedPath: string;
+      isParked: boolean;
+      hasDirectory: boolean;
+      heldManifests?: string[] | undefined;
+    }
   /** `policy` is the restart policy without a hold. `isStopped` is false for a container that has failed. */
   | { kind: 'container'; name: string; policy: string; holdPath: string; isStopped: boolean }
 );

@@ -108,6 +108,7 @@ const CONTROL = z.discriminatedUnion('kind', [
     ...HELD,
     manifest: text,
     parkedPath: text,
+    heldManifests: z.optional(z.array(text)),
     isParked: flag,
     hasDirectory: flag,
   }),

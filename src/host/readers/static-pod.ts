@@ -9,12 +9,13 @@ import { memberDatabaseOf } from '../../member/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
   type ClientFiles,
+  CONTROL_PLANE,
   dataDirOf,
   HOLD_DIRECTORY,
-  type ProcessView,
   type Host,
   localPathIn,
   type ManifestFault,
+  type ProcessView,
   type Service,
   writtenMsOf,
 } from '../host.ts';
@@ -294,6 +295,12 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
 function serviceOf({ root, source, manifestFault }: Host): Service {
   const isParked = manifestFault?.kind === 'moved';
   const directory = root.resolve(manifestDirectoryOf(root));
+  const heldBy = root.resolve(HOLD_DIRECTORY);
+  // A copy of a live manifest is no stop, and may be outdated.
+  const heldManifests = CONTROL_PLANE.filter((name) => !isThere(join(directory, name)))
+    .map((name) => join(heldBy, name))
+    .filter(isThere);
+  const isHeld = heldManifests.length > 0 || source === join(heldBy, POD_MANIFEST_NAME);
   return {
     control: {
       kind: 'pod',
@@ -301,7 +308,7 @@ function serviceOf({ root, source, manifestFault }: Host): Service {
       parkedPath: isParked ? source : freePathFor(root, basename(source)),
       isParked,
       hasDirectory: isThere(directory),
-      ...(root.list(HOLD_DIRECTORY).length > 0 && { heldBy: root.resolve(HOLD_DIRECTORY) }),
+      ...(isHeld && { heldBy, heldManifests }),
     },
     files: [{ path: source, form: 'manifest' }],
   };

@@ -2,11 +2,8 @@
 import { dirname, join } from 'node:path';
 import { isThere } from '../../bytes/disk/directory.ts';
 import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
-import { HOLD_DIRECTORY } from '../host.ts';
+import { CONTROL_PLANE, HOLD_DIRECTORY } from '../host.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
-
-/** The static pods besides etcd, whose caches must not outlast a restore. */
-const CONTROL_PLANE = ['kube-apiserver.yaml', 'kube-controller-manager.yaml', 'kube-scheduler.yaml'];
 
 /** The kubelet waits up to five minutes before it starts a failed container again, unless it is restarted. */
 export const RESTART_KUBELET = sh`systemctl restart kubelet`;
@@ -28,12 +25,12 @@ export const POD_SERVICE: ServiceKind<ControlOf<'pod'>> = {
     ];
   },
 
-  start({ manifest, parkedPath, isParked, hasDirectory, heldBy }, inactiveUnits) {
+  start({ manifest, parkedPath, isParked, hasDirectory, heldManifests = [] }, inactiveUnits) {
     const commands: ShellText[] = [];
     if (!hasDirectory) commands.push(sh`mkdir -p ${argument(dirname(manifest))}`);
-    if (isParked && dirname(parkedPath) !== heldBy)
-      commands.push(sh`mv ${argument(parkedPath)} ${argument(manifest)}`);
-    if (heldBy !== undefined) commands.push(sh`mv ${argument(heldBy)}/* ${argument(dirname(manifest))}`);
+    if (isParked) commands.push(sh`mv ${argument(parkedPath)} ${argument(manifest)}`);
+    if (heldManifests.length > 0)
+      commands.push(sh`mv ${heldManifests.map(argument)} ${argument(dirname(manifest))}`);
     if (inactiveUnits.length > 0) commands.push(sh`systemctl start ${inactiveUnits.map(argument)}`);
     return commands.length > 0 ? commands : [RESTART_KUBELET];
   },
