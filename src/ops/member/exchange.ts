@@ -1,4 +1,5 @@
 /** Exchanges the data of a member by renames within its file system. The old data is kept. */
+import { lstatSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDirectory, isThere, listNames } from '../../bytes/disk/directory.ts';
 import type { Disk } from '../../bytes/disk/disk.ts';
@@ -11,6 +12,8 @@ import { copyFile } from '../snapshot/restore/database.ts';
 
 /** The end of the name of a copy until it is put in place. A second run replaces it. */
 const COPY_SUFFIX = '.etcdkit-new';
+/** The unit of `st_blocks`. */
+const BLOCK_BYTES = 512;
 
 /** The place of a member's data. */
 export interface DataPlace {
@@ -44,6 +47,13 @@ export async function copyBeside(
     await copyTree(path === place.walDir ? separateWal! : memberDir, path + COPY_SUFFIX);
     syncTree(disk, path + COPY_SUFFIX);
   }
+}
+
+/** Returns the bytes that {@link copyBeside} frees by replacing the copy of an interrupted run. */
+export function sizeOfEarlierCopy({ dataDir }: DataPlace): number {
+  const copy = join(dataDir, MEMBER_DIRECTORY + COPY_SUFFIX);
+  const names = isDirectory(copy) ? readdirSync(copy, { recursive: true, encoding: 'utf8' }) : [];
+  return names.reduce((sum, name) => sum + lstatSync(join(copy, name)).blocks * BLOCK_BYTES, 0);
 }
 
 /** Renames the data, and returns its new paths. etcd ignores other names in its data directory. */

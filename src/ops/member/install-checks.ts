@@ -1,5 +1,5 @@
 /** The conditions of `member install`: the restored directory, this host, the old revision, and the peers. */
-import { statfsSync } from 'node:fs';
+import { readdirSync, statfsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, realPathOf } from '../../bytes/disk/directory.ts';
 import { isWithin } from '../../bytes/disk/staging.ts';
@@ -21,12 +21,13 @@ import { findMountPoint } from '../../host/mounts.ts';
 import { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
 import { findMemberDir, memberDatabaseOf } from '../../member/paths.ts';
-import { hasMemberData, readMemberSummary, readRevisionWithBumps } from '../../member/summary.ts';
-import { CLOCK_REVISION_MIN } from '../snapshot/restore/bump.ts';
+import { DEFAULT_QUOTA } from '../../member/start.ts';
+import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
+import { CLOCK_REVISION_MIN, readRevisionBound } from '../snapshot/restore/bump.ts';
 import { mayHaveName } from '../snapshot/restore/cluster.ts';
 import { snapshotStatus } from '../snapshot/status.ts';
 import { refusal } from './control.ts';
-import type { DataPlace } from './exchange.ts';
+import { type DataPlace, sizeOfEarlierCopy } from './exchange.ts';
 
 const RESTORE_AGAIN = 'Restore again with --all-members, and without --initial-cluster-token.';
 const ASK_DOCTOR = 'Correct that first. etcdkit doctor shows how.';
@@ -53,6 +54,12 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
   const memberDir = findMemberDir(path);
   if (memberDir === undefined)
     throw refuse(`${path} has no directory member`, 'Name the directory NAME.etcd that restore has written.');
+  // Root would follow a link, and give its target to the user of etcd.
+  const odd = readdirSync(memberDir, { recursive: true, withFileTypes: true }).find(
+    (one) => !one.isFile() && !one.isDirectory(),
+  );
+  if (odd)
+    throw refuse(`${join(odd.parentPath, odd.name)} is not a regular file`, 'Copy or restore it again.');
   const report = await verify(path, { signal: context.signal, progress: context.progress?.('verifying') });
   if (worstOutcome([report]) !== 'good')
     throw refuse(
@@ -148,16 +155,17 @@ export function assertRoom(
       'Follow docs/recovery/all-members-gone.md.',
     );
   const neededBytes = sizeBytes + 3 * SEGMENT_SIZE;
-  if (freeBytes < neededBytes)
+  const usableBytes = freeBytes + sizeOfEarlierCopy(place);
+  if (usableBytes < neededBytes)
     throw refuse(
-      `it needs ${humanizeBytes(neededBytes)} beside the old data, but ${humanizeBytes(freeBytes)} are free`,
-      'Free space outside of member/, or enlarge the volume.',
+      `it needs ${humanizeBytes(neededBytes)} beside the old data, but ${humanizeBytes(usableBytes)} are free`,
+      'Free space outside of the data directory, or enlarge the volume.',
     );
 }
 
 /** Throws if etcd would reject writes to the restored database. */
 export function assertQuota(host: Host, { sizeBytes }: RestoredDirectory): void {
-  const quotaBytes = Number(host.settings.values.get('quota-backend-bytes')?.text);
+  const quotaBytes = Number(host.settings.values.get('quota-backend-bytes')?.text) || DEFAULT_QUOTA;
   if (quotaBytes > 0 && sizeBytes >= quotaBytes)
     throw refuse(
       `its database has ${humanizeBytes(sizeBytes)}, so etcd would reject writes`,
@@ -180,14 +188,23 @@ function findOldData({ dataDir, walDir }: DataPlace): { memberDir: string; walDi
     .find((paths) => hasMemberData(readMemberSummary(paths)));
 }
 
-/** Throws if clients could see the revision fall. An equal one is accepted, so that mixed runs can be repaired. */
-export function assertRevisionHolds(place: DataPlace, { revision }: RestoredDirectory): void {
+/** The old data of a place, and the highest revision that it can have reached, if that is known. */
+export interface OldData {
+  memberDir: string;
+  revision: number | undefined;
+}
+
+export async function readOldData(place: DataPlace, context: Context): Promise<OldData | undefined> {
   const old = findOldData(place);
-  const oldRevision = old && readRevisionWithBumps(old);
-  if (!old || revision >= (oldRevision ?? CLOCK_REVISION_MIN)) return;
+  return old && { memberDir: old.memberDir, revision: await readRevisionBound(old, context) };
+}
+
+/** Throws if clients could see the revision fall. An equal one is accepted, so that mixed runs can be repaired. */
+export function assertRevisionHolds(old: OldData | undefined, { revision }: RestoredDirectory): void {
+  if (!old || revision >= (old.revision ?? CLOCK_REVISION_MIN)) return;
   throw refuse(
-    `its revision ${revision} ${oldRevision ? `is below the ${oldRevision}` : 'may be below that'} of ${old.memberDir}`,
-    'Restore again on this host, or with a copy of that directory as --old-data-dir. If you restart all clients, --allow-lower-revision goes on.',
+    `its revision ${revision} ${old.revision ? `is below the ${old.revision}` : 'may be below that'} of ${old.memberDir}`,
+    'Restore again on this host, or with a copy of that directory as --old-data-dir, and install that restore on all hosts. If you restart all clients, --allow-lower-revision goes on.',
   );
 }
 

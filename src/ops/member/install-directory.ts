@@ -1,9 +1,12 @@
 /** `member install --data-dir`: exchanges the data in a volume whose etcd is stopped. It knows no service and no settings. */
-import { join } from 'node:path';
-import { isDirectory, isFile } from '../../bytes/disk/directory.ts';
+import { dirname, join } from 'node:path';
+import { isDirectory, isFile, listNames, realPathOf } from '../../bytes/disk/directory.ts';
 import { type Lock, lockExclusive, type LockOptions } from '../../bytes/disk/lock.ts';
 import { ownedDisk, ownerOf } from '../../bytes/disk/ownership.ts';
-import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
+import { worstOutcome } from '../../check/outcome.ts';
+import { verify } from '../../check/verify.ts';
+import { RefusedError } from '../../errors.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { compactTime } from '../../host/doctor/gather/nearby.ts';
 import type { Context } from '../../input/context.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
@@ -14,6 +17,7 @@ import {
   assertRevisionHolds,
   assertRoom,
   isInstalled,
+  readOldData,
   type RestoredDirectory,
 } from './install-checks.ts';
 import { ALREADY_INSTALLED, exchangeStepsOf, type InstallOptions } from './install-plan.ts';
@@ -32,9 +36,9 @@ export async function installInDirectory(
   context: Context,
 ): Promise<ControlReport> {
   const place = { dataDir };
-  // A mistyped path would put the data on no volume.
-  if (!isDirectory(dataDir))
-    throw refusal('install', `${dataDir} is not a directory`, "Pass etcd's data directory, or create it.");
+  assertDataDirectory(dataDir, restored);
+  // A damaged database is read with recover, which refuses a locked one.
+  const old = await readOldData(place, context);
   using _ = await lockDatabase(dataDir, { noLock: options.noLock, signal: context.signal });
   const isDone = isInstalled(place, restored);
   const { copy, moveAside, putInPlace: put } = exchangeStepsOf(place, restored);
@@ -48,15 +52,18 @@ export async function installInDirectory(
     notes: isDone ? [ALREADY_INSTALLED] : NOT_CHECKED,
   };
   const plan = async (): Promise<ControlReport> => {
-    if (isDone) return report;
+    if (isDone) {
+      await assertStillGood(dataDir, context);
+      return report;
+    }
     assertNotOfOtherMember(place, restored);
     assertRoom(place, restored);
-    if (!options.allowsLowerRevision) assertRevisionHolds(place, restored);
+    if (!options.allowsLowerRevision) assertRevisionHolds(old, restored);
     return report;
   };
   const run = async (): Promise<ControlReport> => {
     options.onStep(copy);
-    const disk = ownedDisk(context.disk, ownerOf(dataDir));
+    const disk = ownedDisk(context.disk, ownerOf(old?.memberDir ?? dataDir));
     await copyBeside(restored.memberDir, place, { ...context, disk });
     options.onStep(moveAside);
     const keptPaths = moveDataAside(place, compactTime(Date.now()), context.disk);
@@ -65,6 +72,31 @@ export async function installInDirectory(
     return { ...report, keptPaths };
   };
   return await carryOut({ plan, run }, options, context);
+}
+
+/** A mistyped path would put the data on no volume, and one of another level would leave etcd on its old data. */
+function assertDataDirectory(dataDir: string, restored: RestoredDirectory): void {
+  const refuse = (reason: string, hint: string): RefusedError =>
+    refusal('install', `${dataDir} ${reason}`, hint);
+  if (!isDirectory(dataDir)) throw refuse('is not a directory', "Pass etcd's data directory, or create it.");
+  if (isDirectory(join(dataDir, MEMBER_DIRECTORY))) return;
+  const hasData = (memberDir: string): boolean =>
+    isDirectory(join(memberDir, SNAP_DIRECTORY)) && realPathOf(memberDir) !== realPathOf(restored.memberDir);
+  const found = [dataDir, ...listNames(dataDir).map((name) => join(dataDir, name, MEMBER_DIRECTORY))].find(
+    hasData,
+  );
+  if (found !== undefined)
+    throw refuse('is not the data directory of etcd', `Pass --data-dir ${dirname(found)}.`);
+}
+
+async function assertStillGood(dataDir: string, { signal }: Context): Promise<void> {
+  const report = await verify(dataDir, { signal });
+  if (worstOutcome([report]) !== 'good')
+    throw refusal(
+      'install',
+      `it is already installed, but ${dataDir} is ${report.verdict}`,
+      'etcdkit verify shows the findings.',
+    );
 }
 
 /** Takes the lock, because the table of locks hides an etcd in another container. */

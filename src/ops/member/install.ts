@@ -26,6 +26,7 @@ import {
   assertRevisionHolds,
   assertRoom,
   isInstalled,
+  readOldData,
   readRestoredDirectory,
   type RestoredDirectory,
 } from './install-checks.ts';
@@ -82,7 +83,7 @@ class Installation {
     assertSaved(member, 'install');
     assertRoom(facts.host, restored, facts.host.freeBytes);
     assertQuota(member.host, restored);
-    this.#assertReplaceable();
+    await this.#assertReplaceable();
     const { copy, moveAside, putInPlace: put } = exchangeStepsOf(facts.host, restored);
     this.#steps = [copy, stopStepOf(member), moveAside, put, START_STEP];
     return controlReportOf(member, this.#steps);
@@ -115,9 +116,10 @@ class Installation {
     });
   }
 
-  #assertReplaceable(): void {
+  async #assertReplaceable(): Promise<void> {
     const { facts } = this.#member.model;
-    if (!this.#options.allowsLowerRevision) assertRevisionHolds(facts.host, this.#restored);
+    if (!this.#options.allowsLowerRevision)
+      assertRevisionHolds(await readOldData(facts.host, this.#context), this.#restored);
     assertPeersReady(facts, this.#restored, this.#options.gone);
   }
 
@@ -134,7 +136,7 @@ class Installation {
   async #stop(): Promise<void> {
     await this.#member.stop({ holds: true });
     await this.#look();
-    this.#assertReplaceable();
+    await this.#assertReplaceable();
   }
 
   /** A kubelet keeps the pods that the backup lacks, and delays an API server that has waited for the quorum. */

@@ -1,11 +1,20 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
 import { runCommand } from '../../support/command.ts';
 import { fixture } from '../../support/fixtures.ts';
+import { copyFixture } from '../../support/member-copy.ts';
 import { needs } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
@@ -72,5 +81,35 @@ describe('member install --data-dir', needs('flock', 'tar', 'gzip'), () => {
     renameSync(join(volume, 'member'), join(volume, 'member.old-20200101T000000'));
     assert.match((await install('low/a.etcd')).stderr, /is below the/);
     assert.equal((await install('low/a.etcd', '--allow-lower-revision')).exitCode, 0);
+  });
+
+  test('takes the bound from the WAL if the old database is lost, as restore does', async (t) => {
+    const { directory, restore } = await setUp(t);
+    const old = copyFixture(scratch(t), '3.6');
+    truncateSync(join(old, DATABASE));
+    await restore('second', '--old-data-dir', old);
+    const { exitCode, stderr } = await runCommand(
+      ['member', 'install', 'second/a.etcd', '--data-dir', old, '--yes'],
+      { directory },
+    );
+    assert.equal(exitCode, 0, stderr);
+  });
+
+  test('refuses a link, a path of another level, and installed data that is damaged', async (t) => {
+    const { directory, volume, restore, expectRefusal } = await setUp(t);
+    await restore('second');
+    for (const dataDir of [directory, join(volume, 'member')]) {
+      const { stderr } = await runCommand(
+        ['member', 'install', 'second/a.etcd', '--data-dir', dataDir, '--yes'],
+        { directory },
+      );
+      assert.match(stderr, /is not the data directory of etcd[^]*--data-dir\s+\S+\/volume\./);
+    }
+    symlinkSync('/etc/passwd', join(directory, 'second/a.etcd/member/link'));
+    await expectRefusal('second/a.etcd', /link is not a regular file/);
+    const [segment] = readdirSync(join(volume, 'member/wal'));
+    const path = join(volume, 'member/wal', segment!);
+    writeFileSync(path, readFileSync(path).fill(1, 140, 160));
+    await expectRefusal('first/a.etcd', /already installed, but \S+ is DAMAGED/);
   });
 });

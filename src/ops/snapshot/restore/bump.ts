@@ -115,6 +115,18 @@ async function readOldDirectory(
   return isEvidence || old.isLowerBound ? old : { ...old, isLowerBound: true, isOutdated: true };
 }
 
+/** Returns the highest revision that a member can have reached. Returns undefined if its files give no bound. */
+export async function readRevisionBound(
+  paths: { memberDir: string; walDir: string },
+  context: Context,
+): Promise<number | undefined> {
+  const stored = readRevisionWithBumps(paths);
+  if (stored !== undefined) return stored;
+  using input = await openDamagedInput(paths.memberDir, { walDir: paths.walDir }, context);
+  const old = input.isLocked() ? undefined : await readOldRevision(input);
+  return old?.isLowerBound === false ? old.revision : undefined;
+}
+
 function revisionWithBumpsOf({ files: { memberDir, walDir } }: OpenedInput): number | undefined {
   return memberDir && walDir ? readRevisionWithBumps({ memberDir, walDir }) : undefined;
 }
