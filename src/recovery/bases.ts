@@ -1,6 +1,7 @@
 /** Lists the undamaged states to which a recovery can apply the WAL. A state is checked only when it is needed. */
 import { basename } from 'node:path';
 import { compareBytes } from '../bytes/memory/order.ts';
+import { once } from '../bytes/work/once.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
@@ -9,12 +10,22 @@ import type { Subject } from '../check/agreement/subject.ts';
 import { countWrites, isDamagedCopy } from '../check/agreement/writes.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
-import type { EffectiveWal, WalEntry } from '../member/effective-wal.ts';
-import { certainEntries, isCertainSpan } from '../member/effective-wal.ts';
+import { certainEntries, type EffectiveWal, isCertainSpan, type WalEntry } from '../member/effective-wal.ts';
 import { replayEntries } from '../member/replay.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
 import { ACCOUNT_BUCKETS, findDifferentRow } from '../state/comparison.ts';
+import { findReapplied } from '../state/early-rows.ts';
+import { hasAlteredTtl } from '../state/lease-ttls.ts';
+import type { Loss } from '../state/losses.ts';
 import { type Anchor, findAnchors } from '../state/rebuild/anchors.ts';
+import {
+  highestSeenRevision,
+  lastWritesOf,
+  leadsTo,
+  requestIn,
+  rowsAt,
+  shareMember,
+} from '../state/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../store/apply/users.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
@@ -27,19 +38,8 @@ import { startsHistory } from '../store/schema/origin.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
 import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
-import { findReapplied } from './audit/early-rows.ts';
-import { hasAlteredTtl } from './audit/lease-ttls.ts';
 import type { InputDatabase } from './inputs/database.ts';
-import type { AppliedPoint, MergedWal, InputWal } from './inputs/merged-wal.ts';
-import {
-  highestSeenRevision,
-  lastWritesOf,
-  leadsTo,
-  requestIn,
-  rowsAt,
-  shareMember,
-} from '../state/shared-history.ts';
-import type { Loss } from '../state/losses.ts';
+import type { AppliedPoint, InputWal, MergedWal } from './inputs/merged-wal.ts';
 import { differentHistories } from './pages/record-set.ts';
 import type { StateTree } from './pages/tree.ts';
 
@@ -200,11 +200,6 @@ const nextTerm = (wals: readonly InputWal[]): number =>
 /** Returns whether a tree without a term ends at an index that no WAL has committed. */
 const endsInTail = ({ schema, index = 0 }: StateTree, wals: readonly InputWal[]): boolean =>
   schema.term === undefined && wals.length > 0 && wals.every(({ wal }) => wal.commit < index);
-
-function once<T>(run: () => Promise<T>): () => Promise<T> {
-  let result: Promise<T> | undefined;
-  return () => (result ??= run());
-}
 
 function kindOf({ live, member, digest, name }: InputDatabase, tree: StateTree): RecoveryBaseKind {
   if (tree !== live) return 'older meta page';

@@ -17,7 +17,6 @@ import { BoltView } from '../store/backend/bolt-view.ts';
 import { describeUnused, isEdited, type Origin } from '../store/schema/origin.ts';
 import { schemaVersionOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
-import { claimedSource, type RecoveryClaim } from './audit/case.ts';
 import {
   type BaseCandidate,
   emptyBase,
@@ -26,12 +25,13 @@ import {
   type ReadableInputs,
   type RecoveryBase,
 } from './bases.ts';
+import { claimedSource, type RecoveryClaim } from './claim.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import { byOrigin, type RecoveryInputs } from './inputs/inputs.ts';
 import { MergedWal } from './inputs/merged-wal.ts';
 import { type Attempt, type LossReport, reportLosses } from './loss-report.ts';
 import { byRecency } from './pages/tree.ts';
-import { addedRecords, replayTo, type Replayed, type ReplayJob, type Goal, isPastGoal } from './replay-to.ts';
+import { addedRecords, type Goal, isPastGoal, type Replayed, type ReplayJob, replayTo } from './replay-to.ts';
 import { replayBehindGap } from './salvage/behind-gap.ts';
 import { salvage } from './salvage/salvage.ts';
 

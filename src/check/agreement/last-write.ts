@@ -6,12 +6,13 @@
  * changes no key. The database shows the alarms and users after their last change. Before that, the entry of the newest
  * revision shows them, because it was not refused.
  */
-import { fromLatin1, showBytes, latin1 } from '../../bytes/memory/order.ts';
+import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
+import { once } from '../../bytes/work/once.ts';
 import type { Finding } from '../../errors.ts';
 import { requestName } from '../../format/proto/request.ts';
 import { ALARM_ACTION, type InternalRaftRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { changesAccess } from '../../member/cluster-log.ts';
-import { type WalEntry } from '../../member/effective-wal.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
 import { Alarms } from '../../store/apply/alarms.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
@@ -44,6 +45,22 @@ interface LastChanges {
   grants: Map<bigint, number>;
 }
 
+type LoggedRequest = InternalRaftRequest & { index: number };
+
+/** The facts about the entries after the newest revision. */
+interface Tail {
+  subject: Subject;
+  input: AlignmentInput;
+  /** The entries begin after this index. */
+  after: number;
+  last: LastChanges;
+  /** The request of the newest revision, if it has a put. */
+  newest: LoggedRequest | undefined;
+  /** Returns whether only that request can have written the newest revision. */
+  isNewestCertain(): Promise<boolean>;
+  trial: Trial;
+}
+
 /** A finding without its file. */
 export type Description = Omit<Finding, 'where'> & { key?: Uint8Array | undefined };
 
@@ -67,65 +84,106 @@ export async function checkLastWrite(
   input: AlignmentInput,
   newestIndex: number | undefined,
 ): Promise<Description | undefined> {
-  const { schema, wal, pacer } = subject;
-  const { entries, revision, floorIndex } = input;
-  const after = Math.max(newestIndex ?? floorIndex, entries.after);
-  const last = await findLastChanges(subject, after);
-  const newest = newestIndex === undefined ? undefined : newestPut(newestIndex, input);
-  let isUnique: boolean | undefined;
-  const isNewestCertain = async (): Promise<boolean> => (isUnique ??= await isOnlyMatch(newestIndex!, input));
-  const trial = new Trial(subject);
+  const after = Math.max(newestIndex ?? input.floorIndex, input.entries.after);
+  const tail: Tail = {
+    subject,
+    input,
+    after,
+    last: await findLastChanges(subject, after),
+    newest: newestIndex === undefined ? undefined : newestPut(newestIndex, input),
+    isNewestCertain: once(() => isOnlyMatch(newestIndex!, input)),
+    trial: new Trial(subject),
+  };
+  return (await findForbiddenWrite(tail)) ?? (await findLostWrite(tail)) ?? (await findLostRevocation(tail));
+}
+
+/** The entry of the newest revision was not refused, so the users and roles must permit it unless they have changed. */
+async function findForbiddenWrite(tail: Tail): Promise<Description | undefined> {
+  const { subject, input, last, newest, trial } = tail;
+  const isUnchanged = last.alarm + last.auth === 0 && subject.schema.alarms.length === 0;
+  if (!newest || !isUnchanged || mayHaveSeenOldUser(subject, newest)) return undefined;
+  const { index, ...request } = newest;
+  const txn = request.txn && asCheckedByEarlyReleases(withoutReads(request.txn));
+  if (trial.permits({ ...request, ...(txn && { txn }) }) || !(await tail.isNewestCertain())) return undefined;
+  const message = `the users and roles forbid entry ${index}, which wrote revision ${input.revision}`;
+  return { code: 'agreement.state', severity: 'lossy', message };
+}
+
+/** No entry after the newest revision may change a key. The first one that etcd can have refused goes to `onAbsentWrite`. */
+async function findLostWrite(tail: Tail): Promise<Description | undefined> {
+  const { subject, input, last, newest, trial } = tail;
   // A trial keeps the effect of a write, so it serves only up to the first one.
   let doubtfulTrial = subject.onAbsentWrite && new Trial(subject);
-  const reportAbsent = (index: number, op: RequestOp): undefined => {
-    subject.onAbsentWrite?.({ index, key: latin1(firstKeyOf(op)), needsRefusal: true });
+  for await (const { entry, op, isRefusable } of writesOf(tail)) {
+    const { index } = entry;
+    const checks = { alarms: index > last.alarm, auth: index > last.auth };
+    if (!(await (isRefusable ? doubtfulTrial : trial)?.writes(entry, checks))) continue;
+    const key = firstKeyOf(op);
+    const restsOnNewest = newest !== undefined && !(checks.alarms && checks.auth);
+    if (!isRefusable && (!restsOnNewest || (await tail.isNewestCertain())))
+      return lostWrite({ index, key, revision: input.revision });
+    subject.onAbsentWrite?.({ index, key: latin1(key), needsRefusal: true });
+    if (!isRefusable) break;
     doubtfulTrial = undefined;
-  };
-
-  const isUnchanged = last.alarm + last.auth === 0 && schema.alarms.length === 0;
-  const txn = newest?.txn && asCheckedByEarlyReleases(withoutReads(newest.txn));
-  if (
-    newest &&
-    isUnchanged &&
-    !mayHaveSeenOldUser(subject, { ...newest, index: newestIndex! }) &&
-    !trial.permits({ ...newest, ...(txn && { txn }) }) &&
-    (await isNewestCertain())
-  ) {
-    const message = `the users and roles forbid entry ${newestIndex}, which wrote revision ${revision}`;
-    return { code: 'agreement.state', severity: 'lossy', message };
   }
+  return undefined;
+}
 
-  const known: Access = {
-    hasNoAlarm: newest !== undefined,
-    isAuthOff: newest !== undefined && !newest.header?.username,
-    authRevisionMax: newest?.header?.username ? newest.header.authRevision : Infinity,
-  };
-  for (const entry of wal.entries({ after, upTo: entries.upTo })) {
+/** Yields the puts, deletions and transactions whose leases the database shows. */
+async function* writesOf(
+  tail: Tail,
+): AsyncGenerator<{ entry: WalEntry; op: RequestOp; isRefusable: boolean }> {
+  const { subject, input, after, last, newest } = tail;
+  const { wal, pacer } = subject;
+  const known = accessAt(newest);
+  for (const entry of wal.entries({ after, upTo: input.entries.upTo })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { index } = entry;
     const request = v3RequestOf(entry);
-    const op = writeOf(request);
-    if (request && changesAccess(request)) forget(known, request);
-    if (!op || wal.unverifiedIndexes.includes(index)) continue;
-    const { header, leaseRevoke } = request!;
-    if (flatten(op).some(({ requestPut }) => (last.grants.get(requestPut?.lease ?? 0n) ?? 0) > index))
-      continue;
-    const isCurrentRoot =
-      header?.username === ROOT &&
-      header.authRevision >= Math.min(known.authRevisionMax, schema.authRevision ?? 0);
-    const mayBeRefused =
-      hasUncertainPermission(request!) ||
-      mayHaveSeenOldUser(subject, { header, index }) ||
-      (index < last.alarm && !known.hasNoAlarm) ||
-      (index < last.auth && !known.isAuthOff && !isCurrentRoot);
-    if (leaseRevoke) continue;
-    const checks = { alarms: index > last.alarm, auth: index > last.auth };
-    if (mayBeRefused && (await doubtfulTrial?.writes(entry, checks))) reportAbsent(index, op);
-    if (mayBeRefused || !(await trial.writes(entry, checks))) continue;
-    const isCertain = (checks.alarms && checks.auth) || !newest || (await isNewestCertain());
-    return isCertain ? lostWrite({ index, key: firstKeyOf(op), revision }) : reportAbsent(index, op);
+    if (!request) continue;
+    if (changesAccess(request)) forget(known, request);
+    const op = request.leaseRevoke ? undefined : writeOf(request);
+    const hasLaterGrant = ({ requestPut }: RequestOp): boolean =>
+      (last.grants.get(requestPut?.lease ?? 0n) ?? 0) > index;
+    if (!op || wal.unverifiedIndexes.includes(index) || flatten(op).some(hasLaterGrant)) continue;
+    yield { entry, op, isRefusable: mayBeRefused({ ...request, index }, known, tail) };
   }
-  // A revocation matches any tombstone, so a lost one can precede `newestIndex`.
+}
+
+/** Returns what a put that was not refused shows about its entry. */
+function accessAt(put: InternalRaftRequest | undefined): Access {
+  const user = put?.header?.username ? put.header : undefined;
+  return {
+    hasNoAlarm: put !== undefined,
+    isAuthOff: put !== undefined && !user,
+    authRevisionMax: user?.authRevision ?? Infinity,
+  };
+}
+
+function mayBeRefused(request: LoggedRequest, known: Access, { subject, last }: Tail): boolean {
+  const { header, index } = request;
+  const authRevision = Math.min(known.authRevisionMax, subject.schema.authRevision ?? 0);
+  const isCurrentRoot = header?.username === ROOT && header.authRevision >= authRevision;
+  const mayMeetAlarm = index < last.alarm && !known.hasNoAlarm;
+  const mayLackPermission = index < last.auth && !known.isAuthOff && !isCurrentRoot;
+  return (
+    mayMeetAlarm ||
+    mayLackPermission ||
+    hasUncertainPermission(request) ||
+    mayHaveSeenOldUser(subject, request)
+  );
+}
+
+/** No key may outlive the revocation of its lease. A revocation matches any tombstone, so it can precede the newest entry. */
+async function findLostRevocation({
+  subject,
+  input,
+  after,
+  newest,
+  trial,
+}: Tail): Promise<Description | undefined> {
+  const { wal, pacer } = subject;
+  const { entries, floorIndex, revision } = input;
   const upTo = Math.min(entries.upTo, wal.cluster.lastAccessEntry);
   for (const entry of wal.entries({ after: newest ? after : Math.max(floorIndex, entries.after), upTo })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
@@ -156,14 +214,11 @@ async function findLastChanges({ schema, wal, pacer }: Subject, after: number): 
 }
 
 /** Returns the request of the newest revision if that has a put, which any alarm would have refused. */
-function newestPut(
-  index: number,
-  { wal, revisions, revision }: AlignmentInput,
-): InternalRaftRequest | undefined {
+function newestPut(index: number, { wal, revisions, revision }: AlignmentInput): LoggedRequest | undefined {
   if (revisions.changesAt(revision).every(({ isTombstone }) => isTombstone)) return undefined;
   const [entry] = wal.entries({ after: index - 1, upTo: index });
   // The buffer of the entry is reused.
-  return v3RequestOf({ ...entry!, data: Uint8Array.from(entry!.data) });
+  return { ...v3RequestOf({ ...entry!, data: Uint8Array.from(entry!.data) })!, index };
 }
 
 /** Returns whether no earlier entry can have written the newest revision. A refused retry would match it too. */

@@ -2,7 +2,7 @@
  * Checks the writes of the WAL that the source does not show. Each has failed, or a stale page has lost it.
  * `verify` reports only those that cannot have failed.
  */
-import { fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { latin1, partitionPoint } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
@@ -15,25 +15,32 @@ import type { ScanRange } from '../../store/backend/backend.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import type { AuditCase, ProvenSource } from './case.ts';
+import {
+  type AuditCase,
+  lossOf,
+  nameKeys,
+  type Objections,
+  type ProvenSource,
+  type SourceGaps,
+} from './case.ts';
 import { isCopy } from './witnesses.ts';
 
-/** Records a loss for the writes that must have succeeded, and a doubt for one that only a refusal can explain. */
-export async function auditAbsentWrites(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { absentWrites, result, losses, keys, pacer } = audit;
+/** Objects to the writes that must have succeeded, and doubts one that only a refusal can explain. */
+export async function* auditAbsentWrites(audit: AuditCase, source: ProvenSource & SourceGaps): Objections {
+  const { result, pacer } = audit;
   const lost = new Set<string>();
   let doubtful: AbsentWrite | undefined;
-  for (const [{ wal }, writes] of absentWrites) {
+  for (const [{ wal }, writes] of source.absentWrites) {
     const guarded = writes.filter(({ needsRefusal }) => !needsRefusal);
     for (const { key } of await findNeeded(guarded, wal.around(source.index), source, pacer)) lost.add(key);
     doubtful ??= writes.find(
       ({ needsRefusal, index }) => needsRefusal && !hasSecondMember(index, audit, source),
     );
   }
-  for (const key of lost) keys.push({ key: fromLatin1(key), doubt: 'not-applied' });
+  yield nameKeys(lost, 'not-applied');
   if (lost.size > 0) {
     const message = `${source.witness!.name} has more revisions than entries, unless it has lost some of ${plural(lost.size, 'key')}`;
-    losses.push({ kind: 'compacted-keys', message });
+    yield lossOf('compacted-keys', message);
   }
   if (!doubtful || result.revision < source.revision) return;
   // Free pages can hold later revisions of an unfinished commit, but the WAL then leads to them too.
@@ -41,8 +48,8 @@ export async function auditAbsentWrites(audit: AuditCase, source: ProvenSource):
   const { revision } = await scanLastPosition({ source: file, pageSize: metas!.pageSize, pacer });
   if (revision > result.revision && !audit.claim.until) {
     const message = `${name} lacks the write of entry ${doubtful.index}, and its free pages reach revision ${revision}`;
-    losses.push({ kind: 'entries', message });
-  } else audit.doubt = `nothing shows that etcd refused entry ${doubtful.index}, whose write is absent`;
+    yield lossOf('entries', message);
+  } else yield { doubt: `nothing shows that etcd refused entry ${doubtful.index}, whose write is absent` };
 }
 
 /** Returns whether another database has applied the entry at `index` too. The audit compares it with the result. */
@@ -82,11 +89,11 @@ async function findNeeded(
   return needed.flat();
 }
 
-/** Records a loss for the keys that etcd's own compaction has dropped; see `findRecreatedKeys`. */
-export async function auditDroppedPuts(
-  { result, ownWals, losses, keys, pacer }: AuditCase,
+/** Objects to the keys that etcd's own compaction has dropped; see `findRecreatedKeys`. */
+export async function* auditDroppedPuts(
+  { result, ownWals, pacer }: AuditCase,
   { compactRevision, index }: ProvenSource,
-): Promise<void> {
+): Objections {
   if (compactRevision <= 0) return;
   const deleted = new Set<string>();
   const visit: TakeRecord = ({ main, isTombstone, keyStart, keyEnd }, { value }) => {
@@ -108,9 +115,9 @@ export async function auditDroppedPuts(
       else if (deletion) deleted.delete(latin1(deletion.key));
       if (!put || !deleted.delete(latin1(put.key)) || !ranges.some((range) => isInRange(put.key, range)))
         continue;
-      keys.push({ key: Uint8Array.from(put.key), doubt: 'not-applied', index: entry.index });
+      yield { keys: [{ key: Uint8Array.from(put.key), doubt: 'not-applied', index: entry.index }] };
       const message = `etcd has probably lost a put of entry ${entry.index} in its compaction at ${compactRevision}`;
-      losses.push({ kind: 'compacted-keys', message });
+      yield lossOf('compacted-keys', message);
     }
   }
 }

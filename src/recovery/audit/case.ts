@@ -1,37 +1,29 @@
-/** The subject of an audit, and the record of what it has failed to prove. */
+/** The facts that the rules of the audit read, and the objections that they yield. */
 import type { Disk } from '../../bytes/disk/disk.ts';
+import { fromLatin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { checkAgreement } from '../../check/agreement.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { OTHER_WRITES } from '../../check/agreement/writes.ts';
 import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
 import { certainEntries, type EntryRange, isCertainSpan } from '../../member/effective-wal.ts';
-import type { BaseKind } from '../../state/base.ts';
 import type { PlacedState } from '../../state/comparison.ts';
-import { type AffectedKey, distinct, type Loss, namedKeys } from '../../state/losses.ts';
-import type { Until } from '../../state/until.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
-import type { Version } from '../../store/versions.ts';
+import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../../state/losses.ts';
+import type { RecoveryClaim } from '../claim.ts';
 import type { DatabaseWitness, WalWitness, Witnesses } from './witnesses.ts';
 
 /** Requests that change users, roles or authentication. */
 export const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant');
 
-/** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
-export interface RecoveryClaim {
-  rows: BackendView;
-  /** The state that the WAL was applied to. Undefined for a result that was put together from pieces. */
-  source: { kind: 'live' | 'older'; path: string } | { kind: 'empty' } | undefined;
-  /** The backup that the member is presumed to have been restored from. The planner reports that as a loss. */
-  restoredFrom?: string | undefined;
-  until?: Until | undefined;
-  /** The history in which a deletion or a time was found. It keeps the records that a compaction would delete. */
-  searched?: Pick<RecoveryClaim, 'rows' | 'source'> | undefined;
-  keepsHistory?: boolean | undefined;
-  /** Whether the operator accepts entries that are not known to be committed. */
-  keepsTail?: boolean | undefined;
-  /** The etcd version whose rules apply the WAL. Defaults to the version of the data. */
-  targetVersion?: Version | undefined;
+/** The facts that every rule reads. No rule changes them. */
+export interface AuditCase {
+  readonly claim: RecoveryClaim;
+  readonly result: PlacedState;
+  readonly witnesses: Witnesses;
+  /** The WALs that are proven to be of the result's history. */
+  readonly ownWals: ReadonlySet<WalWitness>;
+  readonly pacer: Pacer;
+  readonly disk: Disk;
 }
 
 /** The state that the result is derived from. */
@@ -40,34 +32,69 @@ export interface ProvenSource extends PlacedState {
   witness: DatabaseWitness | undefined;
 }
 
-export interface AuditCase {
-  claim: RecoveryClaim;
-  result: PlacedState;
-  witnesses: Witnesses;
-  /** The WALs that are proven to be of the result's history. */
-  ownWals: Set<WalWitness>;
-  /** For each of these WALs, its writes that the source lacks. They may have failed. */
-  absentWrites: Map<WalWitness, AbsentWrite[]>;
-  /** The revisions of the source's live values that no WAL and no replay confirms. Undefined until a WAL has been compared with it. */
-  uncoveredRevisions?: Set<number> | undefined;
-  /** The databases that are later than the result, or of another history. */
-  rivals: Map<DatabaseWitness, 'later' | 'foreign'>;
-  /** The databases without damage of their own that a WAL refutes, each with the contradiction. */
-  refuted: Map<DatabaseWitness, string>;
-  /** Each loss makes the verdict PARTIAL. */
-  losses: Loss[];
-  keys: AffectedKey[];
-  /** Reasons why later writes may have existed. Each makes the verdict CONSISTENT at best. */
-  limits: string[];
-  /** Why the result may lack an earlier write. It makes the verdict CONSISTENT at best, and goes into the origin record. */
-  doubt?: string | undefined;
-  /** The last entry that is known to be committed. It is set only if the result has later writes. */
-  committedIndex?: number | undefined;
-  /** The first applied entry whose outcome is unknown. */
-  guessedIndex?: number | undefined;
-  pacer: Pacer;
-  disk: Disk;
+/** What the WALs leave open about the source. */
+export interface SourceGaps {
+  /** For each WAL of its history, the writes that the source lacks. They may have failed. */
+  absentWrites: ReadonlyMap<WalWitness, readonly AbsentWrite[]>;
+  /** The revisions of the live values that nothing confirms. Undefined if no WAL was compared with the source. */
+  uncoveredRevisions: ReadonlySet<number> | undefined;
 }
+
+/** A source after its comparison with the WALs and the other databases. */
+export interface CheckedSource extends ProvenSource, SourceGaps {
+  /** The highest revision up to which another database confirms its records. */
+  confirmedRevision: number;
+}
+
+/** How a database that the result does not account for relates to it. */
+export type Rivalry = 'later' | 'foreign';
+
+/** What a rule holds against the result. */
+export interface Objection {
+  /** Makes the verdict PARTIAL. */
+  loss?: Loss;
+  /** The keys that may be wrong. They make the verdict PARTIAL. */
+  keys?: Iterable<AffectedKey>;
+  /** A reason why later writes may have existed. */
+  limit?: string;
+  /** A reason why the result may lack an earlier write. The first one goes into the origin record. */
+  doubt?: string;
+  /** The first applied entry whose outcome is unknown. */
+  guessedIndex?: number;
+  /** The last entry that is known to be committed, if the result has later writes. */
+  committedIndex?: number;
+  rival?: { database: DatabaseWitness; rivalry: Rivalry };
+  /** A database without damage of its own that a WAL refutes. */
+  refuted?: { database: DatabaseWitness; contradiction: string };
+}
+
+/** The objections of a rule. `Result` is what the rule has established for later ones. */
+export type Objections<Result = void> = AsyncGenerator<Objection, Result>;
+
+export type Rule<Facts extends unknown[]> = (
+  ...facts: Facts
+) => Iterable<Objection> | AsyncIterable<Objection>;
+
+export function lossOf(kind: Loss['kind'], message: string): Objection {
+  return { loss: { kind, message } };
+}
+
+/** Names some `latin1` keys. */
+export function nameKeys(names: Iterable<string>, doubt: Uncertainty): Objection {
+  return { keys: Array.from(names, (name) => ({ key: fromLatin1(name), doubt })) };
+}
+
+/** Returns whether the WAL in the directory of a database is of the result's history. */
+export function hasOwnWal({ member }: DatabaseWitness, { ownWals }: AuditCase): boolean {
+  return member?.wal !== undefined && ownWals.has(member.wal);
+}
+
+/** Returns the databases in the directory of a WAL. */
+export function databasesBeside({ member }: WalWitness, { witnesses }: AuditCase): DatabaseWitness[] {
+  return witnesses.databases.filter((one) => member !== undefined && one.member === member);
+}
+
+export const isIntact = ({ damage }: DatabaseWitness): boolean => damage === undefined;
 
 /**
  * Returns the first contradiction between a state and a WAL that holds its last entry. Adds the writes that may be lost,
@@ -100,27 +127,17 @@ export async function findContradiction(
 }
 
 /** Names the keys that the entries of some WALs can write. */
-export function nameKeysOf(
-  wals: readonly WalWitness[],
-  range: EntryRange,
-  doubt: AffectedKey['doubt'],
-  { keys }: AuditCase,
-): void {
+export function nameKeysOf(wals: readonly WalWitness[], range: EntryRange, doubt: Uncertainty): Objection {
   const entries = certainEntries(
     wals.map(({ wal }) => wal),
     range,
   );
-  for (const key of distinct(namedKeys(entries, doubt))) keys.push(key);
+  return { keys: distinct(namedKeys(entries, doubt)) };
 }
+
+export const ALL_ENTRIES: EntryRange = { after: 0, upTo: Infinity };
 
 /** Formats a range of entries for a message. */
 export function describeEntries(first: number, last: number): string {
   return first === last ? `entry ${first}` : `entries ${first} to ${last}`;
-}
-
-/** Returns where the audit finds a base of this kind. */
-export function claimedSource(kind: BaseKind | 'backup', path: string): RecoveryClaim['source'] {
-  return kind === 'empty database'
-    ? { kind: 'empty' }
-    : { kind: kind === 'older meta page' ? 'older' : 'live', path };
 }

@@ -29,7 +29,7 @@ import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import type { AuditCase, ProvenSource } from './case.ts';
+import { type AuditCase, lossOf, nameKeys, type Objections, type ProvenSource } from './case.ts';
 import { type EntryLink, linkedEntries, replayLinks } from './links.ts';
 
 /** A contradiction between the source and an entry. The keys are `latin1`. */
@@ -41,9 +41,9 @@ interface Conflict {
 /** Number of anchors that tie a span to the revisions. A lost entry may have repeated the put of a single one. */
 const ANCHORS_MIN = 2;
 
-/** Records a loss for each span that contradicts a revision of the source. */
-export async function auditEarlierSpans(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { ownWals, losses, keys, pacer } = audit;
+/** Objects to each span that contradicts a revision of the source. */
+export async function* auditEarlierSpans(audit: AuditCase, source: ProvenSource): Objections {
+  const { ownWals, pacer } = audit;
   const links = [...ownWals].flatMap((owner) =>
     owner.wal
       .spans()
@@ -64,8 +64,8 @@ export async function auditEarlierSpans(audit: AuditCase, source: ProvenSource):
       (await findWrongTombstone(anchor, rest, source, audit).catch(ignoreDamage));
     if (!conflict) continue;
     const message = `a key may be wrong: ${source.witness!.name} contradicts ${link.owner.name}: ${conflict.message}`;
-    losses.push({ kind: 'values', message });
-    for (const key of conflict.keys) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+    yield lossOf('values', message);
+    yield nameKeys(conflict.keys, 'conflict');
   }
 }
 

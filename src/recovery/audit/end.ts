@@ -1,87 +1,87 @@
-/** Places every WAL, and proves that no write was acknowledged after the result. */
+/** Requires that no WAL shows or hides a write after the result, and counts the voters whose WALs end there. */
 import { listNames } from '../../bytes/disk/directory.ts';
-import { crc32c } from '../../bytes/hash/crc32c.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
-import { ignoreDamage } from '../../errors.ts';
 import { kindOfPath } from '../../format/datadir.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { snapIndexOf } from '../../input/member-files.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
-import { replayWal } from '../../member/replay.ts';
-import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
+import type { PlacedState } from '../../state/comparison.ts';
 import { scanLastPosition } from '../../state/last-position.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
-import { type Anchor, canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
-import { compareWals, endsInBump, rowsAt } from '../../state/shared-history.ts';
-import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
-import { Overlay } from '../../store/backend/overlay.ts';
-import { emptyDatabase } from '../../store/empty-database.ts';
-import { valueOf } from '../../store/mvcc/key-value.ts';
-import { eachRecord } from '../../store/mvcc/records.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, describeEntries, nameKeysOf } from './case.ts';
-import { isFromStart, isMajority } from './source.ts';
+import {
+  ALL_ENTRIES,
+  type AuditCase,
+  databasesBeside,
+  describeEntries,
+  isIntact,
+  lossOf,
+  nameKeysOf,
+  type Objection,
+  type Objections,
+  type Rule,
+} from './case.ts';
+import { isMajority } from './source.ts';
+import { isOfOtherHistory, markForeign, placeWal } from './wals.ts';
 import { type DatabaseWitness, isUndamaged, type MemberWitness, type WalWitness } from './witnesses.ts';
 
-/** Records the losses that the WALs show, and the limits on what is known about the end. */
-export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<void> {
-  const { witnesses, result, claim, losses, limits } = audit;
-  const wals = witnesses.wals.filter((one) => !isProven || isOfHistory(one, audit));
-  if (claim.until) return;
-  const foreign = witnesses.wals.filter((one) => !wals.includes(one));
-  nameKeysOf(foreign, { after: 0, upTo: Infinity }, 'not-applied', audit);
-  for (const one of foreign) markForeign(one, audit);
-  const later = (reason: string): void =>
-    void losses.push({
-      kind: 'later-writes',
-      message: `writes after revision ${result.revision} may be lost: ${reason}`,
-    });
+/** The facts about the ends of the WALs. */
+export interface Ends extends AuditCase {
+  /** Whether the result has a proven source. */
+  isProven: boolean;
+  /** The WALs that may be of the result's history. */
+  wals: readonly WalWitness[];
+  /** Those of them that end intact. */
+  intact: readonly WalWitness[];
+  /** Those of them whose end is also that of their member. */
+  current: readonly WalWitness[];
+  /** A sentence for each input whose end is unreadable. */
+  open: readonly string[];
+  /** Whether an intact WAL holds the last entry of the result. */
+  isReached: boolean;
+}
+
+const END_RULES: ReadonlyArray<Rule<[Ends]>> = [
+  auditLaterRestores,
+  auditTail,
+  auditGap,
+  auditUnusedDatabases,
+  auditRenamedSegments,
+  auditPlaces,
+  auditOpenInputs,
+];
+
+/** Returns the facts about the end, unless `--until` names an earlier point. */
+export async function* auditEnd(audit: AuditCase, isProven: boolean): Objections<Ends | undefined> {
+  const { witnesses, claim } = audit;
+  const foreign = isProven ? witnesses.wals.filter((one) => isOfOtherHistory(one, audit)) : [];
+  for (const { name } of foreign)
+    yield lossOf('history', `${name} is of another history, and may hold later writes`);
+  if (claim.until) return undefined;
+  yield nameKeysOf(foreign, ALL_ENTRIES, 'not-applied');
+  for (const one of foreign) yield* markForeign(one, audit);
+  const ends = await readEnds(
+    witnesses.wals.filter((one) => !foreign.includes(one)),
+    audit,
+    isProven,
+  );
+  for (const rule of END_RULES) yield* rule(ends);
+  return ends;
+}
+
+async function readEnds(wals: readonly WalWitness[], audit: AuditCase, isProven: boolean): Promise<Ends> {
+  const { witnesses, result } = audit;
   const endLosses = new Map<WalWitness, string | undefined>();
   for (const one of wals) endLosses.set(one, await findEndLoss(one, audit, isProven));
   const intact = wals.filter((one) => endLosses.get(one) === undefined);
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
-  const ends = withoutOldCopies(intact, wals, result.schema).filter(
+  const current = withoutOldCopies(intact, wals, result.schema).filter(
     ({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index,
   );
-  // A restore replaces the state without any write, and only the database shows by what.
-  for (const one of isProven ? wals : []) {
-    const isShown = witnesses.databases.some(
-      ({ member, damage }) => member && member === one.member && !damage,
-    );
-    if (!one.wal.isRestored || audit.ownWals.has(one)) continue;
-    const reason = `${one.name} may be of a later restore`;
-    if (!isShown) {
-      later(reason);
-      nameKeysOf([one], { after: 0, upTo: Infinity }, 'not-applied', audit);
-    } else limits.push(reason);
-  }
-  const tail = findTail(wals, ends, audit);
-  if (tail) {
-    losses.push(tail);
-    nameKeysOf(wals, { after: result.index, upTo: Infinity }, 'not-applied', audit);
-  }
-  const gap = findGap(wals, audit);
-  if (gap) later(gap);
-  findLaterUnused(audit).forEach(later);
-  auditRenamedSegments(wals, audit);
-  for (const one of wals) {
-    if (await isPlaced(one, audit, isProven)) continue;
-    if (isProven) markForeign(one, audit);
-    const reason = `nothing shows that ${one.name} is older`;
-    const hasOtherInput = witnesses.databases.some(({ member }) => member !== one.member);
-    if (isProven) later(reason);
-    else if (hasOtherInput) losses.push({ kind: 'history', message: `${reason}, or of the same history` });
-    const spans = one.wal.spans().map((span) => span.entries({ after: 0, upTo: Infinity }));
-    for (const key of distinct(...spans.map((entries) => namedKeys(entries, 'not-applied'))))
-      audit.keys.push(key);
-  }
-
   // The WAL of a member ends after its database, but does not show what a restore has put there.
   const isBoundedByWal = (member: MemberWitness | undefined): boolean =>
-    member !== undefined && !(isProven && member.wal?.wal.isRestored && !audit.ownWals.has(member.wal));
+    member !== undefined && !(isProven && member.wal && isOtherRestore(member.wal, audit));
   const open = [
     ...witnesses.unreadable,
     ...wals.flatMap((one) => (intact.includes(one) ? [] : `${one.name} ${endLosses.get(one)}`)),
@@ -90,16 +90,113 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
       isOpen && !isBoundedByWal(member) ? `the end of ${name} is unreadable` : [],
     ),
   ];
-  const isReached = intact.some(
-    ({ wal }) =>
-      wal.lastIndex >= result.index &&
-      (result.index <= wal.lastForcedIndex || (wal.termAt(result.index) ?? Infinity) >= (result.term ?? 0)),
-  );
-  if (isReached && isProven) limits.push(...open);
-  else open.forEach(later);
+  return {
+    ...audit,
+    isProven,
+    wals,
+    intact,
+    current,
+    open,
+    isReached: intact.some((one) => reaches(one, result)),
+  };
+}
+
+function reaches({ wal }: WalWitness, { index, term = 0 }: PlacedState): boolean {
+  return wal.lastIndex >= index && (index <= wal.lastForcedIndex || (wal.termAt(index) ?? Infinity) >= term);
+}
+
+const isOtherRestore = (one: WalWitness, { ownWals }: AuditCase): boolean =>
+  one.wal.isRestored && !ownWals.has(one);
+
+function laterWrites(reason: string, { result }: AuditCase): Objection {
+  return lossOf('later-writes', `writes after revision ${result.revision} may be lost: ${reason}`);
+}
+
+/** A restore replaces the state without any write, and only the database shows by what. */
+function* auditLaterRestores(ends: Ends): Iterable<Objection> {
+  for (const one of ends.isProven ? ends.wals : []) {
+    if (!isOtherRestore(one, ends)) continue;
+    const reason = `${one.name} may be of a later restore`;
+    if (databasesBeside(one, ends).some(isIntact)) yield { limit: reason };
+    else yield { ...laterWrites(reason, ends), ...nameKeysOf([one], ALL_ENTRIES, 'not-applied') };
+  }
+}
+
+function* auditTail(ends: Ends): Iterable<Objection> {
+  const { wals, current, result } = ends;
+  const loss = findTail(wals, current, ends);
+  if (loss) yield { loss, ...nameKeysOf(wals, { after: result.index, upTo: Infinity }, 'not-applied') };
+}
+
+function* auditGap(ends: Ends): Iterable<Objection> {
+  const gap = findGap(ends.wals, ends);
+  if (gap) yield laterWrites(gap, ends);
+}
+
+/** Objects to each database that is no input, and is later than the result. */
+function* auditUnusedDatabases(ends: Ends): Iterable<Objection> {
+  const { witnesses, result } = ends;
+  // A restore numbers the entries anew.
+  const isRenumbered = witnesses.wals.some(({ wal }) => wal.isRestored);
+  for (const [path, { revision, index }] of witnesses.unused)
+    if (revision > result.revision)
+      yield laterWrites(`${path} reaches revision ${revision}, and is not an input`, ends);
+    else if (index > result.index && !isRenumbered)
+      yield laterWrites(`${path} reaches entry ${index}, and is not an input`, ends);
+}
+
+/**
+ * Objects to the committed writes that only a renamed segment holds. For example, etcd takes a zeroed sector for a
+ * torn write, and cuts off all that follows.
+ */
+function* auditRenamedSegments({ wals, witnesses, result }: Ends): Iterable<Objection> {
+  const isDropped = ({ index, term }: WalEntry): boolean => {
+    const terms = wals.flatMap(({ wal }) => wal.termAt(index) ?? []);
+    return terms.length > 0 ? !terms.includes(term) : index > result.index;
+  };
+  for (const { wal, name } of witnesses.renamed) {
+    function* dropped(upTo: number): Generator<WalEntry> {
+      for (const span of wal.spans())
+        for (const entry of span.entries({ after: 0, upTo })) if (isDropped(entry)) yield entry;
+    }
+    const count = countWrites(dropped(wal.commit));
+    if (count === 0) continue;
+    const message = `the WAL has lost at least ${plural(count, 'committed write')}, which ${name} still holds`;
+    yield { ...lossOf('entries', message), keys: distinct(namedKeys(dropped(Infinity), 'not-applied')) };
+  }
+}
+
+/** Objects to each WAL that may be of a newer cluster. */
+async function* auditPlaces(ends: Ends): Objections {
+  const { wals, witnesses, isProven } = ends;
+  for (const one of wals) {
+    const place = await placeWal(one, ends, isProven);
+    const reason = `nothing shows that ${one.name} is older`;
+    // `databases.ts` states this limit for a member with an undamaged database.
+    if (place === 'unrefuted' && !databasesBeside(one, ends).some(isIntact))
+      yield { limit: `${reason}, and not of a newer cluster` };
+    if (place !== 'unplaced') continue;
+    if (isProven) yield* [...markForeign(one, ends), laterWrites(reason, ends)];
+    else if (witnesses.databases.some(({ member }) => member !== one.member))
+      yield lossOf('history', `${reason}, or of the same history`);
+    yield {
+      keys: distinct(...one.wal.spans().map((span) => namedKeys(span.entries(ALL_ENTRIES), 'not-applied'))),
+    };
+  }
+}
+
+/** An unreadable end can hide later writes. It is only a limit if another WAL reaches a proven result. */
+function* auditOpenInputs(ends: Ends): Iterable<Objection> {
+  const { wals, open, isReached, isProven } = ends;
+  for (const reason of open) yield isReached && isProven ? { limit: reason } : laterWrites(reason, ends);
   // A salvage may have taken the index from a page of before a restore, so the WAL's entries can be later after all.
   if (!isReached && !isProven && open.length === 0 && wals.some(({ member }) => member))
-    later('no WAL reaches the last entry of the result');
+    yield laterWrites('no WAL reaches the last entry of the result', ends);
+}
+
+/** Returns the first reason why the WALs of a majority of the voters may not end at the result. */
+export function findMissingMajority(ends: Ends, hasOtherLimit: boolean): string | undefined {
+  const { wals, intact, current, result, ownWals, isProven, isReached } = ends;
   const reachedIds = wals.flatMap(({ wal }) =>
     wal.lastIndex >= result.index ? [wal.reader.metadata?.nodeId] : [],
   );
@@ -110,29 +207,25 @@ export async function auditEnd(audit: AuditCase, isProven: boolean): Promise<voi
   const lastChange = Math.max(0, ...changes.filter((index) => index <= result.index));
   // A WAL that nothing ties to the result may be of a later restore. One that ends before the last change of the members
   // may be an old copy, because that change can have needed its vote.
-  const tied = ends.filter(
+  const tied = current.filter(
     (one) =>
-      (!isProven || audit.ownWals.has(one)) &&
+      (!isProven || ownWals.has(one)) &&
       one.wal.lastIndex >= lastChange &&
       !hasRunLater(one, wals) &&
       !isUnpromoted(one),
   );
   const preallocated = tied.filter(({ wal }) => wal.reader.end!.verdict !== 'end');
   const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
-  if (!isReached) limits.push(wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL');
-  else if (limits.length === 0 && isMajority(behind, result.schema))
-    limits.push('some directories are old copies, because most voters lack a committed entry');
-  else if (!isMajority(tied, result.schema))
-    limits.push(
-      `the inputs hold the end of the WAL for ${countVoters(tied, result.schema)} of ${plural(voterCount, 'voter')}`,
-    );
-  else if (!isMajority(preallocated, result.schema))
-    limits.push(
-      `${tied.find((one) => !preallocated.includes(one))!.name} has no preallocated space, so it may be truncated`,
-    );
-  else if (!isMajority(preallocated, withPromotedLearners(result.schema)))
-    limits.push('a learner may have been promoted, and the inputs then lack a majority of the voters');
-  else if (changes.some((index) => index > result.index)) limits.push('the members were being changed');
+  if (!isReached) return wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL';
+  if (!hasOtherLimit && isMajority(behind, result.schema))
+    return 'some directories are old copies, because most voters lack a committed entry';
+  if (!isMajority(tied, result.schema))
+    return `the inputs hold the end of the WAL for ${countVoters(tied, result.schema)} of ${plural(voterCount, 'voter')}`;
+  if (!isMajority(preallocated, result.schema))
+    return `${tied.find((one) => !preallocated.includes(one))!.name} has no preallocated space, so it may be truncated`;
+  if (!isMajority(preallocated, withPromotedLearners(result.schema)))
+    return 'a learner may have been promoted, and the inputs then lack a majority of the voters';
+  return changes.some((index) => index > result.index) ? 'the members were being changed' : undefined;
 }
 
 /** Drops the WALs that have not reached the term of the last leader, if they are a majority. A majority has elected that leader. */
@@ -151,12 +244,6 @@ function withoutOldCopies(
   return isMajority(behind, schema) ? intact.filter((one) => !behind.includes(one)) : intact;
 }
 
-/** Records that the databases beside a WAL may be of another history, so that their other keys are named. */
-function markForeign(one: WalWitness, { witnesses, rivals }: AuditCase): void {
-  for (const database of witnesses.databases)
-    if (database.member?.wal === one) rivals.set(database, 'foreign');
-}
-
 /** Returns whether the member was added as a learner, and not promoted. In etcd 3.4, an update clears that flag in its row. */
 function isUnpromoted({ wal: { cluster, reader } }: WalWitness): boolean {
   const types = cluster.events.flatMap((event) =>
@@ -171,42 +258,6 @@ function hasRunLater({ wal: { reader } }: WalWitness, wals: readonly WalWitness[
   return wals.some(({ wal }) => id !== undefined && (wal.votes.get(id) ?? 0) > (reader.state?.term ?? 0));
 }
 
-/** Returns a sentence for each unused database that is later than the result. */
-function findLaterUnused({ witnesses, result }: AuditCase): string[] {
-  // A restore numbers the entries anew.
-  const isRenumbered = witnesses.wals.some(({ wal }) => wal.isRestored);
-  return [...witnesses.unused].flatMap(([path, { revision, index }]) => {
-    if (revision > result.revision) return `${path} reaches revision ${revision}, and is not an input`;
-    const hasLaterEntry = index > result.index && !isRenumbered;
-    return hasLaterEntry ? `${path} reaches entry ${index}, and is not an input` : [];
-  });
-}
-
-/**
- * Records a loss for the committed writes that only a renamed segment holds. For example, etcd takes a zeroed sector for a
- * torn write, and cuts off all that follows.
- */
-function auditRenamedSegments(
-  wals: readonly WalWitness[],
-  { witnesses, result, losses, keys }: AuditCase,
-): void {
-  const isDropped = ({ index, term }: WalEntry): boolean => {
-    const terms = wals.flatMap(({ wal }) => wal.termAt(index) ?? []);
-    return terms.length > 0 ? !terms.includes(term) : index > result.index;
-  };
-  for (const { wal, name } of witnesses.renamed) {
-    function* dropped(upTo: number): Generator<WalEntry> {
-      for (const span of wal.spans())
-        for (const entry of span.entries({ after: 0, upTo })) if (isDropped(entry)) yield entry;
-    }
-    const count = countWrites(dropped(wal.commit));
-    if (count === 0) continue;
-    const message = `the WAL has lost at least ${plural(count, 'committed write')}, which ${name} still holds`;
-    losses.push({ kind: 'entries', message });
-    for (const key of distinct(namedKeys(dropped(Infinity), 'not-applied'))) keys.push(key);
-  }
-}
-
 /** etcd 3.5 did not always write a promotion to the database. */
 function withPromotedLearners(schema: SchemaState): SchemaState {
   if (!schemaTraitsOf(schema).usesV2Store) return schema;
@@ -219,102 +270,14 @@ function countVoters(wals: readonly WalWitness[], { members }: SchemaState): num
   ).length;
 }
 
-/** Returns whether nothing shows that the WAL is of another history. Records a loss otherwise. */
-function isOfHistory(one: WalWitness, { result, ownWals, losses }: AuditCase): boolean {
-  const { wal, name } = one;
-  const own = [...ownWals].map((other) => other.wal);
-  const ids = [...result.schema.members.map(({ id }) => id), ...result.schema.removedMembers];
-  const { nodeId, clusterId } = wal.reader.metadata ?? {};
-  const isStranger =
-    nodeId !== undefined && !ids.includes(nodeId) && schemaTraitsOf(result.schema).keepsBucketsCurrent;
-  const isOther =
-    own.some((other) => other !== wal && compareWals(wal, other) === 'different') ||
-    own.some(
-      (other) =>
-        (other.reader.metadata?.clusterId ?? clusterId) !== (clusterId ?? other.reader.metadata?.clusterId),
-    ) ||
-    (!ownWals.has(one) &&
-      wal.hasNormalEntry &&
-      ((isStranger && wal.lastIndex <= result.index) || (wal.isRestored && own.some(isFromStart))));
-  if (isOther)
-    losses.push({ kind: 'history', message: `${name} is of another history, and may hold later writes` });
-  return !isOther;
-}
-
-/**
- * Returns whether the indexes of a WAL can be compared with that of the result. A new cluster numbers its entries anew, so a
- * WAL that is not tied to the result must lead to an earlier state of it, or hold a write that the result has.
- */
-async function isPlaced(one: WalWitness, audit: AuditCase, isProven: boolean): Promise<boolean> {
-  const { result, ownWals, pacer, disk } = audit;
-  const entries = (): Iterable<WalEntry> => one.wal.entries({ after: 0, upTo: result.index });
-  if (ownWals.has(one) || countWrites(entries()) === 0) return true;
-  const isEarlier = async (state: PlacedState | undefined): Promise<boolean> =>
-    state !== undefined &&
-    state.revision <= result.revision &&
-    (await findConflictingKeys(state, result, { pacer, disk })).size === 0;
-  const committed = isProven ? await replayMember(one, one.wal.commit, audit) : undefined;
-  if (committed && !(await isEarlier(committed))) return false;
-  const anchors = await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage);
-  // A salvage may have taken entries from before a restore, which has raised the revision without an entry.
-  if (anchors?.length && !isProven)
-    return endsInBump(result.rows, result.revision) || canFollow(anchors.at(-1)!, result);
-  if (anchors?.length && (committed || (await hasUniqueValue(anchors, audit)))) return true;
-  // Without a common write, a conflict in the uncommitted entries may show another history.
-  if (!committed || !(await isEarlier(await replayMember(one, one.wal.lastIndex, audit)))) return false;
-  // A new cluster contradicts nothing either. `databases.ts` states this limit for a member with an undamaged database.
-  const hasDatabase = audit.witnesses.databases.some(
-    ({ member, damage }) => member && member === one.member && !damage,
-  );
-  if (!hasDatabase) audit.limits.push(`nothing shows that ${one.name} is older, and not of a newer cluster`);
-  return true;
-}
-
-/** Returns whether an anchor has a value that no other record has. Another history can repeat the other values by chance. */
-async function hasUniqueValue(anchors: readonly Anchor[], { result, pacer }: AuditCase): Promise<boolean> {
-  const counts = new Map<number, number>();
-  for (const { revision } of anchors)
-    for (const { value } of rowsAt(result.rows, revision) ?? []) counts.set(crc32c(valueOf(value)), 0);
-  await eachRecord(result.rows, { pacer }, ({ valueStart, valueEnd }, { value }) => {
-    const digest = crc32c(value.subarray(valueStart, valueEnd));
-    if (counts.has(digest)) counts.set(digest, counts.get(digest)! + 1);
-  });
-  return [...counts.values()].includes(1);
-}
-
-/** Returns the state to which a WAL leads by the result's index. Returns undefined if it has no undamaged base. */
-async function replayMember(
-  { wal, member, name }: WalWitness,
-  commit: number,
-  { witnesses, result, pacer }: AuditCase,
-): Promise<PlacedState | undefined> {
-  const database = witnesses.databases.find(
-    (one) => member !== undefined && one.member === member && one.damage === undefined,
-  );
-  if ((database?.index ?? 0) + 1 < wal.firstIndex || (!database && !isFromStart(wal))) return undefined;
-  const version = dataVersionOf(database?.schema, wal);
-  const rows = new Overlay(new BoltView(database?.source ?? emptyDatabase(name, version).source));
-  const options = {
-    version,
-    commit,
-    upTo: result.index,
-    hasTerm: false,
-    passwordCost: THROWAWAY_PASSWORD_COST,
-    pacer,
-  };
-  const replay = await replayWal(rows, wal, options).catch(ignoreDamage);
-  return replay && placeState(rows, name);
-}
-
 /** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */
 async function findEndLoss(
-  { wal, member, endLoss }: WalWitness,
+  one: WalWitness,
   audit: AuditCase,
   isProven: boolean,
 ): Promise<string | undefined> {
-  const databases = audit.witnesses.databases.filter(
-    (database) => member !== undefined && database.member === member,
-  );
+  const { wal, member, endLoss } = one;
+  const databases = databasesBeside(one, audit);
   if (endLoss !== undefined) return endLoss;
   // A member receives a database before its WAL records that.
   const installed = databases.filter(({ name }) => kindOfPath(name) === 'database');
@@ -323,7 +286,7 @@ async function findEndLoss(
   if (wal.reader.end!.verdict !== 'torn') return undefined;
   const isRestIntact =
     member !== undefined &&
-    databases.every(({ damage }) => damage === undefined) &&
+    databases.every(isIntact) &&
     (await isUndamaged(member)) &&
     !(isProven && (await hasLaterPage(installed, audit)));
   return isRestIntact ? undefined : 'ends in a torn write or in damage';

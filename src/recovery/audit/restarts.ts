@@ -26,7 +26,7 @@ import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import type { AuditCase, ProvenSource } from './case.ts';
+import { type AuditCase, lossOf, type Objections, type ProvenSource } from './case.ts';
 import { hasForeignRecords } from './foreign-records.ts';
 import { type EntryLink, linkEntries, replayLinks } from './links.ts';
 import type { DatabaseWitness } from './witnesses.ts';
@@ -39,12 +39,10 @@ interface History extends PlacedState {
 
 const CAUSE = 'so it is damaged, or etcd has restarted on a WAL that had lost entries';
 
-/** Records a loss for each database that differs from the replay at its own last entry, if a restart or another history can be the cause. */
-export async function auditRestarts(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { witnesses, result, claim, losses } = audit;
-  // With `--until`, only this comparison shows that a later member descends from a backup.
-  const isEmpty = source.index === 0 && source.revision === EMPTY_STORE_REVISION;
-  const backup = claim.until && !isEmpty && !source.witness?.member ? source.witness : undefined;
+/** Objects to each database that differs from the replay at its own last entry, if a restart or another history can be the cause. */
+export async function* auditRestarts(audit: AuditCase, source: ProvenSource): Objections {
+  const { witnesses, result, claim } = audit;
+  const backup = backupBeforeGoal(source, audit);
   if (!backup && (result.index <= source.index || result.revision < source.revision)) return;
   let history: History | undefined = { ...source, firstRevisions: [] };
   for (const database of witnesses.databases.toSorted((a, b) => indexOf(a) - indexOf(b))) {
@@ -53,24 +51,42 @@ export async function auditRestarts(audit: AuditCase, source: ProvenSource): Pro
     if (!schema || origin || index <= source.index) continue;
     if (claim.until && isAheadOfWal(database, audit)) {
       const message = `any key may be wrong: ${name} has applied entries that its WAL lacks, and is compacted`;
-      losses.push({ kind: 'values', message });
+      yield lossOf('values', message);
     }
     const links = linkEntries(history.index, { index, term: schema.term }, audit);
     if (!links || !isTied(database, audit)) continue;
     history = links.length > 0 ? await extend(history, links, audit) : history;
     if (!history) return;
-    const isRestarted = history.firstRevisions.length > 0;
-    if (!isRestarted && !backup) continue;
-    const cause = isRestarted ? CAUSE : `so it is damaged, or ${backup!.name} is of another history`;
-    if (await differsInKeys(database, history, audit)) {
-      const message = `any key may be wrong: ${name} has other records than the WAL leads to, ${cause}`;
-      losses.push({ kind: 'values', message });
-    }
-    if (await differsInAccess(database, history, audit).catch(ignoreDamage)) {
-      const message = `${name} has other leases, users or roles than the WAL leads to, ${cause}`;
-      losses.push({ kind: 'bucket', message });
-    }
+    if (history.firstRevisions.length > 0)
+      yield* compareWithReplay(database, { history, cause: CAUSE }, audit);
+    else if (backup)
+      yield* compareWithReplay(
+        database,
+        { history, cause: `so it is damaged, or ${backup.name} is of another history` },
+        audit,
+      );
   }
+}
+
+/** With `--until`, only the comparison with a replay shows that a later member descends from a backup. */
+function backupBeforeGoal(
+  { index, revision, witness }: ProvenSource,
+  { claim }: AuditCase,
+): DatabaseWitness | undefined {
+  const isEmpty = index === 0 && revision === EMPTY_STORE_REVISION;
+  return claim.until && !isEmpty && !witness?.member ? witness : undefined;
+}
+
+async function* compareWithReplay(
+  database: DatabaseWitness,
+  { history, cause }: { history: History; cause: string },
+  audit: AuditCase,
+): Objections {
+  const { name } = database;
+  if (await differsInKeys(database, history, audit))
+    yield lossOf('values', `any key may be wrong: ${name} has other records than the WAL leads to, ${cause}`);
+  if (await differsInAccess(database, history, audit).catch(ignoreDamage))
+    yield lossOf('bucket', `${name} has other leases, users or roles than the WAL leads to, ${cause}`);
 }
 
 const indexOf = ({ schema }: DatabaseWitness): number => schema?.consistentIndex ?? 0;

@@ -10,7 +10,15 @@ import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import type { AuditCase, ProvenSource } from './case.ts';
+import {
+  type AuditCase,
+  databasesBeside,
+  isIntact,
+  lossOf,
+  type Objection,
+  type Objections,
+  type ProvenSource,
+} from './case.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
 import type { WalWitness } from './witnesses.ts';
 
@@ -45,14 +53,14 @@ export async function findWeakTie(
   return isUnstarted ? 'it has applied no entry since its restore, and may be from another one' : undefined;
 }
 
-/** Records what the restored members leave open although none of their entries was applied: the end, or the point of `--until`. */
-export async function auditRestores(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { witnesses, ownWals, claim, losses } = audit;
+/** States what the restored members leave open although none of their entries was applied: the end, or the point of `--until`. */
+export async function* auditRestores(audit: AuditCase, source: ProvenSource): Objections {
+  const { witnesses, ownWals, claim } = audit;
   const { witness } = source;
   if (!witness) return;
   const others = witnesses.wals.filter((one) => beginsAtRestore(one) && one !== witness.member?.wal);
   for (const one of claim.until ? others : [])
-    if (!ownWals.has(one)) auditRestorePoint(one, witness.name, audit);
+    if (!ownWals.has(one)) yield* auditRestorePoint(one, witness.name, audit);
   const own = others.filter((one) => ownWals.has(one));
   // A derived backup records this doubt itself, and the files that it was made from are compared with it.
   const isDerived = witness.origin !== undefined && witnesses.databases.some(({ origin }) => !origin);
@@ -63,8 +71,8 @@ export async function auditRestores(audit: AuditCase, source: ProvenSource): Pro
   const isRefuted = own.some((one) =>
     statesBeside(one, audit).some(({ revision }) => revision >= source.revision),
   );
-  if (isRefuted) losses.push({ kind: 'history', message: `any key may be wrong: ${reason}` });
-  else audit.doubt ??= 'the WAL may be from another restore than the backup';
+  if (isRefuted) yield lossOf('history', `any key may be wrong: ${reason}`);
+  else yield { doubt: 'the WAL may be from another restore than the backup' };
 }
 
 /** Returns the number of common writes, unless they or the database beside the WAL tie it to the source. */
@@ -101,9 +109,9 @@ async function isConfirmedByMember(
 }
 
 /** Returns the undamaged databases in the directory of a WAL. */
-function statesBeside({ member }: WalWitness, { witnesses }: AuditCase): PlacedState[] {
-  return witnesses.databases
-    .filter((one) => member !== undefined && one.member === member && one.damage === undefined)
+function statesBeside(wal: WalWitness, audit: AuditCase): PlacedState[] {
+  return databasesBeside(wal, audit)
+    .filter(isIntact)
     .map(({ source, name }) => placeState(new BoltView(source), name));
 }
 
@@ -111,10 +119,10 @@ function statesBeside({ member }: WalWitness, { witnesses }: AuditCase): PlacedS
  * Requires that the result is from before the restore of a later member whose WAL does not lead to it. That WAL holds every
  * entry since, so it bounds the revision of the restore.
  */
-function auditRestorePoint(owner: WalWitness, sourceName: string, audit: AuditCase): void {
-  const { result, losses, limits } = audit;
+function* auditRestorePoint(owner: WalWitness, sourceName: string, audit: AuditCase): Iterable<Objection> {
+  const { result } = audit;
   const states = statesBeside(owner, audit);
-  if (states.length === 0) limits.push(otherRestore(owner, sourceName));
+  if (states.length === 0) yield { limit: otherRestore(owner, sourceName) };
   for (const { revision, compactRevision, index } of states) {
     // Without a later compaction, `databases.ts` compares the records.
     if (compactRevision <= result.revision) continue;
@@ -123,10 +131,10 @@ function auditRestorePoint(owner: WalWitness, sourceName: string, audit: AuditCa
     if (result.revision <= revision - countPossibleRevisions(span!.entries(range))) continue;
     let restoredRevisionMax = revision;
     for (const entry of span!.entries(range)) if (mustWrite(writeIn(entry) ?? {})) restoredRevisionMax--;
-    if (result.revision <= restoredRevisionMax) limits.push(otherRestore(owner, sourceName));
+    if (result.revision <= restoredRevisionMax) yield { limit: otherRestore(owner, sourceName) };
     else {
       const message = `any key may be wrong: ${owner.name} has written revision ${result.revision}, but does not lead to ${sourceName}`;
-      losses.push({ kind: 'history', message });
+      yield lossOf('history', message);
     }
   }
 }

@@ -2,20 +2,19 @@
  * Derives the result again, from another member, a backup or the empty database. This is the second copy of the rows that no checksum
  * covers: leases, users, roles, and the fields of a record besides its value.
  */
-import { fromLatin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
+import { REVOCATION } from '../../check/agreement/writes.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import { isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import {
   ACCOUNT_BUCKETS,
+  authLeadOf,
   findConflictingKeys,
   findDifferentRow,
   type PlacedState,
   placeState,
-  authLeadOf,
 } from '../../state/comparison.ts';
 import { lastWritesOf, leadsTo, requestIn, shareMember, writeIn } from '../../state/shared-history.ts';
-import { REVOCATION } from '../../check/agreement/writes.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -23,58 +22,106 @@ import { encodeMark, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { ACCOUNT_WRITES, type AuditCase, findContradiction, type ProvenSource } from './case.ts';
+import {
+  ACCOUNT_WRITES,
+  type AuditCase,
+  findContradiction,
+  hasOwnWal,
+  isIntact,
+  lossOf,
+  nameKeys,
+  type Objection,
+  type Objections,
+  type ProvenSource,
+  type SourceGaps,
+} from './case.ts';
 import { lastAppliedIn } from './earlier-spans.ts';
 import { type EntryLink, linkEntries, replayLinks } from './links.ts';
-import { EMPTY_NAME, emptyState, isFromStart } from './source.ts';
+import { EMPTY_NAME, emptyState } from './source.ts';
+import { isFromStart } from './ties.ts';
 
 const NOTHING = new Uint8Array();
 /** Divisor of the numbers that people pass to `--bump-revision`. The distance to an older backup is rarely as round. */
 const BUMP_STEP = 100;
 
-/** Records a loss if another derivation differs from the result. */
-export async function auditSecondSource(audit: AuditCase, source: ProvenSource): Promise<void> {
-  const { witnesses, result, ownWals, absentWrites } = audit;
+/** A replay from another state up to the result. */
+interface Derivation {
+  name: string;
+  state: PlacedState;
+  /** Whether only its users and roles can be compared. */
+  hasOnlyAccounts?: boolean;
+}
+
+/** Objects if another derivation differs from the result. Returns what still has no second copy. */
+export async function* auditSecondSource(
+  audit: AuditCase,
+  source: ProvenSource & SourceGaps,
+): Objections<SourceGaps> {
+  const fromStart = await deriveFromStart(audit, source);
+  if (fromStart === 'other access') {
+    yield otherAccess('the WAL');
+    return source;
+  }
+  const derivations = fromStart
+    ? [fromStart]
+    : [await deriveFromPeer(audit, source), await deriveFromBackup(audit, source)];
+  let { uncoveredRevisions } = source;
+  for (const derived of derivations)
+    if (derived && (yield* compareDerived(derived, audit))) uncoveredRevisions &&= new Set();
+  return { absentWrites: fromStart ? new Map() : source.absentWrites, uncoveredRevisions };
+}
+
+/** Derives the leases, users and roles from a complete WAL. Returns a derivation with the keys only if it is needed. */
+async function deriveFromStart(
+  audit: AuditCase,
+  { absentWrites }: SourceGaps,
+): Promise<Derivation | 'other access' | undefined> {
+  const { result, ownWals, pacer } = audit;
   const wals = [...ownWals].map(({ wal }) => wal);
-  if (wals.some(isFromStart)) {
-    const empty = emptyState(dataVersionOf(result.schema, wals[0]));
-    const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys: true });
-    // The right to revoke a lease depends on its keys, which this replay lacks.
-    const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
-    if (derived && !(await hasSameAccess(derived, audit, { skipsLeases })))
-      return reportAccess('the WAL', audit);
-    const mayHaveGaps = !derived && isRepeatable(audit);
-    if (mayHaveGaps && (await hasOtherAccounts(empty, audit))) return reportAccess('the WAL', audit);
-    // Only a replay with the keys shows which writes etcd has refused. The alarms and the auth revision decide that too.
-    const mayBeRefused =
-      [...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal) ||
-      (derived && (await findDifferentRow(result.rows, derived.rows, ['auth', 'alarm'], audit.pacer)));
-    const withKeys = mayBeRefused && (await deriveFrom(empty, audit, { after: 0 }));
-    if (withKeys) {
-      absentWrites.clear();
-      return await compareDerived(withKeys, EMPTY_NAME, audit);
-    }
+  if (!wals.some(isFromStart)) return undefined;
+  const empty = emptyState(dataVersionOf(result.schema, wals[0]));
+  const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys: true });
+  // The right to revoke a lease depends on its keys, which this replay lacks.
+  const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);
+  const differs = derived
+    ? !(await hasSameAccess(derived, audit, { skipsLeases }))
+    : isRepeatable(audit) && (await hasOtherAccounts(empty, audit));
+  if (differs) return 'other access';
+  // Only a replay with the keys shows which writes etcd has refused. The alarms and the auth revision decide that too.
+  const mayBeRefused =
+    [...absentWrites.values()].flat().some(({ needsRefusal }) => needsRefusal) ||
+    (derived && (await findDifferentRow(result.rows, derived.rows, ['auth', 'alarm'], pacer)));
+  const state = mayBeRefused ? await deriveFrom(empty, audit, { after: 0 }) : undefined;
+  return state && { name: EMPTY_NAME, state };
+}
+
+/** Each member has applied the entries on its own. The oldest database repeats the most of them. */
+async function deriveFromPeer(audit: AuditCase, source: ProvenSource): Promise<Derivation | undefined> {
+  const { witnesses, result, pacer } = audit;
+  const peers = witnesses.databases.filter(
+    (one) =>
+      one.name !== source.witness?.name && isIntact(one) && hasOwnWal(one, audit) && one.index < result.index,
+  );
+  for (const { name, source: file, member, index } of peers.sort((a, b) => a.index - b.index)) {
+    const stored = placeState(new BoltView(file), name);
+    if (await findContradiction(stored, member!.wal!, pacer)) continue;
+    const state = await deriveFrom(stored, audit, { after: index });
+    if (state) return { name, state };
   }
-  // Each member has applied the entries on its own. The oldest database repeats the most of them.
-  for (const peer of witnesses.databases.toSorted((a, b) => a.index - b.index)) {
-    const { name, member, damage, index } = peer;
-    const wal = member?.wal;
-    if (name === source.witness?.name || !wal || !ownWals.has(wal) || damage || index >= result.index)
-      continue;
-    const state = placeState(new BoltView(peer.source), name);
-    if (await findContradiction(state, wal, audit.pacer)) continue;
-    const derived = await deriveFrom(state, audit, { after: index });
-    if (!derived) continue;
-    await compareDerived(derived, name, audit);
-    break;
-  }
+  return undefined;
+}
+
+/** The oldest backup is the least likely to have copied the damage. */
+async function deriveFromBackup(audit: AuditCase, source: ProvenSource): Promise<Derivation | undefined> {
+  const { witnesses, result, ownWals } = audit;
+  const wals = [...ownWals].map(({ wal }) => wal);
+  const isRestored = wals.some((wal) => wal.isRestored);
   const backups = witnesses.databases
     .filter(({ isSealed, origin, revision }) => isSealed && !origin?.isLossy && revision <= source.revision)
     .toSorted((a, b) => a.revision - b.revision)
     .map(({ name, source: file }) => ({ name, state: placeState(new BoltView(file), name) }));
   const isOnWal = (state: PlacedState): boolean =>
     wals.some((wal) => leadsTo(wal, lastWritesOf(state.rows, state.revision), state));
-  // The oldest backup is the least likely to have copied the damage.
   for (const { name, state } of backups) {
     const isTied =
       state.index < source.index &&
@@ -84,26 +131,28 @@ export async function auditSecondSource(audit: AuditCase, source: ProvenSource):
     const derived = isTied ? await replayFrom(state, audit, { after: state.index }) : undefined;
     if (!derived) continue;
     // The restored cluster may have repeated the last write of its backup at the same entry.
-    const mayBeRestored = derived.revision !== result.revision && wals.some(({ isRestored }) => isRestored);
+    const mayBeRestored = isRestored && derived.revision !== result.revision;
     const restored = mayBeRestored ? await replayFrom(state, audit, { after: 0 }) : undefined;
-    return await compareDerived(restored?.revision === result.revision ? restored : derived, name, audit);
+    return { name, state: restored?.revision === result.revision ? restored : derived };
   }
-  // A member was probably restored from the newest backup, which the revisions of the outcome then confirm.
-  const newest = wals.some(({ isRestored }) => isRestored)
-    ? backups.findLast(({ state }) => !isOnWal(state))
-    : undefined;
-  const derived = newest && (await replayFrom(withBump(newest.state, source), audit, { after: 0 }));
-  if (!derived) return;
+  const newest = isRestored ? backups.findLast(({ state }) => !isOnWal(state)) : undefined;
+  return newest && (await deriveFromRestore(newest, audit, source));
+}
+
+/** A member was probably restored from the newest backup, which the revisions of the outcome then confirm. */
+async function deriveFromRestore(
+  { name, state: backup }: Derivation,
+  audit: AuditCase,
+  source: ProvenSource,
+): Promise<Derivation | undefined> {
+  const { result } = audit;
+  const state = await replayFrom(withBump(backup, source), audit, { after: 0 });
+  if (!state) return undefined;
   // A backup with a lower auth revision is older than the one that was restored.
-  const lead = authLeadOf(derived, result);
-  if (lead >= 0 && derived.revision === result.revision && newest.state.revision < result.revision)
-    await compareDerived(derived, newest.name, audit);
-  else if (
-    lead === 0 &&
-    isRepeatable(audit) &&
-    (await findDifferentRow(result.rows, derived.rows, ACCOUNT_BUCKETS, audit.pacer))
-  )
-    reportAccess(`${newest.name} with the WAL`, audit);
+  const lead = authLeadOf(state, result);
+  if (lead >= 0 && state.revision === result.revision && backup.revision < result.revision)
+    return { name, state };
+  return lead === 0 && isRepeatable(audit) ? { name, state, hasOnlyAccounts: true } : undefined;
 }
 
 /** Adds the bump of a restore to a backup, if the next record of the source is one, at a round distance. */
@@ -151,32 +200,31 @@ function hasRefusableChange(link: EntryLink): boolean {
   return false;
 }
 
-async function compareDerived(derived: PlacedState, name: string, audit: AuditCase): Promise<void> {
-  const { result, losses, keys, pacer, disk } = audit;
-  if (!isRepeatable(audit) && derived.revision !== result.revision) return;
-  const [earlier, later] = derived.revision <= result.revision ? [derived, result] : [result, derived];
-  const conflicts = await findConflictingKeys(earlier, later, { pacer, disk });
-  if (derived.revision !== result.revision)
-    losses.push({
-      kind: 'entries',
-      message: `${name} with the WAL leads to revision ${derived.revision} instead`,
-    });
-  if (derived.revision === result.revision && conflicts.size === 0) audit.uncoveredRevisions?.clear();
-  for (const key of conflicts) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+/** Returns whether the derivation confirms every live value. */
+async function* compareDerived(
+  { name, state, hasOnlyAccounts }: Derivation,
+  audit: AuditCase,
+): Objections<boolean> {
+  const { result, pacer } = audit;
+  const subject = `${name} with the WAL`;
+  if (hasOnlyAccounts) {
+    if (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer)) yield otherAccess(subject);
+    return false;
+  }
+  const isAtResult = state.revision === result.revision;
+  if (!isRepeatable(audit) && !isAtResult) return false;
+  const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
+  const conflicts = await findConflictingKeys(earlier, later, audit);
+  if (!isAtResult) yield lossOf('entries', `${subject} leads to revision ${state.revision} instead`);
   if (conflicts.size > 0)
-    losses.push({
-      kind: 'history',
-      message: `${name} with the WAL leads to other records of ${plural(conflicts.size, 'key')}`,
-    });
-  if (isRepeatable(audit) && !(await hasSameAccess(derived, audit)))
-    reportAccess(`${name} with the WAL`, audit);
+    yield lossOf('history', `${subject} leads to other records of ${plural(conflicts.size, 'key')}`);
+  yield nameKeys(conflicts, 'conflict');
+  if (isRepeatable(audit) && !(await hasSameAccess(state, audit))) yield otherAccess(subject);
+  return isAtResult && conflicts.size === 0;
 }
 
-function reportAccess(name: string, { losses }: AuditCase): void {
-  losses.push({
-    kind: 'bucket',
-    message: `${name} leads to other leases, users or roles than the result has`,
-  });
+function otherAccess(subject: string): Objection {
+  return lossOf('bucket', `${subject} leads to other leases, users or roles than the result has`);
 }
 
 /** Returns whether a state has the leases, users and roles of the result. */

@@ -7,9 +7,11 @@ import { DISTINCTIVE_BYTES } from '../../check/agreement/live-values.ts';
 import { canFail, damageBetween, fitsRecord, flatten, isDamagedCopy } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
-import type { PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
+import { ALARM_TYPE, type PutRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
+import { hasAlteredTtl } from '../../state/lease-ttls.ts';
+import type { AffectedKey } from '../../state/losses.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
@@ -18,7 +20,15 @@ import { valueOf } from '../../store/mvcc/key-value.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
-import type { AuditCase, ProvenSource } from './case.ts';
+import {
+  type AuditCase,
+  type CheckedSource,
+  lossOf,
+  nameKeys,
+  type Objection,
+  type Objections,
+  type ProvenSource,
+} from './case.ts';
 import { findSuspectRecords } from './foreign-records.ts';
 
 const PAGE_SIZE = 4096;
@@ -27,16 +37,12 @@ const ADJACENT_ZEROS_MAX = 8;
 const ZERO_PAGE = new Uint8Array(PAGE_SIZE);
 
 /**
- * Returns the number of such values. Records a loss if they come from a damaged file, and names those that have a page
- * of zeros or a missing lease. Other databases have confirmed the records up to `confirmedRevision`.
+ * Returns the number of such values. Objects if they come from a damaged file, and names those that have a page
+ * of zeros or a missing lease.
  */
-export async function auditValues(
-  audit: AuditCase,
-  source: ProvenSource,
-  confirmedRevision: number,
-): Promise<number> {
-  const { result, losses, keys, pacer } = audit;
-  const { witness } = source;
+export async function* auditValues(audit: AuditCase, source: CheckedSource): Objections<number> {
+  const { result, pacer } = audit;
+  const { witness, confirmedRevision } = source;
   if (!witness || (witness.isSealed && witness.damage === undefined)) return 0;
   // A WAL that ends before the source cannot be tied to it by its last entry, but still holds a copy of its writes.
   const spans = audit.witnesses.wals
@@ -56,6 +62,7 @@ export async function auditValues(
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
   const unmatched: UnmatchedRecord[] = [];
   const suspects = await findSuspectRecords(audit);
+  const keys: AffectedKey[] = [];
   let [count, disputedCount] = [0, 0];
   await eachRecord(
     source.rows,
@@ -70,7 +77,7 @@ export async function auditValues(
       const content = value.subarray(record.valueStart, record.valueEnd);
       const isLogged = includesDigest(written, digestOf(key, content));
       // The put may have failed or been overwritten. Only the comparison with the WAL tells.
-      if (!isLogged || (audit.uncoveredRevisions?.has(record.main) ?? true)) count++;
+      if (!isLogged || (source.uncoveredRevisions?.has(record.main) ?? true)) count++;
       if (isLogged) return;
       if (suspects.has(record.main)) {
         disputedCount++;
@@ -83,32 +90,30 @@ export async function auditValues(
     },
     range,
   );
+  yield { keys };
   if (disputedCount > 0) {
     const message = `a damaged input has another copy of ${plural(disputedCount, 'value')} of ${witness.name}, and no checksum decides`;
-    losses.push({ kind: 'values', message });
+    yield lossOf('values', message);
   }
   const refuted = new Set<string>();
   for (const span of unmatched.length > 0 ? spans : [])
     for (const key of await findAltered(unmatched, span, source, pacer)) refuted.add(key);
   if (refuted.size > 0)
-    losses.push({
-      kind: 'values',
-      message: `${witness.name} contradicts its WAL in ${plural(refuted.size, 'key')}`,
-    });
-  for (const key of refuted) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+    yield lossOf('values', `${witness.name} contradicts its WAL in ${plural(refuted.size, 'key')}`);
+  yield nameKeys(refuted, 'conflict');
   // Without a WAL, only a later copy shows that a damaged file has lost no key.
   const hasOwnPuts = written.length > 0 && audit.ownWals.size > 0;
   const isUnconfirmed = count > 0 || (!hasOwnPuts && confirmedRevision < source.revision);
   if (witness.damage !== undefined && isUnconfirmed)
-    losses.push({
-      kind: 'values',
-      message: `a value may be wrong: ${witness.name} is damaged (${witness.damage}), and nothing confirms ${plural(count, 'value')}`,
-    });
+    yield lossOf(
+      'values',
+      `a value may be wrong: ${witness.name} is damaged (${witness.damage}), and nothing confirms ${plural(count, 'value')}`,
+    );
   return count;
 }
 
 /** Names the keys of a result without a source whose value matches no put, and differs from one as only damage does. */
-export async function nameAlteredValues({ witnesses, result, keys, pacer }: AuditCase): Promise<void> {
+export async function* nameAlteredValues({ witnesses, result, pacer }: AuditCase): Objections {
   const spans = witnesses.wals.flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
   if (spans.length === 0) return;
   const live = await MvccStore.open(new Overlay(result.rows), pacer);
@@ -122,7 +127,10 @@ export async function nameAlteredValues({ witnesses, result, keys, pacer }: Audi
       if (compareBytes(put.value, value) === 0) confirmed.add(stored.key);
       else if (isDamagedCopy(put.value, value)) altered.add(stored.key);
     }
-  for (const key of altered) if (!confirmed.has(key)) keys.push({ key: fromLatin1(key), doubt: 'conflict' });
+  yield nameKeys(
+    [...altered].filter((key) => !confirmed.has(key)),
+    'conflict',
+  );
 }
 
 /** A live record that no put matches, although one has its key and size, or its value. */
@@ -266,4 +274,29 @@ function hasStaleSector(written: Uint8Array, stored: Uint8Array): boolean {
   const last = written.findLastIndex((byte, i) => byte !== stored[i]);
   const endsInStalePage = stored.length > PAGE_SIZE && last === stored.length - 1;
   return first >= DISTINCTIVE_BYTES && (last - first >= SECTOR_SIZE / 2 || endsInStalePage);
+}
+
+/** `verify` cannot compare the TTL of a lease with its grant, because a grant of a used id fails. */
+export async function* auditLeaseTtls({ ownWals, pacer }: AuditCase, source: ProvenSource): Objections {
+  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
+  if (wal && (await hasAlteredTtl(source, wal, pacer)))
+    yield lossOf('bucket', `a lease of ${source.witness!.name} has another TTL than its grant in the WAL`);
+}
+
+/** A CORRUPT alarm shows that some member differs from the others, and the source may be that one. */
+export function* auditAlarms(
+  { result, witnesses }: AuditCase,
+  { witness, index, revision, confirmedRevision }: CheckedSource,
+): Iterable<Objection> {
+  if (!witness || index === 0 || !result.schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
+    return;
+  // A backup does not name its member, so only two directories are certainly of two members.
+  const memberIds = witnesses.databases.flatMap((one) =>
+    one.damage === undefined && one.revision >= revision
+      ? (one.member?.wal?.wal.reader.metadata?.nodeId ?? [])
+      : [],
+  );
+  if (confirmedRevision >= revision && new Set(memberIds).size > 1) return;
+  const message = `a value may be wrong: alarm CORRUPT is active, and no other member confirms ${witness.name}`;
+  yield lossOf('values', message);
 }

@@ -6,6 +6,7 @@ import { isFile } from '../../bytes/disk/directory.ts';
 import { FileSource, type Source } from '../../bytes/disk/source.ts';
 import { startSha256 } from '../../bytes/hash/sha256.ts';
 import { ascending, compareBytes } from '../../bytes/memory/order.ts';
+import { once } from '../../bytes/work/once.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
@@ -21,6 +22,7 @@ import {
   listUnusedData,
   snapIndexOf,
 } from '../../input/member-files.ts';
+import { EffectiveWal } from '../../member/effective-wal.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { readSnapDirectory } from '../../member/snap-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
@@ -151,59 +153,100 @@ async function examineDatabase(
   member: MemberWitness | undefined,
   pacer: Pacer,
 ): Promise<DatabaseWitness> {
+  const checked = await checkFile(file, member, pacer);
+  const { source, metas } = checked;
+  const schema = orUndefined(() => schemaOfBolt(new BoltFile(source)));
+  const treeRevision = orUndefined(() => newestRevision(new BoltFile(source)));
+  const wal = member?.wal?.wal;
+  const scan = once(() =>
+    scanLastPosition({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }),
+  );
+  const tree = { ...checked, schema, treeRevision, wal, scan };
+  const damage = checked.damage ?? (await findStalePage(tree, pacer));
+  const stored = { revision: treeRevision ?? 0, index: schema?.consistentIndex ?? 0 };
+  const { revision, index } = damage ? await placeDamaged(tree) : stored;
+  return {
+    ...checked,
+    name: file.name,
+    member,
+    damage,
+    isOpen: !hasBothMetas(metas) || schema === undefined || treeRevision === undefined,
+    schema,
+    origin: schema && !wal?.isRestored ? originOf(schema, treeRevision) : undefined,
+    revision: Math.max(EMPTY_STORE_REVISION, revision),
+    index,
+  };
+}
+
+type CheckedFile = Pick<
+  DatabaseWitness,
+  'source' | 'metas' | 'damage' | 'isTreeIntact' | 'isSealed' | 'hasBadDigest'
+>;
+
+interface ReadTree extends CheckedFile, Pick<DatabaseWitness, 'schema'> {
+  /** Undefined if the last leaf is unreadable. */
+  treeRevision: number | undefined;
+  /** The WAL in the same directory. */
+  wal: EffectiveWal | undefined;
+  /** Returns the highest position in any page, including the free ones. */
+  scan(): Promise<LastPosition>;
+}
+
+const hasBothMetas = (metas: Metas | undefined): boolean =>
+  metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
+
+/** Checks the live tree, the SHA-256 and the meta pages. */
+async function checkFile(
+  file: FileSource,
+  member: MemberWitness | undefined,
+  pacer: Pacer,
+): Promise<CheckedFile> {
   const sectors = new BadSectors();
   const source = sectors.wrap(file);
   const metas = orUndefined(() => readMetas(source));
   const backup = metas && readFileParts(source, metas);
   using digest = backup?.digest && startSha256({ path: file.name, length: backup.databaseSize });
-  let damage = await findDamage(source, pacer);
-  if (sectors.count > 0) damage ??= 'it has unreadable sectors';
-  const isTreeIntact = damage === undefined;
+  const treeDamage =
+    (await findDamage(source, pacer)) ?? (sectors.count > 0 ? 'it has unreadable sectors' : undefined);
+  const isTreeIntact = treeDamage === undefined;
   const isSealed = isTreeIntact && digest !== undefined && (await matches(digest.result, backup!.digest!));
-  const hasCutDigest = backup?.damage !== undefined && !digest && !member;
-  const hasBadDigest = hasCutDigest || (digest !== undefined && !isSealed);
-  if (hasBadDigest) damage ??= hasCutDigest ? 'its SHA-256 is cut off' : 'its SHA-256 does not match';
-  const hasBothMetas = metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
-  if (!hasBothMetas) damage ??= 'a meta page is invalid';
+  const hasBadDigest = digest ? !isSealed : backup?.damage !== undefined && !member;
+  const digestDamage = digest ? 'its SHA-256 does not match' : 'its SHA-256 is cut off';
+  const metaDamage = hasBothMetas(metas) ? undefined : 'a meta page is invalid';
+  const damage = treeDamage ?? (hasBadDigest ? digestDamage : metaDamage);
+  return { source, metas, damage, isTreeIntact, isSealed, hasBadDigest };
+}
 
-  const schema = orUndefined(() => schemaOfBolt(new BoltFile(source)));
-  const treeRevision = orUndefined(() => newestRevision(new BoltFile(source)));
-  if (isTreeIntact && member?.wal && (await hasStaleRoot(source, member.wal.wal, pacer)))
-    damage ??= 'its previous commit has applied later entries';
-  const pageSize = metas?.pageSize ?? guessPageSize(source);
-  const mayBeStale = isTreeIntact && !isSealed && !member?.wal && endsBeforeCompaction(source);
-  const scanned = damage || mayBeStale ? await scanLastPosition({ source, pageSize, pacer }) : undefined;
-  if (mayBeStale && scanned!.revision > treeRevision!) damage ??= 'its records end before its compaction';
-  const isOpen = !hasBothMetas || schema === undefined || treeRevision === undefined;
+/** Looks for a sign that a valid tree is of an earlier commit. */
+async function findStalePage(
+  { source, wal, isSealed, treeRevision, scan }: ReadTree,
+  pacer: Pacer,
+): Promise<string | undefined> {
+  if (wal)
+    return (await hasStaleRoot(source, wal, pacer))
+      ? 'its previous commit has applied later entries'
+      : undefined;
+  const isCut = !isSealed && endsBeforeCompaction(source) && (await scan()).revision > treeRevision!;
+  return isCut ? 'its records end before its compaction' : undefined;
+}
+
+/** Returns the highest position that a damaged database can have reached. */
+async function placeDamaged(tree: ReadTree): Promise<LastPosition> {
+  const { schema, metas, hasBadDigest, wal } = tree;
+  const scanned = await tree.scan();
   // The root page of a damaged file can be stale. But the free pages of a restored member hold the index of the cluster before.
-  const isIndexHidden = (!schema || !hasBothMetas || hasBadDigest) && !member?.wal?.wal.isRestored;
-  const scannedIndex = isIndexHidden ? scanned?.index : undefined;
-  // In a history without a restore, each revision has an entry. A higher one in a damaged tree is part of the damage.
-  const isImpossible =
-    !isTreeIntact &&
-    member?.wal?.wal.whyIncomplete === undefined &&
-    treeRevision! >
-      EMPTY_STORE_REVISION +
-        Math.max(member?.wal?.wal.lastIndex ?? Infinity, schema?.consistentIndex ?? Infinity);
+  const isIndexHidden = (!schema || !hasBothMetas(metas) || hasBadDigest) && !wal?.isRestored;
   return {
-    name: file.name,
-    member,
-    source,
-    metas,
-    damage,
-    isTreeIntact,
-    isSealed,
-    hasBadDigest,
-    isOpen,
-    schema,
-    origin: schema && !member?.wal?.wal.isRestored ? originOf(schema, treeRevision) : undefined,
-    revision: Math.max(
-      EMPTY_STORE_REVISION,
-      isImpossible ? 0 : (treeRevision ?? 0),
-      damage ? scanned!.revision : 0,
-    ),
-    index: Math.max(schema?.consistentIndex ?? 0, scannedIndex ?? 0),
+    revision: Math.max(scanned.revision, credibleRevisionOf(tree)),
+    index: Math.max(schema?.consistentIndex ?? 0, isIndexHidden ? scanned.index : 0),
   };
+}
+
+/** In a history without a restore, each revision has an entry. A higher one in a damaged tree is part of the damage. */
+function credibleRevisionOf({ treeRevision = 0, isTreeIntact, schema, wal }: ReadTree): number {
+  if (isTreeIntact || !wal || wal.whyIncomplete !== undefined) return treeRevision;
+  const lastIndex = Math.max(wal.lastIndex, schema?.consistentIndex ?? Infinity);
+  return treeRevision > EMPTY_STORE_REVISION + lastIndex ? 0 : treeRevision;
 }
 
 /** Returns whether a member is GOOD for `verify`, and has no damaged raft snapshot, even one that etcd would skip. */

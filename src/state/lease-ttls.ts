@@ -1,25 +1,11 @@
-/** Compares the TTLs of the source's leases with their grants. `verify` cannot, because a grant of a used id fails. */
-import type { Pacer } from '../../bytes/work/pacer.ts';
-import { v3RequestOf } from '../../check/agreement/writes.ts';
-import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
-import { certainEntries, type EffectiveWal } from '../../member/effective-wal.ts';
-import type { PlacedState } from '../../state/comparison.ts';
-import { leaseKey, RAISED_TTL_MAX } from '../../store/apply/leases.ts';
-import { ROOT } from '../../store/apply/users.ts';
-import type { AuditCase, ProvenSource } from './case.ts';
-
-/** Records a loss if a lease of the source has an altered TTL. */
-export async function auditLeaseTtls(
-  { ownWals, losses, pacer }: AuditCase,
-  source: ProvenSource,
-): Promise<void> {
-  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
-  if (wal && source.witness && (await hasAlteredTtl(source, wal, pacer)))
-    losses.push({
-      kind: 'bucket',
-      message: `a lease of ${source.witness.name} has another TTL than its grant in the WAL`,
-    });
-}
+/** Compares the TTLs of the leases of a state with their grants. `verify` cannot, because a grant of a used id fails. */
+import type { Pacer } from '../bytes/work/pacer.ts';
+import { v3RequestOf } from '../check/agreement/writes.ts';
+import { lease as leaseMessage } from '../format/proto/leasepb.ts';
+import { certainEntries, type EffectiveWal } from '../member/effective-wal.ts';
+import { leaseKey, RAISED_TTL_MAX } from '../store/apply/leases.ts';
+import { ROOT } from '../store/apply/users.ts';
+import type { PlacedState } from './comparison.ts';
 
 /**
  * Returns whether a lease has a TTL that no grant explains, and that differs in one bit from that of a grant, or whose

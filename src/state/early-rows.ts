@@ -2,14 +2,13 @@
  * Checks a source of etcd 3.4, whose leases and alarms can be those of any entry up to its next change of keys. A replay
  * applies the entries in between a second time. `member/reapplication.ts` finds the restarts at which etcd did the same.
  */
-import { flatten } from '../../check/agreement/writes.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../format/proto/rpcpb.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
-import type { PlacedState } from '../../state/comparison.ts';
-import { requestIn, writeIn } from '../../state/shared-history.ts';
-import { leaseKey } from '../../store/apply/leases.ts';
-import { schemaTraitsOf } from '../../store/schema/state.ts';
-import type { AuditCase } from './case.ts';
+import { flatten } from '../check/agreement/writes.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../format/proto/rpcpb.ts';
+import type { WalEntry } from '../member/effective-wal.ts';
+import { leaseKey } from '../store/apply/leases.ts';
+import { schemaTraitsOf } from '../store/schema/state.ts';
+import type { PlacedState } from './comparison.ts';
+import { requestIn, writeIn } from './shared-history.ts';
 
 /** Returns the index of a request whose outcome may differ, because the source holds the effect of a later entry. */
 export function findReapplied(
@@ -44,14 +43,4 @@ export function findReapplied(
     firstRefused.set(alarm.alarm, 0);
   }
   return undefined;
-}
-
-/** Records a limit if `--until` names an entry, and the source may hold the leases of a later one. */
-export function auditEarlyLeases({ claim, result, ownWals, limits }: AuditCase, source: PlacedState): void {
-  const isAtEntry = claim.until !== undefined && 'index' in claim.until;
-  if (!isAtEntry || result.revision > source.revision || schemaTraitsOf(source.schema).keepsBucketsCurrent)
-    return;
-  const wals = [...ownWals].map(({ wal }) => wal);
-  if (wals.length === 0 || wals.some(({ cluster }) => cluster.lastAccessEntry > result.index))
-    limits.push('the leases may be those of a later entry, because etcd 3.4 stores them early');
 }

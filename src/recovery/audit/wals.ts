@@ -1,0 +1,112 @@
+/** Places the WALs that are not tied to the source: in the result's history and before its end, or elsewhere. */
+import { crc32c } from '../../bytes/hash/crc32c.ts';
+import { countWrites } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { dataVersionOf } from '../../member/data-version.ts';
+import type { WalEntry } from '../../member/effective-wal.ts';
+import { replayWal } from '../../member/replay.ts';
+import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
+import { type Anchor, canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
+import { compareWals, endsInBump, rowsAt } from '../../state/shared-history.ts';
+import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { emptyDatabase } from '../../store/empty-database.ts';
+import { valueOf } from '../../store/mvcc/key-value.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
+import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { type AuditCase, databasesBeside, isIntact, type Objection } from './case.ts';
+import { isFromStart } from './ties.ts';
+import type { WalWitness } from './witnesses.ts';
+
+/** Returns whether something shows that a WAL is of another history than the result. */
+export function isOfOtherHistory(one: WalWitness, { result, ownWals }: AuditCase): boolean {
+  const { wal } = one;
+  const own = [...ownWals].map((other) => other.wal);
+  const { nodeId, clusterId } = wal.reader.metadata ?? {};
+  const hasOtherEntries = own.some((other) => other !== wal && compareWals(wal, other) === 'different');
+  const clusterIds = own.flatMap(({ reader }) => reader.metadata?.clusterId ?? []);
+  const hasOtherId = clusterId !== undefined && clusterIds.some((id) => id !== clusterId);
+  if (hasOtherEntries || hasOtherId) return true;
+  if (ownWals.has(one) || !wal.hasNormalEntry) return false;
+  const ids = [...result.schema.members.map(({ id }) => id), ...result.schema.removedMembers];
+  const isStranger =
+    nodeId !== undefined && !ids.includes(nodeId) && schemaTraitsOf(result.schema).keepsBucketsCurrent;
+  return (isStranger && wal.lastIndex <= result.index) || (wal.isRestored && own.some(isFromStart));
+}
+
+/** Marks the databases beside a WAL as of another history, so that their other keys are named. */
+export function markForeign(one: WalWitness, audit: AuditCase): Objection[] {
+  return databasesBeside(one, audit).map((database) => ({ rival: { database, rivalry: 'foreign' } }));
+}
+
+/**
+ * Returns whether the indexes of a WAL can be compared with that of the result. A new cluster numbers its entries anew, so a
+ * WAL that is not tied to the result must lead to an earlier state of it, or hold a write that the result has. It is
+ * `unrefuted` if it contradicts nothing, which is also true of a new cluster.
+ */
+export async function placeWal(
+  one: WalWitness,
+  audit: AuditCase,
+  isProven: boolean,
+): Promise<'placed' | 'unrefuted' | 'unplaced'> {
+  const { result, ownWals, pacer } = audit;
+  const entries = (): Iterable<WalEntry> => one.wal.entries({ after: 0, upTo: result.index });
+  if (ownWals.has(one) || countWrites(entries()) === 0) return 'placed';
+  const committed = isProven ? await replayMember(one, one.wal.commit, audit) : undefined;
+  if (committed && !(await isEarlier(committed, audit))) return 'unplaced';
+  const anchors = (await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage)) ?? [];
+  if (!isProven) return precedesSalvage(anchors, audit) ? 'placed' : 'unplaced';
+  if (anchors.length > 0 && (committed || (await hasUniqueValue(anchors, audit)))) return 'placed';
+  // Without a common write, a conflict in the uncommitted entries may show another history.
+  const whole = committed && (await replayMember(one, one.wal.lastIndex, audit));
+  return whole && (await isEarlier(whole, audit)) ? 'unrefuted' : 'unplaced';
+}
+
+async function isEarlier(state: PlacedState, audit: AuditCase): Promise<boolean> {
+  return (
+    state.revision <= audit.result.revision &&
+    (await findConflictingKeys(state, audit.result, audit)).size === 0
+  );
+}
+
+/** A salvage may have taken entries from before a restore, which has raised the revision without an entry. */
+function precedesSalvage(anchors: readonly Anchor[], { result }: AuditCase): boolean {
+  const last = anchors.at(-1);
+  return last !== undefined && (endsInBump(result.rows, result.revision) || canFollow(last, result));
+}
+
+/** Returns whether an anchor has a value that no other record has. Another history can repeat the other values by chance. */
+async function hasUniqueValue(anchors: readonly Anchor[], { result, pacer }: AuditCase): Promise<boolean> {
+  const counts = new Map<number, number>();
+  for (const { revision } of anchors)
+    for (const { value } of rowsAt(result.rows, revision) ?? []) counts.set(crc32c(valueOf(value)), 0);
+  await eachRecord(result.rows, { pacer }, ({ valueStart, valueEnd }, { value }) => {
+    const digest = crc32c(value.subarray(valueStart, valueEnd));
+    if (counts.has(digest)) counts.set(digest, counts.get(digest)! + 1);
+  });
+  return [...counts.values()].includes(1);
+}
+
+/** Returns the state to which a WAL leads by the result's index. Returns undefined if it has no undamaged base. */
+async function replayMember(
+  one: WalWitness,
+  commit: number,
+  audit: AuditCase,
+): Promise<PlacedState | undefined> {
+  const [{ wal, name }, { result, pacer }] = [one, audit];
+  const database = databasesBeside(one, audit).find(isIntact);
+  if ((database?.index ?? 0) + 1 < wal.firstIndex || (!database && !isFromStart(wal))) return undefined;
+  const version = dataVersionOf(database?.schema, wal);
+  const rows = new Overlay(new BoltView(database?.source ?? emptyDatabase(name, version).source));
+  const options = {
+    version,
+    commit,
+    upTo: result.index,
+    hasTerm: false,
+    passwordCost: THROWAWAY_PASSWORD_COST,
+    pacer,
+  };
+  const replay = await replayWal(rows, wal, options).catch(ignoreDamage);
+  return replay && placeState(rows, name);
+}

@@ -1,0 +1,29 @@
+/** The result that the planner proposes, and that the audit judges. Both import it, and neither imports the other. */
+import type { BaseKind } from '../state/base.ts';
+import type { Until } from '../state/until.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import type { Version } from '../store/versions.ts';
+
+/** A proposed result. The audit takes nothing on trust: `source` only tells it where to look. */
+export interface RecoveryClaim {
+  rows: BackendView;
+  /** The state that the WAL was applied to. Undefined for a result that was put together from pieces. */
+  source: { kind: 'live' | 'older'; path: string } | { kind: 'empty' } | undefined;
+  /** The backup that the member is presumed to have been restored from. The planner reports that as a loss. */
+  restoredFrom?: string | undefined;
+  until?: Until | undefined;
+  /** The history in which a deletion or a time was found. It keeps the records that a compaction would delete. */
+  searched?: Pick<RecoveryClaim, 'rows' | 'source'> | undefined;
+  keepsHistory?: boolean | undefined;
+  /** Whether the operator accepts entries that are not known to be committed. */
+  keepsTail?: boolean | undefined;
+  /** The etcd version whose rules apply the WAL. Defaults to the version of the data. */
+  targetVersion?: Version | undefined;
+}
+
+/** Returns where the audit finds a base of this kind. */
+export function claimedSource(kind: BaseKind | 'backup', path: string): RecoveryClaim['source'] {
+  return kind === 'empty database'
+    ? { kind: 'empty' }
+    : { kind: kind === 'older meta page' ? 'older' : 'live', path };
+}
