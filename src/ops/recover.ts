@@ -4,31 +4,31 @@ import { basename, dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { disposableList } from '../bytes/closing.ts';
 import { nearestExisting } from '../bytes/disk/directory.ts';
-import { commitAllNew, stagedList, type StagedFile, stageFile } from '../bytes/disk/staging.ts';
+import { commitAllNew, type StagedFile, stagedList, stageFile } from '../bytes/disk/staging.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
-import { hasDatabaseRemains } from '../input/file-cause.ts';
 import { affectedBy, CorruptError, ToolError, UnsupportedError, UsageError } from '../errors.ts';
 import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
 import {
   type BackupList,
   backupsBesideWal,
   listInputs,
-  looksLikeBackup,
   type ListOptions,
+  looksLikeBackup,
   noBackupError,
   type SkippedFile,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
+import { hasDatabaseRemains } from '../input/file-cause.ts';
 import type { InputOptions, OpenedInput } from '../input/input.ts';
 import { isNamedAsText } from '../input/layouts.ts';
-import { mayHoldData, listMemberFiles } from '../input/member-files.ts';
+import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
 import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
+import { planRecovery, type RecoveryOptions, type RecoveryPlan } from '../recovery/plan.ts';
 import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../state/losses.ts';
-import { type RecoveryOptions, planRecovery, type RecoveryPlan } from '../recovery/plan.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { assertHasPosition, encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
@@ -192,8 +192,13 @@ export interface Recovery extends Disposable {
   affectedKeys(): Iterable<AffectedKey>;
   /** Frees memory for `write`. `affectedKeys` must not be called afterwards. */
   releaseKeys(): void;
-  /** Writes and verifies the backup. `command` is stored in its origin record. */
-  write(staged: StagedFile, command: string): Promise<WrittenBackup>;
+  /** Whether the result is certainly the state after a committed entry. */
+  isExact: boolean;
+  memberCount: number;
+  /** Index of the last entry in any WAL. */
+  lastIndex: number;
+  /** Writes and verifies the backup. It has an origin record only if `command` is given. */
+  write(staged: StagedFile, command: string | undefined): Promise<WrittenBackup>;
   /** Throws `backup.changing` if an input has changed since it was opened. */
   assertUnchanged(): void;
 }
@@ -282,14 +287,18 @@ export async function openRecovery(
     const write: Recovery['write'] = (staged, command) => {
       const inputBytes = recoveryInputs.sizeBytes;
       const rows = new Overlay(plan.rows);
-      const origin = originOfResult(report, audit, { command, earlier: plan.origin });
-      const state = { ...schema, revision };
-      rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, state));
+      if (command !== undefined) {
+        const origin = originOfResult(report, audit, { command, earlier: plan.origin });
+        rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, { ...schema, revision }));
+      }
       return writeBackup({ open: () => viewSource(rows, inputBytes), inputBytes }, staged, context);
     };
     const assertUnchanged = (): void => recoveryInputs.assertUnchanged();
     return {
       report,
+      isExact: audit.isExact && losses.length === 0 && audit.doubt === undefined,
+      memberCount: schema.members.length,
+      lastIndex: Math.max(0, ...recoveryInputs.wals.map(({ wal }) => wal.lastIndex)),
       affectedKeys,
       releaseKeys: plan.releaseKeys,
       write,
