@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { plural } from '../bytes/text/humanize.ts';
 import type { Audit } from '../recovery/audit/audit.ts';
+import type { WalEnds } from '../recovery/audit/end.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
 import type { RecoveryPlan } from '../recovery/plan.ts';
 import { type AffectedGroup, type AffectedKey, LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
@@ -16,7 +17,7 @@ export interface RecoverReport
       RecoveryPlan,
       'base' | 'replay' | 'revision' | 'until' | 'sources' | 'losses' | 'warnings' | 'origin'
     >,
-    Pick<Audit, 'verdict' | 'limits' | 'doubt' | 'uncoveredCount'> {
+    Pick<Audit, 'verdict' | 'walEnds' | 'limits' | 'doubt' | 'uncoveredCount'> {
   paths: string[];
   /** The inputs that can know a higher revision than the result, which a restore must exceed. */
   laterPaths: string[];
@@ -75,27 +76,23 @@ export function describeRecovery(report: RecoverReport): string[] {
 /** A result after its audit. */
 export type JudgedResult = Pick<
   RecoverReport,
-  'verdict' | 'revision' | 'limits' | 'doubt' | 'losses' | 'affected'
+  'verdict' | 'revision' | 'walEnds' | 'limits' | 'losses' | 'affected'
 > & {
   until?: string | undefined;
 };
 
-/** Returns the verdict with its reason, or with the amount of the loss. */
+/** Returns the verdict with the facts about its end, or with the amount of the loss. */
 export function describeVerdict({
   verdict,
   revision,
+  walEnds,
   limits,
-  doubt,
   losses,
   affected,
-  until,
 }: JudgedResult): string {
   const head = `${verdict} up to revision ${revision}`;
-  if (verdict === 'COMPLETE') return head;
-  if (verdict === 'CONSISTENT' && doubt !== undefined)
-    return `${head} (assuming that no write was lost: ${limits.join('; ')})`;
-  if (verdict === 'CONSISTENT')
-    return `${head} (${until === undefined ? 'later writes may have existed: ' : ''}${limits.join('; ')})`;
+  const facts = [...(walEnds ? [describeWalEnds(walEnds)] : []), ...limits];
+  if (verdict === 'CONSISTENT') return facts.length > 0 ? `${head} (${facts.join('; ')})` : head;
   const revisionCount = countRevisions(
     losses.flatMap((loss) => (loss.kind === 'revisions' ? loss.revisions! : [])),
   );
@@ -109,6 +106,12 @@ export function describeVerdict({
   if (amounts.length === 0) return `${head} (${LOSS_KINDS[losses[0]!.kind]})`;
   const besidesKeys = losses.some(({ kind }) => kind === 'bucket') ? `; ${LOSS_KINDS.bucket}` : '';
   return `${head} (${amounts.join(', ')}${besidesKeys})`;
+}
+
+function describeWalEnds({ endedCount, voterCount }: WalEnds): string {
+  const voters = `${endedCount} of ${plural(voterCount, 'voter')}`;
+  if (endedCount !== 1) return `the WALs of ${voters} end here`;
+  return `the WAL of ${voterCount === 1 ? 'the only voter' : voters} ends here`;
 }
 
 /** Returns whether `--keep-tail` would avoid every loss. */

@@ -269,6 +269,7 @@ export async function openRecovery(
       laterPaths: recoveryInputs.namesBeyond(revision),
       downgradedVersion: downgradedVersionOf(schema),
       verdict,
+      walEnds: audit.walEnds,
       limits: audit.limits,
       doubt: audit.doubt,
       uncoveredCount: audit.uncoveredCount,

@@ -6,10 +6,10 @@ import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { recover } from '../../src/ops/recover.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { grant, put, remove } from '../store/apply/state-machine.ts';
+import { recoverGraded } from '../support/graded-recovery.ts';
 import { scratch } from '../support/scratch.ts';
 import { SimulatedMember, UNSYNCED_DISK, walPath } from '../support/simulated-member.ts';
 import { compact, puts, swap } from '../support/workloads.ts';
@@ -48,7 +48,11 @@ for (const [code, hasLaterCommit] of [
     );
 
     const output = join(scratch(t), 'rescued.db');
-    const { verdict, revision } = await recover([dataDir], { output }, plainContext({ disk: UNSYNCED_DISK }));
+    const { verdict, revision } = await recoverGraded(
+      [dataDir],
+      { output },
+      plainContext({ disk: UNSYNCED_DISK }),
+    );
     const { keys } = (await verify(output)).facts;
     assert.deepEqual([verdict, revision, keys], ['PARTIAL', member.revision, KEY_COUNT]);
   });
@@ -63,12 +67,12 @@ test('accepts a member that was killed before it wrote the meta page of a commit
     const { root } = boltOf(database).live;
     if (boltOf(before).metas.slots.some(({ meta }) => meta!.root === root)) reusedRootCount++;
     before.copy(database, 0, 0, 2 * PAGE_SIZE);
-    const { verdict, warnings } = await recover(
+    const { verdict, warnings } = await recoverGraded(
       [await member.directory({ database, firstIndex })],
       {},
       plainContext(),
     );
-    assert.deepEqual([verdict, warnings], ['COMPLETE', []]);
+    assert.deepEqual([verdict, warnings], ['CONSISTENT', []]);
   }
   assert.ok(reusedRootCount > 0);
 });
@@ -84,7 +88,10 @@ test("accepts a put that etcd's compaction has dropped, but reports it in a reco
   member.backend.delete('key', encodeRevision(3, 1));
   const dataDir = await member.directory();
   assert.equal((await verify(dataDir)).damageCount, 0);
-  assert.match((await recover([dataDir], {}, plainContext())).losses[0]!.message, /lost a put of entry 4/);
-  const { losses } = await recover([walPath(dataDir)], {}, plainContext());
+  assert.match(
+    (await recoverGraded([dataDir], {}, plainContext())).losses[0]!.message,
+    /lost a put of entry 4/,
+  );
+  const { losses } = await recoverGraded([walPath(dataDir)], {}, plainContext());
   assert.match(losses[0]!.message, /this compaction can lose a key/);
 });

@@ -81,15 +81,16 @@ test('diff reads its first side at the point', async () => {
   assert.equal((await run('diff', `${BACKUP}@312`, BACKUP, '--until', '312')).exitCode, 2);
 });
 
-test('a point that later writes could move is COMPLETE only with a proven end', async (t) => {
+test('a point that later writes could move has no limit only with a proven end', async (t) => {
   const verdictOf = async (input: string, until: string): Promise<string> => {
     const output = join(scratch(t), 'rescued.db');
     const { stdout } = await run('recover', input, '--until', until, '-o', output, '-w', 'json');
-    return (JSON.parse(stdout) as { verdict: string }).verdict;
+    const { verdict, limits } = JSON.parse(stdout) as { verdict: string; limits: string[] };
+    return limits.length > 0 ? `${verdict} with limits` : verdict;
   };
-  assert.equal(await verdictOf(BACKUP, '2027-01-01T00:00Z'), 'CONSISTENT');
-  assert.equal(await verdictOf(DATA_DIR, '2027-01-01T00:00Z'), 'COMPLETE');
-  assert.equal(await verdictOf(DATA_DIR, BEFORE_DELETE), 'COMPLETE');
+  assert.equal(await verdictOf(BACKUP, '2027-01-01T00:00Z'), 'CONSISTENT with limits');
+  assert.equal(await verdictOf(DATA_DIR, '2027-01-01T00:00Z'), 'CONSISTENT');
+  assert.equal(await verdictOf(DATA_DIR, BEFORE_DELETE), 'CONSISTENT');
 });
 
 test('recover and restore write the state before a namespace was deleted', async (t) => {
@@ -155,7 +156,7 @@ test('prints the uncertainty of a time', async () => {
 test('recover finds a time before the compaction in the WAL', async () => {
   const { stdout } = await run('recover', DATA_DIR, '--until', '2026-03-02T08:01Z');
   assert.match(stdout, /until +revision 150, dated 2026-03-02T08:00:50.298Z; .*uncertain by 10 s/);
-  assert.match(stdout, /^COMPLETE up to revision 150$/m);
+  assert.match(stdout, /^CONSISTENT up to revision 150$/m);
 });
 
 test('points to recover if only the WAL holds the revision', async () => {

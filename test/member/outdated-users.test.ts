@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/input/context.ts';
-import { recover } from '../../src/ops/recover.ts';
+import { put } from '../store/apply/state-machine.ts';
+import { MEMBER, text } from '../store/database-builder.ts';
+import { recoverGraded } from '../support/graded-recovery.ts';
 import { type Request, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { puts } from '../support/workloads.ts';
-import { MEMBER, text } from '../store/database-builder.ts';
-import { put } from '../store/apply/state-machine.ts';
 
 const addUser = (name: string): Request => ({ authUserAdd: { name, options: { noPassword: true } } });
 const makeRoot = (user: string): Request => ({ authUserGrantRole: { user, role: 'root' } });
@@ -31,9 +31,9 @@ test('neither overrules the database of etcd 3.5, nor trusts its WAL alone', asy
     findings.filter(({ severity }) => severity !== 'note'),
     [],
   );
-  const { verdict, revision } = await recover([dataDir], {}, plainContext());
-  assert.deepEqual({ verdict, revision }, { verdict: 'COMPLETE', revision: 5 });
-  const { losses } = await recover([walPath(dataDir)], {}, plainContext());
+  const { verdict, revision } = await recoverGraded([dataDir], {}, plainContext());
+  assert.deepEqual({ verdict, revision }, { verdict: 'CONSISTENT', revision: 5 });
+  const { losses } = await recoverGraded([walPath(dataDir)], {}, plainContext());
   assert.match(losses.map(({ message }) => message).join(), /against the earlier roles of its user/);
 });
 

@@ -19,8 +19,6 @@ import { Pacer } from '../../src/bytes/work/pacer.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { openInput } from '../../src/input/input.ts';
-import type { RecoverReport } from '../../src/ops/recover-summary.ts';
-import { recover } from '../../src/ops/recover.ts';
 import { openBase } from '../../src/state/base.ts';
 import { filesIn, unchangedTree } from '../check/directories.ts';
 import { commit } from '../check/writer.ts';
@@ -28,12 +26,13 @@ import { mapDatabase } from '../fuzz/database-map.ts';
 import { grant, put, remove } from '../store/apply/state-machine.ts';
 import { sealed, text } from '../store/database-builder.ts';
 import { faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
+import { type GradedReport, recoverGraded } from '../support/graded-recovery.ts';
 import { liveAt, versionsIn } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
 import { compact, puts, swap } from '../support/workloads.ts';
 
-const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, plainContext());
+const plan = (...inputs: string[]): Promise<GradedReport> => recoverGraded(inputs, {}, plainContext());
 
 function fileOf(t: TestContext, name: string, bytes: Uint8Array): string {
   const path = join(scratch(t), name);
@@ -69,7 +68,7 @@ test('scans the pages if bucket key leads to the root page of an old commit', as
   old.copy(database, to + 8, from + 8, from + 4096);
   const output = join(scratch(t), 'rescued.db');
   const dataDir = await member.directory({ database, firstIndex: member.lastIndex });
-  await recover([dataDir], { output }, plainContext());
+  await recoverGraded([dataDir], { output }, plainContext());
   assert.ok(liveAt(versionsIn(readFileSync(output))).has('only in the last commit'));
 });
 
@@ -98,7 +97,7 @@ test('keeps an intact record whose lease came from a damaged one', async (t) => 
   const { valueStart } = mapDatabase(database).records.find(({ main }) => main === 3)!;
   database.write('bad', database.indexOf('key', valueStart));
   const output = join(scratch(t), 'rescued.db');
-  await recover([await member.directory({ database, firstIndex: 7 })], { output }, plainContext());
+  await recoverGraded([await member.directory({ database, firstIndex: 7 })], { output }, plainContext());
   assert.equal(liveAt(versionsIn(readFileSync(output))).get('key')!.lease, 7n);
 });
 
@@ -109,7 +108,7 @@ test('does not replace a value by that of a transaction whose outcome is assumed
   const database = await member.commit();
   database.write('V', database.indexOf('victim', mapDatabase(database).records.at(-3)!.valueStart));
   const output = join(scratch(t), 'rescued.db');
-  await recover([await member.directory({ database, firstIndex: 4 })], { output }, plainContext());
+  await recoverGraded([await member.directory({ database, firstIndex: 4 })], { output }, plainContext());
   assert.equal(liveAt(versionsIn(readFileSync(output))).get('key')!.value, 'right');
 });
 
@@ -178,7 +177,7 @@ test('combines archives, and names them in the report', async (t) => {
   for (const tar of [tarOf(dataDir, 'member'), tarOf(join(dataDir, 'member'), 'wal')]) {
     const archive = fileOf(t, 'data.tar.gz', gzipSync(tar));
     const { verdict, revision, sources } = await plan(archive, gz);
-    assert.deepEqual([verdict, revision], ['COMPLETE', 16]);
+    assert.deepEqual([verdict, revision], ['CONSISTENT', 16]);
     assert.deepEqual(
       sources.map(({ path }, i) => path.startsWith([gz, archive][i]!)),
       [true, true],
@@ -222,7 +221,7 @@ test('writes no output if the disk stores a different value than it received', a
     disk.write(fd, Buffer.from(changed, 'latin1'), position);
   };
   const options = { output: join(folder, 'rescued.db'), lost: join(folder, 'lost.jsonl') };
-  await assert.rejects(recover([dataDir], options, plainContext({ disk: { ...disk, write } })), {
+  await assert.rejects(recoverGraded([dataDir], options, plainContext({ disk: { ...disk, write } })), {
     message: /rescued\.db reads back as/,
   });
   assert.deepEqual(readdirSync(folder), []);
@@ -244,7 +243,9 @@ for (const [name, change] of Object.entries(INPUT_CHANGES)) {
       },
     });
     const options = { output: join(folder, 'rescued.db'), lost: join(folder, 'lost.jsonl') };
-    await assert.rejects(recover([dataDir], options, plainContext({ disk })), { code: 'backup.changing' });
+    await assert.rejects(recoverGraded([dataDir], options, plainContext({ disk })), {
+      code: 'backup.changing',
+    });
     assert.deepEqual(readdirSync(folder), []);
   });
 }
@@ -258,12 +259,12 @@ test('rejects an output inside an input directory, and accepts one beside it', a
   const context = plainContext({ disk: hastyDisk() });
   for (const folder of [dataDir, join(dataDir, 'member'), walDir, link]) {
     for (const target of [{ output: join(folder, 'rescued.db') }, { lost: join(folder, 'lost.jsonl') }]) {
-      const run = unchangedTree(folder, () => recover([dataDir], { ...target, walDir }, context));
+      const run = unchangedTree(folder, () => recoverGraded([dataDir], { ...target, walDir }, context));
       await assert.rejects(run, { code: 'usage', message: /is inside the input/ });
     }
   }
-  const { verdict } = await recover([dataDir], { output: `${dataDir}.db`, walDir }, context);
-  assert.equal(verdict, 'COMPLETE');
+  const { verdict } = await recoverGraded([dataDir], { output: `${dataDir}.db`, walDir }, context);
+  assert.equal(verdict, 'CONSISTENT');
 });
 
 test('prefers an intact database to a different one from a damaged archive', async (t) => {

@@ -102,7 +102,10 @@ for (const [number, version] of VERSIONS.entries()) {
         const said = `seed ${SEED}, try ${attempt}: ${verdict} for ${paths.join(', ')} with ${faults.join(', ')}`;
         if (faults.length === 0) assert.notEqual(verdict, 'PARTIAL', said);
         if (report && verdict !== 'PARTIAL') {
-          const truth = liveAt(site.history, verdict === 'COMPLETE' && !isStale ? Infinity : report.revision);
+          const truth = liveAt(
+            site.history,
+            report.limits.length === 0 && !isStale ? Infinity : report.revision,
+          );
           assert.deepEqual(identitiesOf(liveAt(versionsIn(readFileSync(output)))), identitiesOf(truth), said);
         }
         rmSync(site.folder, { recursive: true });

@@ -8,12 +8,12 @@ import { readMetas } from '../../src/format/bolt/meta.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { plainContext } from '../../src/input/context.ts';
-import type { RecoverReport } from '../../src/ops/recover-summary.ts';
-import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
+import type { RecoverOptions } from '../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { MEMBER, sealed } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
+import { type GradedReport, recoverGraded } from '../support/graded-recovery.ts';
 import { appendTo, copyFixture } from '../support/member-copy.ts';
 import { liveAt, readLost, versionsIn } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
@@ -23,8 +23,8 @@ import { puts, swap } from '../support/workloads.ts';
 const BACKUP = fixture('snap/snap-3.6.db');
 const SHA256_SIZE = 32;
 
-function plan(inputs: string[], options: RecoverOptions = {}): Promise<RecoverReport> {
-  return recover(inputs, options, plainContext());
+function plan(inputs: string[], options: RecoverOptions = {}): Promise<GradedReport> {
+  return recoverGraded(inputs, options, plainContext());
 }
 
 /** Returns a member that has written ten common keys, and then `count` keys with its own value. */
@@ -183,8 +183,8 @@ test('keeps a database from the leader whose next commit has not finished', asyn
   const unfinished = await member.commit();
   received.copy(unfinished, 0, 0, 2 * readMetas(new MemorySource(received)).pageSize);
   writeFileSync(databasePath(dataDir), unfinished);
-  const { base, verdict } = await recover([dataDir], {}, plainContext());
-  assert.deepEqual([base.kind, verdict], ['database', 'COMPLETE']);
+  const { base, verdict } = await recoverGraded([dataDir], {}, plainContext());
+  assert.deepEqual([base.kind, verdict], ['database', 'CONSISTENT']);
 });
 
 test('keeps the newest database of a member as the base beside its own result', async (t) => {

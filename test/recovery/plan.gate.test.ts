@@ -14,14 +14,13 @@ import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
+import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
-import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
 import { createBundle } from '../../src/ops/bundle/create.ts';
-import type { RecoverReport } from '../../src/ops/recover-summary.ts';
-import { recover, type RecoverOptions } from '../../src/ops/recover.ts';
+import type { RecoverOptions } from '../../src/ops/recover.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { filesIn } from '../check/directories.ts';
@@ -29,6 +28,7 @@ import { mapDatabase } from '../fuzz/database-map.ts';
 import { mapSegment } from '../fuzz/log-map.ts';
 import { put, remove } from '../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../store/database-builder.ts';
+import { type GradedReport, recoverGraded } from '../support/graded-recovery.ts';
 import { liveAt, readLost, versionsIn } from '../support/recovery-truth.ts';
 import { scratch } from '../support/scratch.ts';
 import {
@@ -42,7 +42,7 @@ import { compact, puts, swap } from '../support/workloads.ts';
 
 const PAGE_SIZE = 4096;
 
-interface Outcome extends RecoverReport {
+interface Outcome extends GradedReport {
   output: string;
   /** The value of each live key. */
   values: Map<string, string>;
@@ -53,7 +53,11 @@ interface Outcome extends RecoverReport {
 async function run(t: TestContext, inputs: string[], options: RecoverOptions = {}): Promise<Outcome> {
   const folder = scratch(t);
   const [output, lost] = [join(folder, 'rescued.db'), join(folder, 'lost.jsonl')];
-  const report = await recover(inputs, { ...options, output, lost }, plainContext({ disk: UNSYNCED_DISK }));
+  const report = await recoverGraded(
+    inputs,
+    { ...options, output, lost },
+    plainContext({ disk: UNSYNCED_DISK }),
+  );
   const live = liveAt(versionsIn(readFileSync(output)));
   const values = new Map(Array.from(live, ([key, { value }]) => [key, value!]));
   return { ...report, output, values, named: readLost(lost).flatMap(({ key }) => key ?? []) };
@@ -130,14 +134,14 @@ test('does not use a backup from before the member has joined', async (t) => {
     old,
     recent,
   ]);
-  assert.deepEqual([verdict, values.size], ['COMPLETE', 11]);
+  assert.deepEqual([verdict, values.size], ['CONSISTENT', 11]);
 });
 
 test('prefers a value that the WAL confirms to that of a backup with a good SHA-256', async (t) => {
   const member = await memberWith(t, ...puts(5), put('account', 'balance'), ...largePuts(5, 'n'));
   const backup = fileOf(t, sealed(flip(await member.commit(), 'balance')));
   const { verdict, values } = await run(t, [backup, await member.directory()]);
-  assert.deepEqual([verdict, values.get('account')], ['COMPLETE', 'balance']);
+  assert.deepEqual([verdict, values.get('account')], ['CONSISTENT', 'balance']);
 });
 
 test('does not take the last update of a terminating object for its deletion', async (t) => {
@@ -175,10 +179,7 @@ test('is only CONSISTENT with the WAL of a minority', async (t) => {
   const member = await memberWith(t, ...puts(3));
   for (const id of [7n, 8n]) addVoter(member, id);
   const { verdict, limits } = await run(t, [await member.directory()]);
-  assert.deepEqual(
-    [verdict, limits],
-    ['CONSISTENT', ['the inputs hold the end of the WAL for 1 of 3 voters']],
-  );
+  assert.deepEqual([verdict, limits], ['CONSISTENT with limits', ['the other voters may have later writes']]);
 });
 
 test('does not count the WAL of a member that never had a leader', async (t) => {
@@ -186,7 +187,7 @@ test('does not count the WAL of a member that never had a leader', async (t) => 
   for (const id of [7n, 8n]) addVoter(member, id);
   const recreated = await SimulatedMember.open(t, 7n);
   const wal = walPath(await recreated.directory({ clusterId: MEMBER.id + 1n }));
-  assert.equal((await run(t, [await member.directory(), wal])).verdict, 'CONSISTENT');
+  assert.equal((await run(t, [await member.directory(), wal])).verdict, 'CONSISTENT with limits');
 });
 
 test('scans a newer backup without meta pages, although an old directory is whole', async (t) => {
@@ -331,7 +332,7 @@ test('does not go back past a change of the users or roles without a loss', asyn
   const member = await memberWith(t, ...puts(5), { authRoleAdd: { name: 'role' } }, ...largePuts(5, 'n'));
   const inputs = [await member.directory({ firstIndex: 4 })];
   assert.equal((await run(t, inputs, { until: { revision: 4 } })).losses[0]!.kind, 'bucket');
-  assert.equal((await run(t, inputs, { until: { revision: 8 } })).verdict, 'COMPLETE');
+  assert.equal((await run(t, inputs, { until: { revision: 8 } })).verdict, 'CONSISTENT');
 });
 
 test('takes a folder of backups, and sets aside a file that cannot be read', async (t) => {
@@ -345,7 +346,7 @@ test('takes a folder of backups, and sets aside a file that cannot be read', asy
     withoutDatabase(await member.directory({ firstIndex: 5 })),
     folder,
   ]);
-  assert.deepEqual([verdict, values.size], ['CONSISTENT', 6]);
+  assert.deepEqual([verdict, values.size], ['CONSISTENT with limits', 6]);
   assert.match(limits.join(), /tuesday.db.gpg/);
 });
 
@@ -372,7 +373,7 @@ test('does not count the end of a voter that a later learner shows to be an old 
   learner.apply(put('later', 'write'));
   const dataDir = await learner.directory({ firstIndex: voter.lastIndex + 1, clusterId: MEMBER.id + 1n });
   const { verdict, limits } = await run(t, [old, dataDir]);
-  assert.equal(verdict, 'CONSISTENT');
+  assert.equal(verdict, 'CONSISTENT with limits');
   assert.match(limits.join(), /old copies/);
 });
 
@@ -436,12 +437,12 @@ test('reports a role that the WAL has deleted', async (t) => {
 
 test('includes the role that was added just before a deletion', async (t) => {
   const member = await memberWith(t, put('k'), { authRoleAdd: { name: 'r' } }, remove('k'));
-  const { verdict, replay } = await recover(
+  const { verdict, replay } = await recoverGraded(
     [await member.directory()],
     { until: { deletedKey: 'k' } },
     plainContext(),
   );
-  assert.deepEqual([verdict, replay?.to], ['COMPLETE', member.lastIndex - 1]);
+  assert.deepEqual([verdict, replay?.to], ['CONSISTENT', member.lastIndex - 1]);
 });
 
 test('sets aside a wiped directory and a dangling link', async (t) => {
@@ -449,11 +450,11 @@ test('sets aside a wiped directory and a dangling link', async (t) => {
   const [wiped, backups] = [scratch(t), scratch(t)];
   symlinkSync('nowhere', join(backups, 'latest.db'));
   for (const bad of [wiped, backups]) {
-    const { verdict, limits } = await recover([dataDir, bad], {}, plainContext());
-    assert.equal(verdict, 'CONSISTENT');
+    const { verdict, limits } = await recoverGraded([dataDir, bad], {}, plainContext());
+    assert.equal(verdict, 'CONSISTENT with limits');
     assert.match(limits.join(), /is unreadable/);
   }
-  await assert.rejects(recover([wiped], {}, plainContext()), { code: 'kind.unknown' });
+  await assert.rejects(recoverGraded([wiped], {}, plainContext()), { code: 'kind.unknown' });
 });
 
 test('prefers a backup of a later term to the tail that it has replaced', async (t) => {
@@ -467,7 +468,10 @@ test('prefers a backup of a later term to the tail that it has replaced', async 
   other.apply({ authRoleList: {} }, { authRoleList: {} }, put('real'));
   const inputs = [await leader.directory({ database, commit }), fileOf(t, await backupOf(other))];
   const { verdict, values } = await run(t, inputs, { keepsTail: true });
-  assert.deepEqual([verdict, values.has('real'), values.has('ghost1')], ['CONSISTENT', true, false]);
+  assert.deepEqual(
+    [verdict, values.has('real'), values.has('ghost1')],
+    ['CONSISTENT with limits', true, false],
+  );
 });
 
 test('applies the committed entries although the term of the database is too high', async (t) => {
@@ -511,7 +515,7 @@ test('does not claim the end beside a data directory that lies among the backups
   const folder = dirname(fileOf(t, await backupOf(member)));
   mkdirSync(join(folder, 'current', 'member'), { recursive: true });
   const { verdict, limits } = await run(t, [await member.directory(), folder]);
-  assert.equal(verdict, 'CONSISTENT');
+  assert.equal(verdict, 'CONSISTENT with limits');
   assert.match(limits.join(), /current may hold data of etcd/);
 });
 
@@ -542,7 +546,7 @@ test('names the committed writes that etcd has dropped in a repair of the WAL', 
   const segmentOf = (directory: string): string => filesIn(walPath(directory)).paths[0]!;
   const copy = `${segmentOf(dataDir)}.broken`;
   copyFileSync(segmentOf(await before.directory({ commit: before.lastIndex - 1 })), copy);
-  assert.equal((await run(t, [dataDir])).verdict, 'COMPLETE');
+  assert.equal((await run(t, [dataDir])).verdict, 'CONSISTENT');
   copyFileSync(segmentOf(await before.directory()), copy);
   const { verdict, named } = await run(t, [dataDir]);
   assert.deepEqual([verdict, named], ['PARTIAL', ['dropped']]);
@@ -554,14 +558,14 @@ test('names the committed writes that etcd has dropped in a repair of the WAL', 
   assert.deepEqual((await run(t, [file])).named, ['dropped']);
 });
 
-test('is not COMPLETE beside a backup that a folder holds under a skipped name', async (t) => {
+test('has a limit beside a backup that a folder holds under a skipped name', async (t) => {
   const member = await memberWith(t, ...puts(3));
   const dataDir = await member.directory();
   for (const name of ['later.db.part', '2026/12/later.db']) {
     const folder = dirname(fileOf(t, await backupOf(member)));
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), await backupOf(member));
-    assert.equal((await run(t, [dataDir, folder])).verdict, 'CONSISTENT', name);
+    assert.equal((await run(t, [dataDir, folder])).verdict, 'CONSISTENT with limits', name);
   }
 });
 
@@ -572,7 +576,7 @@ test('names the damaged key that has replaced a missing one', async (t) => {
   member.backend.put('key', position, keyValue.encode({ ...record, key: text('xod') }));
   await member.commit();
   member.apply({ authUserList: {} });
-  const { affected } = await recover([await member.directory({ firstIndex: 4 })], {}, plainContext());
+  const { affected } = await recoverGraded([await member.directory({ firstIndex: 4 })], {}, plainContext());
   const named = affected.flatMap(({ examples }) => examples.map(({ key }) => Buffer.from(key).toString()));
   assert.ok(named.includes('xod'), named.join());
 });

@@ -6,11 +6,11 @@ import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { recover } from '../../src/ops/recover.ts';
 import { readState } from '../../src/state/state.ts';
 import type { Until } from '../../src/state/until.ts';
 import { grant } from '../store/apply/state-machine.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
+import { recoverGraded } from '../support/graded-recovery.ts';
 import { scratch } from '../support/scratch.ts';
 import { SimulatedMember } from '../support/simulated-member.ts';
 import { compact, puts } from '../support/workloads.ts';
@@ -45,9 +45,12 @@ async function assertRecovers(
   state: EtcdState,
 ): Promise<string> {
   const output = join(scratch(t), 'rescued.db');
-  const { verdict, revision } = await recover(inputs, { until, output }, context);
+  const { verdict, revision } = await recoverGraded(inputs, { until, output }, context);
   const { hash, compactRevision } = await hashKV(output, { revision: 0 }, context);
-  assert.deepEqual({ ...state, verdict, revision, compactRevision, hash }, { ...state, verdict: 'COMPLETE' });
+  assert.deepEqual(
+    { ...state, verdict, revision, compactRevision, hash },
+    { ...state, verdict: 'CONSISTENT' },
+  );
   return output;
 }
 
@@ -93,20 +96,20 @@ test("reads a directory at etcd's revision of an entry, or points to recover", a
 });
 
 test('reports transactions with a failing read if no database shows their outcome', async () => {
-  const { verdict, losses, revision } = await recover([WAL_DIR], {}, context);
+  const { verdict, losses, revision } = await recoverGraded([WAL_DIR], {}, context);
   assert.deepEqual([verdict, revision], ['PARTIAL', LAST.revision]);
   assert.match(losses[0]!.message, /applied or rejected 2 requests; the first is entry 26/);
 });
 
 test('rejects an entry after the last one', async () => {
-  await assert.rejects(recover([DATA_DIR], { until: { index: LAST.index + 1 } }, context), {
+  await assert.rejects(recoverGraded([DATA_DIR], { until: { index: LAST.index + 1 } }, context), {
     code: 'mvcc.future',
     message: `entry ${LAST.index + 1} is in the future: the inputs end at entry ${LAST.index}`,
   });
 });
 
 test('rejects a time if the keys are not Kubernetes objects', async () => {
-  await assert.rejects(recover([DATA_DIR], { until: { timeMs: 0 } }, context), {
+  await assert.rejects(recoverGraded([DATA_DIR], { until: { timeMs: 0 } }, context), {
     code: 'recover.until',
     message: /no Kubernetes object holds a time$/,
   });
@@ -118,19 +121,19 @@ test('goes back to the compacted revision, but not below it', async (t) => {
   // Entry N + 1 creates revision N. The WAL is purged, so the database is the only base.
   const inputs = [await member.directory({ firstIndex: 5 })];
   for (const until of [{ revision: 8 }, { index: 9 }]) {
-    const { revision, verdict } = await recover(inputs, { until }, context);
-    assert.deepEqual({ revision, verdict }, { revision: 8, verdict: 'COMPLETE' });
+    const { revision, verdict } = await recoverGraded(inputs, { until }, context);
+    assert.deepEqual({ revision, verdict }, { revision: 8, verdict: 'CONSISTENT' });
   }
   for (const until of [{ revision: 7 }, { index: 8 }])
-    await assert.rejects(recover(inputs, { until }, context), { code: 'mvcc.compacted' });
+    await assert.rejects(recoverGraded(inputs, { until }, context), { code: 'mvcc.compacted' });
 });
 
-test('is not COMPLETE at a revision whose leases and roles were all deleted since', async (t) => {
+test('has a limit at a revision whose leases and roles were all deleted since', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(grant(1n), { authRoleAdd: { name: 'r' } }, ...puts(3));
   member.apply({ leaseRevoke: { id: 1n } }, { authRoleDelete: { role: 'r' } }, ...puts(1));
   const inputs = [await member.directory({ firstIndex: member.lastIndex })];
-  const { limits } = await recover(inputs, { until: { revision: 2 } }, context);
+  const { limits } = await recoverGraded(inputs, { until: { revision: 2 } }, context);
   assert.deepEqual(limits, [
     'the leases are those of revision 5',
     'the users and roles are those of revision 5',

@@ -1,14 +1,14 @@
 /** The `recover` command. */
-import { RECOVER_FLAGS, recoverEntry, runRecover } from '../../library/functions/recover.ts';
-import { type CommandCall, defineCommand } from '../command.ts';
-import type { ExitStatus } from '../exit.ts';
 import type { Flags } from '../../library/flags.ts';
-import { writeNotice } from '../output.ts';
-import { choosePrinter, formatOf } from '../print/printer.ts';
-import { writeVerdicts } from '../print/verdict-colours.ts';
+import { RECOVER_FLAGS, recoverEntry, runRecover } from '../../library/functions/recover.ts';
 import { repeatCommand } from '../../library/repeat.ts';
 import { SHARED_FLAGS } from '../../library/shared-flags.ts';
 import { readUntil } from '../../library/until.ts';
+import { type CommandCall, defineCommand } from '../command.ts';
+import type { ExitStatus } from '../exit.ts';
+import { writeNotice } from '../output.ts';
+import { choosePrinter, formatOf } from '../print/printer.ts';
+import { writeVerdicts } from '../print/verdict-colours.ts';
 
 const FLAGS = {
   ...RECOVER_FLAGS,
@@ -19,7 +19,7 @@ export const recover = defineCommand({
   name: 'recover',
   summary: 'Write a sound backup from damaged files, WALs and older backups',
   detail:
-    'Takes all that is left of one cluster, in any order: data directories, databases, backups, folders of backups and WAL directories. Without -o it prints the plan and writes no backup. An audit decides the verdict. COMPLETE: no write was acknowledged after the result. CONSISTENT: the cluster had this state, but later writes may have existed. Both exit with 0. PARTIAL exits with 3, and the report lists what is lost or uncertain. The inputs are not changed.',
+    'Takes all that is left of one cluster, in any order: data directories, databases, backups, folders of backups and WAL directories. Without -o it prints the plan and writes no backup. An audit decides the verdict. CONSISTENT exits with 0: the cluster had this state, and no input suggests a later one. PARTIAL exits with 3, and the report lists what is lost or uncertain. The inputs are not changed.',
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   examples: [

@@ -12,14 +12,13 @@ const COLOURS: ReadonlyArray<readonly [Colour, readonly string[]]> = [
       'GOOD, but',
       'COMES UP, but',
       'HEALTHY, with',
-      'CONSISTENT',
       'UNCHECKED',
       'UNDECIDED',
       'MISSING',
       'CHANGED WHILE READ',
     ],
   ],
-  ['green', ['GOOD', 'COMES UP', 'HEALTHY', 'COMPLETE', 'READY']],
+  ['green', ['GOOD', 'COMES UP', 'HEALTHY', 'CONSISTENT', 'READY']],
   ['red', ['DAMAGED', 'FOREIGN', 'PARTIAL', 'CAUSE FOUND', 'NOT READY']],
 ];
 /** A verdict begins a line, or follows the name of its input there. */

@@ -72,6 +72,7 @@ export function recoverEntry(report: RecoverReport) {
     { json: 'inputs', value: report.paths.map((path) => ({ path })) },
     { field: 'Inputs', value: report.paths },
     { json: 'verdict', field: 'Verdict', column: 'verdict', value: report.verdict },
+    { json: 'walEnds', value: report.walEnds ? { ...report.walEnds } : null },
     { json: 'limits', value: report.limits },
     { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },
     { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },

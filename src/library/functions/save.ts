@@ -99,6 +99,7 @@ export function saveEntry(report: SaveReport) {
     { json: 'path', field: 'Path', column: 'path', value: report.path },
     { json: 'output', field: 'Output', column: 'output', value: report.output },
     { json: 'verdict', field: 'Verdict', value: report.verdict },
+    { json: 'walEnds', value: report.walEnds ? { ...report.walEnds } : null },
     { json: 'limits', value: report.limits },
     { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },
     { json: 'base', field: 'Base', value: report.base },

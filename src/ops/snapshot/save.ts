@@ -38,7 +38,7 @@ export interface SaveOptions {
 
 /** The result of `save` from a stopped member. Times are in milliseconds. */
 export interface SaveReport
-  extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'limits' | 'doubt' | 'uncoveredCount'> {
+  extends Replay, WrittenBackup, Pick<Audit, 'verdict' | 'walEnds' | 'limits' | 'doubt' | 'uncoveredCount'> {
   base: RecoveryBaseKind;
   warnings: string[];
   /** The verdict as a sentence. */
@@ -85,7 +85,7 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
     recovery.assertUnchanged();
     return backup;
   });
-  const { base, verdict, limits, doubt, uncoveredCount, revision } = report;
+  const { base, verdict, walEnds, limits, doubt, uncoveredCount, revision } = report;
   const { index = 0 } = base;
   const replay = report.replay ?? {
     from: index,
@@ -103,6 +103,7 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
     revisionBefore: base.revision,
     revision,
     verdict,
+    walEnds,
     limits,
     doubt,
     uncoveredCount,

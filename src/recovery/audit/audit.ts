@@ -20,7 +20,7 @@ import {
 import { auditBeforeTail, auditDatabases } from './databases.ts';
 import { nameDisputedKeys } from './disputed-keys.ts';
 import { auditEarlierSpans } from './earlier-spans.ts';
-import { auditEnd, findMissingMajority } from './end.ts';
+import { auditEnd, type WalEnds } from './end.ts';
 import { auditEarlyLeases, auditGoal, auditRollback, isRolledBack, type SearchedHistory } from './goal.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
@@ -31,14 +31,15 @@ import { auditAlarms, auditLeaseTtls, auditValues, nameAlteredValues } from './v
 import { type DatabaseWitness, Witnesses } from './witnesses.ts';
 
 /**
- * - `COMPLETE`: the cluster had this state, and acknowledged no write after it. With `--until`: the state at that point.
- * - `CONSISTENT`: the cluster had this state, and no input suggests a later one.
+ * - `CONSISTENT`: the cluster had this state, and no input suggests a later one. With `--until`: the state at that point.
  * - `PARTIAL`: something is lost, guessed or unexplained.
  */
-export type RecoveryVerdict = 'COMPLETE' | 'CONSISTENT' | 'PARTIAL';
+export type RecoveryVerdict = 'CONSISTENT' | 'PARTIAL';
 
 export interface Audit extends Pick<AuditRecord, 'losses' | 'keys' | 'limits' | 'doubt' | 'guessedIndex'> {
   verdict: RecoveryVerdict;
+  /** The voters whose WALs end at the result. Undefined with `--until`, and if no WAL reaches the result. */
+  walEnds?: WalEnds | undefined;
   /** Number of live values that no checksum and no second copy cover. Undefined if the result has no proven source. */
   uncoveredCount: number | undefined;
   /** The databases that are damaged by their own evidence. */
@@ -135,9 +136,7 @@ async function auditClaim(
   const isExact = source !== undefined && record.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await record.take(auditDatabases(audit, source));
   const uncoveredCount = source && (await auditSource(record, audit, { ...source, confirmedRevision }));
-  const ends = await record.take(auditEnd(audit, source !== undefined));
-  const minority = ends && findMissingMajority(ends, record.limits.length > 0);
-  if (minority) record.add({ limit: minority });
+  const walEnds = await record.take(auditEnd(audit, source !== undefined));
   await record.take(auditV2Keys(audit));
   if (source) {
     const whole = { ...claim, ...claim.searched, until: undefined, keepsHistory: true };
@@ -149,13 +148,14 @@ async function auditClaim(
   await nameAffectedKeys(record, audit, source);
   const { losses, keys, limits, doubt, guessedIndex, refuted } = record;
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
-  const verdict = !isProven ? 'PARTIAL' : limits.length > 0 ? 'CONSISTENT' : 'COMPLETE';
+  const verdict = isProven ? 'CONSISTENT' : 'PARTIAL';
   const damaged = setting.witnesses.databases.flatMap((one) => {
     const damage = one.damage ?? refuted.get(one);
     return damage ? { name: one.name, damage } : [];
   });
   return {
     verdict,
+    walEnds,
     losses,
     keys,
     limits,

@@ -27,7 +27,7 @@ import { isOfOtherHistory, markForeign, placeWal } from './wals.ts';
 import { type DatabaseWitness, isUndamaged, type MemberWitness, type WalWitness } from './witnesses.ts';
 
 /** The facts about the ends of the WALs. */
-export interface Ends extends AuditCase {
+interface Ends extends AuditCase {
   /** Whether the result has a proven source. */
   isProven: boolean;
   /** The WALs that may be of the result's history. */
@@ -42,6 +42,12 @@ export interface Ends extends AuditCase {
   isReached: boolean;
 }
 
+/** The number of voters whose WALs end intact at the result, and the number of all voters. */
+export interface WalEnds {
+  endedCount: number;
+  voterCount: number;
+}
+
 const END_RULES: ReadonlyArray<Rule<[Ends]>> = [
   auditLaterRestores,
   auditTail,
@@ -50,10 +56,11 @@ const END_RULES: ReadonlyArray<Rule<[Ends]>> = [
   auditRenamedSegments,
   auditPlaces,
   auditOpenInputs,
+  auditVoters,
 ];
 
-/** Returns the facts about the end, unless `--until` names an earlier point. */
-export async function* auditEnd(audit: AuditCase, isProven: boolean): Objections<Ends | undefined> {
+/** Returns undefined if `--until` names an earlier point, or if no WAL reaches the result. */
+export async function* auditEnd(audit: AuditCase, isProven: boolean): Objections<WalEnds | undefined> {
   const { witnesses, claim } = audit;
   const foreign = isProven ? witnesses.wals.filter((one) => isOfOtherHistory(one, audit)) : [];
   for (const { name } of foreign)
@@ -67,7 +74,10 @@ export async function* auditEnd(audit: AuditCase, isProven: boolean): Objections
     isProven,
   );
   for (const rule of END_RULES) yield* rule(ends);
-  return ends;
+  const voters = audit.result.schema.members.filter(({ isLearner }) => !isLearner);
+  const ids = countedWals(ends).map(({ wal }) => wal.reader.metadata?.nodeId);
+  const endedCount = voters.filter(({ id }) => ids.includes(id)).length;
+  return ends.isReached ? { endedCount, voterCount: voters.length } : undefined;
 }
 
 async function readEnds(wals: readonly WalWitness[], audit: AuditCase, isProven: boolean): Promise<Ends> {
@@ -194,38 +204,44 @@ function* auditOpenInputs(ends: Ends): Iterable<Objection> {
     yield laterWrites('no WAL reaches the last entry of the result', ends);
 }
 
-/** Returns the first reason why the WALs of a majority of the voters may not end at the result. */
-export function findMissingMajority(ends: Ends, hasOtherLimit: boolean): string | undefined {
-  const { wals, intact, current, result, ownWals, isProven, isReached } = ends;
-  const reachedIds = wals.flatMap(({ wal }) =>
-    wal.lastIndex >= result.index ? [wal.reader.metadata?.nodeId] : [],
-  );
+/** States the first reason why a majority of the voters may have acknowledged a later write. */
+function* auditVoters(ends: Ends): Iterable<Objection> {
+  const limit = findMissingMajority(ends);
+  if (limit) yield { limit };
+}
+
+function findMissingMajority(ends: Ends): string | undefined {
+  const { wals, intact, result, isReached } = ends;
+  const { schema, index } = result;
+  if (!isReached) return wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL';
+  const reachedIds = wals.flatMap(({ wal }) => (wal.lastIndex >= index ? [wal.reader.metadata?.nodeId] : []));
   const behind = intact.filter(({ wal }) => !reachedIds.includes(wal.reader.metadata?.nodeId));
-  const changes = wals.flatMap(({ wal }) =>
+  if (isMajority(behind, schema))
+    return 'some directories are old copies, because most voters lack a committed entry';
+  const counted = countedWals(ends);
+  if (!isMajority(counted, schema)) return 'the other voters may have later writes';
+  const cut = counted.filter(({ wal }) => wal.reader.end!.verdict === 'end');
+  const whole = counted.filter((one) => !cut.includes(one));
+  if (!isMajority(whole, schema)) return `${cut[0]!.name} has no preallocated space, so it may be truncated`;
+  if (!isMajority(whole, withPromotedLearners(schema)))
+    return 'a learner may have been promoted, and the inputs then lack a majority of the voters';
+  return changesOfMembers(wals).some((at) => at > index) ? 'the members were being changed' : undefined;
+}
+
+/**
+ * Returns the WALs that count as the end of their member. One that nothing ties to the result may be of a later restore. One
+ * that ends before the last change of the members may be an old copy, because that change can have needed its vote.
+ */
+function countedWals({ wals, current, ownWals, isProven, result }: Ends): WalWitness[] {
+  const lastChange = Math.max(0, ...changesOfMembers(wals).filter((index) => index <= result.index));
+  const isOldCopy = (one: WalWitness): boolean => one.wal.lastIndex < lastChange || hasRunLater(one, wals);
+  return current.filter((one) => (!isProven || ownWals.has(one)) && !isOldCopy(one) && !isUnpromoted(one));
+}
+
+function changesOfMembers(wals: readonly WalWitness[]): number[] {
+  return wals.flatMap(({ wal }) =>
     wal.cluster.events.flatMap(({ kind, index }) => (kind === 'change' ? index : [])),
   );
-  const lastChange = Math.max(0, ...changes.filter((index) => index <= result.index));
-  // A WAL that nothing ties to the result may be of a later restore. One that ends before the last change of the members
-  // may be an old copy, because that change can have needed its vote.
-  const tied = current.filter(
-    (one) =>
-      (!isProven || ownWals.has(one)) &&
-      one.wal.lastIndex >= lastChange &&
-      !hasRunLater(one, wals) &&
-      !isUnpromoted(one),
-  );
-  const preallocated = tied.filter(({ wal }) => wal.reader.end!.verdict !== 'end');
-  const voterCount = result.schema.members.filter(({ isLearner }) => !isLearner).length;
-  if (!isReached) return wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL';
-  if (!hasOtherLimit && isMajority(behind, result.schema))
-    return 'some directories are old copies, because most voters lack a committed entry';
-  if (!isMajority(tied, result.schema))
-    return `the inputs hold the end of the WAL for ${countVoters(tied, result.schema)} of ${plural(voterCount, 'voter')}`;
-  if (!isMajority(preallocated, result.schema))
-    return `${tied.find((one) => !preallocated.includes(one))!.name} has no preallocated space, so it may be truncated`;
-  if (!isMajority(preallocated, withPromotedLearners(result.schema)))
-    return 'a learner may have been promoted, and the inputs then lack a majority of the voters';
-  return changes.some((index) => index > result.index) ? 'the members were being changed' : undefined;
 }
 
 /** Drops the WALs that have not reached the term of the last leader, if they are a majority. A majority has elected that leader. */
@@ -262,12 +278,6 @@ function hasRunLater({ wal: { reader } }: WalWitness, wals: readonly WalWitness[
 function withPromotedLearners(schema: SchemaState): SchemaState {
   if (!schemaTraitsOf(schema).usesV2Store) return schema;
   return { ...schema, members: schema.members.map((member) => ({ ...member, isLearner: false })) };
-}
-
-function countVoters(wals: readonly WalWitness[], { members }: SchemaState): number {
-  return members.filter(
-    ({ id, isLearner }) => !isLearner && wals.some(({ wal }) => wal.reader.metadata?.nodeId === id),
-  ).length;
 }
 
 /** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */

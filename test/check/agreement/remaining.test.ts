@@ -7,10 +7,10 @@ import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { VERSIONS } from '../../../src/store/versions.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER, text } from '../../store/database-builder.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
 
@@ -45,6 +45,6 @@ for (const [title, [version, request]] of Object.entries(REQUESTS))
       isOfVersion ? ['3.4'] : VERSIONS,
     );
     const output = join(scratch(t), 'rescued.db');
-    const { verdict, revision } = await recover([dataDir], { output }, plainContext());
-    assert.deepEqual([verdict, revision], ['COMPLETE', 2]);
+    const { verdict, revision } = await recoverGraded([dataDir], { output }, plainContext());
+    assert.deepEqual([verdict, revision], ['CONSISTENT', 2]);
   });

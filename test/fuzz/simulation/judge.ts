@@ -63,7 +63,7 @@ export async function judge(recovery: Recovery, moment: Moment): Promise<Fault[]
     });
   if (!result) return faults;
   const fault = (result.verdict === 'PARTIAL' ? judgePartial : judgeSuccess)(recovery, result, moment);
-  const isExcusable = fault && !fault.excuse && fault.kind !== 'complete-uncommitted';
+  const isExcusable = fault && !fault.excuse && fault.kind !== 'unstated-tail';
   if (isExcusable && (await hasSilentDamage(recovery))) fault.excuse = 'unprotected-bytes';
   return fault ? [...faults, fault] : faults;
 }
@@ -98,7 +98,8 @@ export function matchesOf(
 function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault | undefined {
   const { inputs, options } = recovery;
   const { committed, acknowledged } = moment;
-  const { verdict, state } = result;
+  const { verdict, state, report } = result;
+  const hasLimits = report.limits.length > 0;
   const matches = matchesOf(recovery, result, moment);
   const newest = newestOf(matches);
   if (!newest) {
@@ -110,39 +111,42 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
   if (until) {
     const distanceOf = (entry: TrueEntry): number =>
       'index' in until ? entry.index - until.index : entry.state.revision - until.revision;
-    const isRight = matches.some((entry) =>
-      verdict === 'COMPLETE' ? distanceOf(entry) === 0 : distanceOf(entry) <= 0,
-    );
+    const isRight = matches.some((entry) => (hasLimits ? distanceOf(entry) <= 0 : distanceOf(entry) === 0));
     return isRight ? undefined : { kind: 'wrong-point', detail: `${verdict} at entry ${newest.index}` };
   }
   const end = `the result ends at entry ${newest.index} of history ${newest.history}, revision ${state.revision}`;
-  const isExcused = matches.some((entry) =>
+  const reached = newestOf(matches.filter((entry) => committed.has(entry)));
+  if (!reached && !hasLimits) return { kind: 'unstated-tail', detail: `${end}, which is not committed` };
+  if (reached && reached.serial < acknowledged.serial && hasCurrentMajority(inputs, moment)) {
+    const detail = `${end}, but entry ${acknowledged.index} of history ${acknowledged.history} was acknowledged`;
+    return { kind: 'majority-lacks-write', detail };
+  }
+  const later = inputs
+    // A raft snapshot holds no key, and its index means nothing in another history.
+    .map((input) =>
+      input.last.history === newest.history
+        ? input
+        : { ...input, files: input.files.filter(({ kind }) => kind !== 'snapshot') },
+    )
+    .flatMap((input) => shownEntries(input, committed))
+    .filter((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
+  if (later.length === 0) return undefined;
+  const isOldCopy = later.every((entry) => looksLikeAncestor(entry, newest, compactRevisionOf(result)));
+  const isCleanEnd = matches.some((entry) =>
     seemsToEndAt({ ...entry, serial: newest.serial }, inputs, committed),
   );
-  const excuse = isExcused ? 'clean-end' : undefined;
-  if (verdict === 'CONSISTENT') {
-    const later = inputs
-      // A raft snapshot holds no key, and its index means nothing in another history.
-      .map((input) =>
-        input.last.history === newest.history
-          ? input
-          : { ...input, files: input.files.filter(({ kind }) => kind !== 'snapshot') },
-      )
-      .flatMap((input) => shownEntries(input, committed))
-      .filter((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
-    if (later.length === 0) return undefined;
-    const isOldCopy = later.every((entry) => looksLikeAncestor(entry, newest, compactRevisionOf(result)));
-    const detail = `${end}, but an input has entry ${later[0]!.index}`;
-    return { kind: 'ignored-later-input', detail, excuse: isOldCopy ? 'like-an-ancestor' : excuse };
-  }
-  const reached = newestOf(matches.filter((entry) => committed.has(entry)));
-  if (!reached) return { kind: 'complete-uncommitted', detail: `${end}, which is not committed` };
-  if (reached.serial >= acknowledged.serial) return undefined;
-  return {
-    kind: 'complete-lacks-write',
-    detail: `${end}, but entry ${acknowledged.index} of history ${acknowledged.history} was acknowledged`,
-    excuse,
-  };
+  const detail = `${end}, but an input has entry ${later[0]!.index}`;
+  const excuse = isCleanEnd ? 'clean-end' : undefined;
+  return { kind: 'ignored-later-input', detail, excuse: isOldCopy ? 'like-an-ancestor' : excuse };
+}
+
+/** Returns whether the inputs have the current, undamaged directories of a majority of the voters. */
+function hasCurrentMajority(
+  inputs: readonly Input[],
+  { directories, acknowledged: { voters } }: Moment,
+): boolean {
+  const given = directories.filter(({ label }) => inputs.some((one) => one.label === label && isIntact(one)));
+  return voters.filter((id) => given.some(({ memberId }) => memberId === id)).length > voters.length / 2;
 }
 
 function describeDifference({ state }: Result, { committed }: Moment): string {

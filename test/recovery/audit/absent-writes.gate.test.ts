@@ -3,21 +3,22 @@ import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { ALARM_ACTION, ALARM_TYPE, COMPARE_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { describeVerdict, type RecoverReport } from '../../../src/ops/recover-summary.ts';
+import { describeVerdict } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
+import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
 
 const alarm = (action: number): Request => ({ alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace } });
-const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, plainContext());
+const plan = (...inputs: string[]): Promise<GradedReport> => recoverGraded(inputs, {}, plainContext());
 
 describe('for a key that has only a guarded update in the WAL', () => {
   /** The key `k0` has revision 2 before the WAL. */
-  async function recovered(t: TestContext, { isLost }: { isLost: boolean }): Promise<RecoverReport> {
+  async function recovered(t: TestContext, { isLost }: { isLost: boolean }): Promise<GradedReport> {
     const member = await SimulatedMember.start(t);
     member.apply(...puts(3), ...(isLost ? [] : [remove('k0')]), put('other'));
     const firstIndex = member.lastIndex;
@@ -40,7 +41,7 @@ describe('for a key that has only a guarded update in the WAL', () => {
   });
 
   test('accepts its absence if the update has failed', async (t) => {
-    assert.equal((await recovered(t, { isLost: false })).verdict, 'COMPLETE');
+    assert.equal((await recovered(t, { isLost: false })).verdict, 'CONSISTENT');
   });
 });
 
@@ -52,41 +53,38 @@ describe('for a last write that an alarm may have refused', () => {
     return started;
   }
 
-  test('does not claim COMPLETE beside a purged WAL', async (t) => {
+  test('states a limit beside a purged WAL', async (t) => {
     const { verdict, limits } = await plan(await (await member(t)).directory({ firstIndex: 5 }));
     assert.deepEqual(
       [verdict, limits],
-      ['CONSISTENT', ['nothing shows that etcd refused entry 8, whose write is absent']],
+      ['CONSISTENT with limits', ['nothing shows that etcd refused entry 8, whose write is absent']],
     );
   });
 
   test('names the assumption in the verdict', async (t) => {
-    const report = await plan(await (await member(t)).directory({ firstIndex: 5 }));
-    assert.match(
-      describeVerdict(report),
-      /assuming that no write was lost: nothing shows that etcd refused entry 8/,
-    );
+    const report = await recover([await (await member(t)).directory({ firstIndex: 5 })], {}, plainContext());
+    assert.match(describeVerdict(report), /ends here; nothing shows that etcd refused entry 8/);
   });
 
   test('keeps the doubt in the result', async (t) => {
     const directory = await (await member(t)).directory({ firstIndex: 5 });
     const output = join(scratch(t), 'result.db');
-    const { limits } = await recover([directory], { output }, plainContext());
+    const { limits } = await recoverGraded([directory], { output }, plainContext());
     assert.deepEqual((await plan(output, walPath(directory))).limits, limits);
   });
 
   test('claims it if the WAL is complete', async (t) => {
-    assert.equal((await plan(await (await member(t)).directory())).verdict, 'COMPLETE');
+    assert.equal((await plan(await (await member(t)).directory())).verdict, 'CONSISTENT');
   });
 });
 
-test('does not claim COMPLETE if only an alarm explains a put that the compacted keys lack', async (t) => {
+test('states a limit if only an alarm explains a put that the compacted keys lack', async (t) => {
   for (const key of ['k1', 'new']) {
     const member = await SimulatedMember.start(t);
     member.apply(...puts(3), alarm(ALARM_ACTION.activate), put(key, 'refused'));
     member.apply(alarm(ALARM_ACTION.deactivate), put('later'), put('last'));
     member.apply(compact(member.revision));
-    assert.equal((await plan(await member.directory({ firstIndex: 5 }))).verdict, 'CONSISTENT');
+    assert.equal((await plan(await member.directory({ firstIndex: 5 }))).verdict, 'CONSISTENT with limits');
   }
 });
 
@@ -113,7 +111,7 @@ describe('for a lost last write, before an alarm was cleared', () => {
 
   test('is CONSISTENT if nothing shows that it succeeded', async (t) => {
     const directory = await (await member(t, { isInFreePage: false })).directory({ firstIndex: 5 });
-    assert.equal((await plan(directory)).verdict, 'CONSISTENT');
+    assert.equal((await plan(directory)).verdict, 'CONSISTENT with limits');
   });
 });
 
@@ -136,8 +134,8 @@ describe('for a key below the compaction', () => {
     ],
     'in its second branch': [{ compare: atRevision(9n), failure: deletion }, [], [], 'PARTIAL'],
     'as root': [guarded, root, [], 'PARTIAL'],
-    'before the roles changed': [guarded, root, [{ authRoleAdd: { name: 'r' } }], 'CONSISTENT'],
-    'only if a false guard holds': [{ compare: atRevision(9n), success: deletion }, [], [], 'COMPLETE'],
+    'before the roles changed': [guarded, root, [{ authRoleAdd: { name: 'r' } }], 'CONSISTENT with limits'],
+    'only if a false guard holds': [{ compare: atRevision(9n), success: deletion }, [], [], 'CONSISTENT'],
   };
   for (const [name, [txn, before, after, verdict]] of Object.entries(cases)) {
     test(`is ${verdict} if it is live although it was deleted ${name}`, async (t) => {
@@ -192,5 +190,5 @@ for (const [name, requests] of Object.entries({
     member.apply(grant(7n), ...puts(3), put('leased', 'v', 7n), put('a'), ...requests, put('b'));
     member.apply({ leaseRevoke: { id: 7n } }, grant(7n), put('c'));
     member.apply(compact(member.revision));
-    assert.equal((await plan(await member.directory({ firstIndex: 5 }))).verdict, 'COMPLETE');
+    assert.equal((await plan(await member.directory({ firstIndex: 5 }))).verdict, 'CONSISTENT');
   });

@@ -4,14 +4,12 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { verify } from '../../../src/check/verify.ts';
+import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { filesIn } from '../../check/directories.ts';
@@ -19,15 +17,16 @@ import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
 import { fixture } from '../../support/fixtures.ts';
+import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { appendTo, copyFixture } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
 
 /** Makes the plan in both orders of the inputs. */
-async function plan(...inputs: string[]): Promise<RecoverReport> {
-  const report = await recover(inputs, {}, plainContext());
-  const reversed = await recover(inputs.toReversed(), {}, plainContext());
+async function plan(...inputs: string[]): Promise<GradedReport> {
+  const report = await recoverGraded(inputs, {}, plainContext());
+  const reversed = await recoverGraded(inputs.toReversed(), {}, plainContext());
   assert.deepEqual({ ...reversed, paths: inputs, tookMs: report.tookMs }, report);
   return report;
 }
@@ -40,7 +39,7 @@ async function assertDoubted(pattern: RegExp, ...inputs: string[]): Promise<void
 
 async function assertProven(...inputs: string[]): Promise<void> {
   const { verdict, losses, warnings } = await plan(...inputs);
-  assert.deepEqual({ verdict, losses, warnings }, { verdict: 'COMPLETE', losses: [], warnings: [] });
+  assert.deepEqual({ verdict, losses, warnings }, { verdict: 'CONSISTENT', losses: [], warnings: [] });
 }
 
 const writes = (value: string, count: number): Request[] =>
@@ -130,7 +129,7 @@ test('accepts a stale directory beside a later backup', async (t) => {
   member.apply(...puts(5));
   for (const dataDir of stale) {
     const { verdict, limits } = await plan(dataDir, await backupOf(t, member));
-    assert.deepEqual([verdict, limits], ['CONSISTENT', ['no WAL reaches its last entry']]);
+    assert.deepEqual([verdict, limits], ['CONSISTENT with limits', ['no WAL reaches its last entry']]);
   }
 });
 
@@ -178,14 +177,16 @@ test('does not let old copies of a WAL prove its lost end', async (t) => {
   rmSync(join(cut, 'member', 'snap', 'db'));
   const copies = [await member.directory({ lastIndex: 21 }), await member.directory({ lastIndex: 21 })];
   const { verdict, limits } = await plan(cut, ...copies.map(walPath));
-  assert.equal(verdict, 'CONSISTENT');
+  assert.equal(verdict, 'CONSISTENT with limits');
   assert.match(limits.join(), /is truncated/);
 });
 
 test('refuses one separate WAL for several data directories', async (t) => {
   const member = await branch(t, 'a', 1);
   const inputs = [await member.directory(), await member.directory()];
-  await assert.rejects(recover(inputs, { walDir: await walOf(member) }, plainContext()), { code: 'usage' });
+  await assert.rejects(recoverGraded(inputs, { walDir: await walOf(member) }, plainContext()), {
+    code: 'usage',
+  });
 });
 
 describe('a record below the compaction, beside a purged WAL', () => {
@@ -282,7 +283,7 @@ test('takes an earlier base if a permission of the database contradicts the WAL'
   const content = (await member.commit()).toString('latin1').replaceAll('permitted', 'permittee');
   const dataDir = await member.directory({ database: Buffer.from(content, 'latin1'), firstIndex: 5 });
   const { verdict, base } = await plan(dataDir, backup);
-  assert.deepEqual([verdict, base.revision], ['COMPLETE', 14]);
+  assert.deepEqual([verdict, base.revision], ['CONSISTENT', 14]);
 });
 
 describe('doubts a database that lacks the effect of', () => {
@@ -329,7 +330,7 @@ describe('with the data of etcd 3.4', () => {
     const backup = fileOf(t, sealed(await asOfEtcd34(member, member.lastIndex)));
     const dataDir = await member.directory();
     rmSync(join(dataDir, 'member', 'snap'), { recursive: true });
-    assert.equal((await plan(dataDir, backup)).verdict, 'COMPLETE');
+    assert.equal((await plan(dataDir, backup)).verdict, 'CONSISTENT');
   });
 
   test('doubts the v2 store if no raft snapshot precedes the WAL', async (t) => {
@@ -380,14 +381,14 @@ test('accepts a lease whose revocation and second grant an alarm has refused', a
 test('does not take an empty backup for an older one without evidence', async (t) => {
   const [member, recreated] = [await branch(t, 'a', 3), await SimulatedMember.start(t)];
   const { verdict, limits } = await plan(await member.directory(), await backupOf(t, recreated));
-  assert.equal(verdict, 'CONSISTENT');
+  assert.equal(verdict, 'CONSISTENT with limits');
   assert.match(limits.join(), /nothing shows that .*backup.db is older/);
 });
 
 test('ties a backup to the WAL of a restored member only by many common writes', async (t) => {
   for (const [count, verdict] of [
     [2, 'PARTIAL'],
-    [16, 'COMPLETE'],
+    [16, 'CONSISTENT'],
   ] as const) {
     const dataDir = join(scratch(t), 'restored');
     await restoreSnapshot(
@@ -466,18 +467,18 @@ test('does not take the first of two joined backups for the newest state', async
   const backup = readFileSync(fixture('snap/snap-3.6.db'));
   await assertDoubted(/continues after its SHA-256/, fileOf(t, Buffer.concat([backup, backup])));
   const { verdict } = await plan(fileOf(t, Buffer.concat([backup, Buffer.from('Snapshot saved\n')])));
-  assert.equal(verdict, 'CONSISTENT');
+  assert.equal(verdict, 'CONSISTENT with limits');
 });
 
 test('does not claim that a deletion is the last one without a WAL', async (t) => {
   const member = await branch(t, 'a', 3);
   member.apply(remove('k0'), put('later'));
   const until = { deletedKey: 'k0' };
-  const { verdict, limits } = await recover([await backupOf(t, member)], { until }, plainContext());
+  const { verdict, limits } = await recoverGraded([await backupOf(t, member)], { until }, plainContext());
   assert.deepEqual(
     [verdict, limits],
     [
-      'CONSISTENT',
+      'CONSISTENT with limits',
       ['the point may be later, because the inputs have no WAL', 'the leases are those of revision 16'],
     ],
   );
@@ -506,7 +507,7 @@ test('does not ignore a later database that the member was still receiving', asy
   member.apply(...puts(5));
   writeFileSync(join(dataDir, 'member', 'snap', 'tmp123'), await member.commit());
   const { verdict, revision } = await plan(dataDir);
-  assert.deepEqual([verdict, revision], ['CONSISTENT', member.revision]);
+  assert.deepEqual([verdict, revision], ['CONSISTENT with limits', member.revision]);
 });
 
 test('does not count a WAL that ends before the last change of the members', async (t) => {
@@ -524,7 +525,7 @@ test('does not count a WAL that ends before the last change of the members', asy
   const old = await second.directory({ firstIndex: voter.lastIndex, clusterId: MEMBER.id + 1n });
   voter.applier.apply(voter.append(addition(8n), ENTRY_TYPE.confChange));
   const { limits } = await plan(await voter.directory(), old);
-  assert.deepEqual(limits, ['the inputs hold the end of the WAL for 1 of 3 voters']);
+  assert.deepEqual(limits, ['the other voters may have later writes']);
 });
 
 test('does not prefer an earlier result whose tail a later leader has replaced', async (t) => {
@@ -536,7 +537,7 @@ test('does not prefer an earlier result whose tail a later leader has replaced',
   const commit = deposed.lastIndex;
   for (const request of puts(5)) deposed.append(request);
   const output = join(scratch(t), 'tail.db');
-  await recover([await deposed.directory({ commit })], { output, keepsTail: true }, plainContext());
+  await recoverGraded([await deposed.directory({ commit })], { output, keepsTail: true }, plainContext());
   current.term++;
   current.apply(put('acknowledged'));
   assert.equal((await plan(await current.directory(), output)).revision, current.revision);

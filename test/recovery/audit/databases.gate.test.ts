@@ -4,10 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/input/context.ts';
-import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
+import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
 import { compact, puts } from '../../support/workloads.ts';
@@ -21,10 +20,10 @@ async function branch(t: TestContext, request: Request): Promise<SimulatedMember
   return member;
 }
 
-function planWith(t: TestContext, dataDir: string, database: Uint8Array): Promise<RecoverReport> {
+function planWith(t: TestContext, dataDir: string, database: Uint8Array): Promise<GradedReport> {
   const backup = join(scratch(t), 'backup.db');
   writeFileSync(backup, sealed(database));
-  return recover([dataDir, backup], {}, plainContext());
+  return recoverGraded([dataDir, backup], {}, plainContext());
 }
 
 const BRANCHES: Record<string, [ofMember: Request, ofBackup: Request]> = {
@@ -55,7 +54,7 @@ for (const [name, [ofMember, ofBackup]] of Object.entries(BRANCHES)) {
 test('lets the WAL refute a backup with one flipped bit, and says so', async (t) => {
   const [member, flipped] = [await branch(t, put('k1', 'right')), await branch(t, put('k1', 'righu'))];
   const { verdict, warnings } = await planWith(t, await member.directory(), await flipped.commit());
-  assert.equal(verdict, 'COMPLETE');
+  assert.equal(verdict, 'CONSISTENT');
   assert.match(warnings.join(), /backup.db .*: the value of key "k1"/);
 });
 

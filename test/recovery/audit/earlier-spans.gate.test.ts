@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { grant as grantLease, put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { endOf } from '../../support/member-copy.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts } from '../../support/workloads.ts';
@@ -26,7 +26,7 @@ async function verdictOf(
   const bytes = readFileSync(file);
   const at = bytes.indexOf(`k${distance}`);
   writeFileSync(file, bytes.fill('x', at, at + 1));
-  return (await recover([dataDir], {}, plainContext())).verdict;
+  return (await recoverGraded([dataDir], {}, plainContext())).verdict;
 }
 
 const grant = (rangeEnd: string): Request => ({
@@ -43,7 +43,7 @@ const ROWS: Record<string, [logged: Request, applied: Request]> = {
 for (const [name, [logged, applied]] of Object.entries(ROWS))
   for (const distance of [0, 30])
     test(`compares ${name} with its entry, ${distance} writes before the damage`, async (t) => {
-      assert.equal(await verdictOf(t, logged, logged, distance), 'COMPLETE');
+      assert.equal(await verdictOf(t, logged, logged, distance), 'CONSISTENT');
       assert.equal(await verdictOf(t, logged, applied, distance), 'PARTIAL');
     });
 
@@ -60,6 +60,6 @@ test('accepts an old copy with a put that is compacted, and repeated later', asy
   const copy = await member.directory();
   member.apply(...update(5, 'later'));
   member.apply(compact(member.revision), ...update(2, 'kept'), put('key2', 'compacted 14'), put('last'));
-  const { losses } = await recover([await member.directory({ firstIndex }), copy], {}, plainContext());
+  const { losses } = await recoverGraded([await member.directory({ firstIndex }), copy], {}, plainContext());
   assert.deepEqual(losses, []);
 });

@@ -6,10 +6,10 @@ import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { describeLosses } from '../../../src/ops/recover-summary.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { MEMBER, text } from '../../store/database-builder.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
 
@@ -44,7 +44,7 @@ function publishAttributes(member: SimulatedMember): void {
 }
 
 const lossesOf = async (input: string): Promise<string> =>
-  describeLosses(await recover([input], {}, plainContext())).join();
+  describeLosses(await recoverGraded([input], {}, plainContext())).join();
 
 for (const [title, [before, after, position]] of Object.entries(UNSTABLE))
   describe(`for ${title}`, () => {
@@ -78,16 +78,16 @@ test('accepts a member that has applied a rejected put at its restart', async (t
   assert.match(verdict, /^GOOD/);
 });
 
-test('does not claim COMPLETE at an entry whose successors have changed the stored leases', async (t) => {
+test('states a limit at an entry whose successors have changed the stored leases', async (t) => {
   const member = await startWith(t, []);
   const index = member.lastIndex;
   member.apply(grant(7n));
-  const { verdict, limits } = await recover(
+  const { verdict, limits } = await recoverGraded(
     [await stop(member, index)],
     { until: { index } },
     plainContext(),
   );
-  assert.equal(verdict, 'CONSISTENT');
+  assert.equal(verdict, 'CONSISTENT with limits');
   assert.match(limits.join(), /the leases may be those of a later entry/);
 });
 
@@ -96,8 +96,8 @@ test('accepts an old copy whose WAL ends before the revocation of a lease', asyn
   const index = member.lastIndex;
   const old = await stop(member, index);
   member.apply(REVOKE);
-  const { verdict, losses } = await recover([old, await stop(member, index)], {}, plainContext());
-  assert.deepEqual({ verdict, losses }, { verdict: 'COMPLETE', losses: [] });
+  const { verdict, losses } = await recoverGraded([old, await stop(member, index)], {}, plainContext());
+  assert.deepEqual({ verdict, losses }, { verdict: 'CONSISTENT', losses: [] });
 });
 
 test('reports a lease that the complete WAL has never granted', async (t) => {
@@ -113,6 +113,6 @@ test('keeps the database as the base if the complete WAL has an uncertain outcom
   member.apply(put('last'));
   const index = member.lastIndex;
   member.apply(put('other ghost', 'v', 8n), grant(8n));
-  const { base } = await recover([await stop(member, index)], {}, plainContext());
+  const { base } = await recoverGraded([await stop(member, index)], {}, plainContext());
   assert.equal(base.kind, 'database');
 });

@@ -18,17 +18,16 @@ import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/form
 import { formatSnapName, receivedName } from '../../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
+import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { appendTo, endOf } from '../../support/member-copy.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
 
 const PAGE_SIZE = 4096;
 
-const plan = (dataDir: string): Promise<RecoverReport> => recover([dataDir], {}, plainContext());
+const plan = (dataDir: string): Promise<GradedReport> => recoverGraded([dataDir], {}, plainContext());
 const snapPath = (dataDir: string, name: string): string => join(dataDir, 'member', 'snap', name);
 
 async function started(t: TestContext): Promise<SimulatedMember> {
@@ -72,7 +71,7 @@ describe('does not take a zeroed end of the WAL for a torn write', () => {
       member.apply(put('large', 'x'.repeat(2 * PAGE_SIZE)), ...puts(3));
       const dataDir = await member.directory(options);
       changeFile(endOf(walPath(dataDir)).file, (bytes) => bytes.fill(0, PAGE_SIZE));
-      assert.equal((await plan(dataDir)).verdict, 'COMPLETE');
+      assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
       damage(dataDir);
       assert.equal((await plan(dataDir)).verdict, 'PARTIAL');
     });
@@ -85,11 +84,11 @@ test('does not take the end of a truncated file for the end of the WAL', async (
   const { verdict, limits } = await plan(dataDir);
   assert.deepEqual(
     [verdict, limits],
-    ['CONSISTENT', [`${walPath(dataDir)} has no preallocated space, so it may be truncated`]],
+    ['CONSISTENT with limits', [`${walPath(dataDir)} has no preallocated space, so it may be truncated`]],
   );
 });
 
-test('is not COMPLETE beside an archive that is not read', async (t) => {
+test('has a limit beside an archive that is not read', async (t) => {
   const member = await started(t);
   for (const name of [
     'member/snap/db.gz',
@@ -100,11 +99,11 @@ test('is not COMPLETE beside an archive that is not read', async (t) => {
     const dataDir = await member.directory();
     mkdirSync(dirname(join(dataDir, name)), { recursive: true });
     writeFileSync(join(dataDir, name), gzipSync(await member.commit()));
-    assert.equal((await plan(dataDir)).verdict, 'CONSISTENT', name);
+    assert.equal((await plan(dataDir)).verdict, 'CONSISTENT with limits', name);
   }
 });
 
-test('is not COMPLETE beside a second database behind the first one', async (t) => {
+test('has a limit beside a second database behind the first one', async (t) => {
   const member = await started(t);
   const dataDir = await member.directory();
   member.apply(put('later'));
@@ -112,7 +111,10 @@ test('is not COMPLETE beside a second database behind the first one', async (t) 
   const { verdict, limits } = await plan(dataDir);
   assert.deepEqual(
     [verdict, limits],
-    ['CONSISTENT', [`${databasePath(dataDir)} continues with a second database, which may be later`]],
+    [
+      'CONSISTENT with limits',
+      [`${databasePath(dataDir)} continues with a second database, which may be later`],
+    ],
   );
 });
 
@@ -126,16 +128,16 @@ test('accepts a database from the leader whose free pages hold later records', a
   received.copy(later, 0, 0, 2 * PAGE_SIZE);
   writeFileSync(snapPath(dataDir, receivedName(index)), later);
   const { verdict, revision } = await plan(dataDir);
-  assert.deepEqual([verdict, revision], ['CONSISTENT', member.revision - 1]);
+  assert.deepEqual([verdict, revision], ['CONSISTENT with limits', member.revision - 1]);
 });
 
 test('does not count the WAL of a member that was a candidate in a later term', async (t) => {
   const members = (await threeMembers(t)).slice(0, 2);
   const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n })));
-  const verdict = async (): Promise<string> => (await recover(dataDirs, {}, plainContext())).verdict;
-  assert.equal(await verdict(), 'COMPLETE');
-  appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: members[0]!.lastIndex }));
+  const verdict = async (): Promise<string> => (await recoverGraded(dataDirs, {}, plainContext())).verdict;
   assert.equal(await verdict(), 'CONSISTENT');
+  appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: members[0]!.lastIndex }));
+  assert.equal(await verdict(), 'CONSISTENT with limits');
 });
 
 test('reports a commit index behind damage, whose entries have replaced the readable tail', async (t) => {
@@ -153,7 +155,7 @@ test('reports a commit index behind damage, whose entries have replaced the read
   const end = endOf(walPath(dataDirs[0]!)).offset;
   appendTo(dataDirs[0]!, (writer) => writer.state({ term: 3, vote: 7n, commit: index }));
   changeFile(file, (bytes) => bytes.fill(0, start, end));
-  const { losses } = await recover(dataDirs, {}, plainContext());
+  const { losses } = await recoverGraded(dataDirs, {}, plainContext());
   assert.match(
     losses.map(({ message }) => message).join(),
     /has committed entry \d+, but that entry may be unreadable/,
@@ -173,7 +175,7 @@ test('does not drop the entry of a later leader because old copies lack it', asy
       data: internalRaftRequest.encode(put('a')),
     });
   });
-  assert.equal((await recover(dataDirs, {}, plainContext())).verdict, 'PARTIAL');
+  assert.equal((await recoverGraded(dataDirs, {}, plainContext())).verdict, 'PARTIAL');
 });
 
 test('accepts a result with a CORRUPT alarm on which two members agree, and warns', async (t) => {
@@ -183,8 +185,8 @@ test('accepts a result with a CORRUPT alarm on which two members agree, and warn
   await members[1]!.commit();
   for (const member of members) member.apply({ alarm });
   const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n })));
-  const { verdict, warnings } = await recover(dataDirs, {}, plainContext());
-  assert.equal(verdict, 'COMPLETE');
+  const { verdict, warnings } = await recoverGraded(dataDirs, {}, plainContext());
+  assert.equal(verdict, 'CONSISTENT');
   assert.match(warnings.join(), /alarm CORRUPT is active in the result/);
 });
 
@@ -194,7 +196,7 @@ test('does not count a learner whose row has lost that flag', async (t) => {
   const addition = confChange.encode({ type: CONF_CHANGE_TYPE.addLearnerNode, nodeId: 7n, context });
   member.applier.apply(member.append(addition, ENTRY_TYPE.confChange));
   member.apply({ clusterVersionSet: { ver: '3.6.0' } }, ...puts(3));
-  assert.equal((await plan(await member.directory())).verdict, 'CONSISTENT');
+  assert.equal((await plan(await member.directory())).verdict, 'CONSISTENT with limits');
 });
 
 test('reports no v2 keys for etcd 3.6 before it has stored its storage version', async (t) => {
@@ -213,7 +215,7 @@ test('does not take a missing segment for a sign of a restore', async (t) => {
   member.apply(...puts(30));
   const walDir = walPath(await member.directory({ cuts: [15, 25] }));
   rmSync(join(walDir, readdirSync(walDir).sort()[1]!));
-  const { losses } = await recover([walDir], {}, plainContext());
+  const { losses } = await recoverGraded([walDir], {}, plainContext());
   assert.doesNotMatch(losses.map(({ message }) => message).join(), /restored/);
 });
 
@@ -223,6 +225,6 @@ test('reads the other segments if the last one is a link without a target', asyn
   const dataDir = await member.directory();
   const name = formatSegmentName({ sequence: 1, index: member.lastIndex + 1 });
   symlinkSync('nowhere', join(walPath(dataDir), name));
-  const { verdict, revision } = await recover([dataDir], {}, plainContext());
+  const { verdict, revision } = await recoverGraded([dataDir], {}, plainContext());
   assert.deepEqual([verdict, revision], ['PARTIAL', member.revision]);
 });

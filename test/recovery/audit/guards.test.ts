@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, swap } from '../../support/workloads.ts';
@@ -35,24 +35,25 @@ async function verdictOf(t: TestContext, damage: keyof typeof DAMAGES, later: Re
   member.apply({ authUserList: {} });
   const database = await member.commit();
   for (const request of later) member.append(request);
-  return (await recover([await member.directory({ database, firstIndex })], {}, plainContext())).verdict;
+  return (await recoverGraded([await member.directory({ database, firstIndex })], {}, plainContext()))
+    .verdict;
 }
 
 const UPDATES = [swap('pod', 'v', 2), swap('node', 'v', 3), swap('pod', 'v', 6), swap('node', 'v', 7)];
 
 const CASES: Record<string, [damage: keyof typeof DAMAGES, later: Request[], verdict: string]> = {
-  'updates that pass': ['none', UPDATES, 'COMPLETE'],
-  'a client that has missed a write': ['none', [put('pod'), swap('pod', 'v', 2)], 'COMPLETE'],
+  'updates that pass': ['none', UPDATES, 'CONSISTENT'],
+  'a client that has missed a write': ['none', [put('pod'), swap('pod', 'v', 2)], 'CONSISTENT'],
   'a revision that no entry can have made': [
     'none',
     [swap('pod', 'v', 98), swap('pod', 'v', 99)],
-    'COMPLETE',
+    'CONSISTENT',
   ],
-  'one made-up revision': ['none', [swap('pod', 'v', 4), swap('pod', 'v', 4)], 'CONSISTENT'],
+  'one made-up revision': ['none', [swap('pod', 'v', 4), swap('pod', 'v', 4)], 'CONSISTENT with limits'],
   'a made-up revision before an update that passes': [
     'none',
     [swap('pod', 'v', 4), put('node'), swap('node', 'v', 6)],
-    'COMPLETE',
+    'CONSISTENT',
   ],
   'one update of the damaged key': ['a flipped key', UPDATES.slice(0, 1), 'PARTIAL'],
   'updates whose revisions are shifted': ['a lost record', UPDATES, 'PARTIAL'],
@@ -68,7 +69,7 @@ test('doubts a WAL that etcd has begun on an old database', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(put('key'));
   for (let revision = 500; revision < 510; revision++) member.apply(swap('key', 'value', revision));
-  const { losses } = await recover([walPath(await member.directory())], {}, plainContext());
+  const { losses } = await recoverGraded([walPath(await member.directory())], {}, plainContext());
   assert.match(losses[0]!.message, /probably began on a database with keys/);
 });
 
@@ -84,18 +85,18 @@ async function verdictsAfterRestart(t: TestContext, lost: Request[], later: Requ
   member.apply(...later);
   const dataDir = await member.directory();
   rmSync(databasePath(dataDir));
-  const reports = [[dataDir], [dataDir, backup]].map((inputs) => recover(inputs, {}, plainContext()));
+  const reports = [[dataDir], [dataDir, backup]].map((inputs) => recoverGraded(inputs, {}, plainContext()));
   return (await Promise.all(reports)).map(({ verdict }) => verdict);
 }
 
 const LOST = [put('x'), put('y')];
 
 const RESTARTS: Record<string, [lost: Request[], later: Request[], verdict: string]> = {
-  'updates that pass': [[], [put('a'), put('b'), swap('a', 'v', 5), swap('b', 'v', 6)], 'COMPLETE'],
+  'updates that pass': [[], [put('a'), put('b'), swap('a', 'v', 5), swap('b', 'v', 6)], 'CONSISTENT'],
   'made-up revisions and an update that passes': [
     [],
     [put('a'), put('b'), swap('a', 'v', 6), swap('b', 'v', 5), swap('a', 'v', 5)],
-    'COMPLETE',
+    'CONSISTENT',
   ],
   'updates of lost keys': [LOST, [swap('x', 'v', 5), swap('y', 'v', 6)], 'PARTIAL'],
   'shifted updates, and one of an old key that passes': [
@@ -103,7 +104,7 @@ const RESTARTS: Record<string, [lost: Request[], later: Request[], verdict: stri
     [put('a'), put('b'), swap('a', 'v', 7), swap('b', 'v', 8), swap('old', 'v', 2)],
     'PARTIAL',
   ],
-  'one shifted update': [LOST, [put('a'), swap('a', 'v', 7)], 'CONSISTENT'],
+  'one shifted update': [LOST, [put('a'), swap('a', 'v', 7)], 'CONSISTENT with limits'],
 };
 
 for (const [name, [lost, later, verdict]] of Object.entries(RESTARTS)) {

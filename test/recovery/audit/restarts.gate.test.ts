@@ -6,7 +6,6 @@ import { test, type TestContext } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
 import { formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { snapFile } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
@@ -14,6 +13,7 @@ import { REFUSALS } from '../../fuzz/simulation/judge.ts';
 import { drawGuarded, drawRequest, drawRestricted } from '../../fuzz/simulation/requests.ts';
 import { isSameState, stateOf, viewOf } from '../../fuzz/simulation/state.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { randomFor } from '../../support/mutate.ts';
 import { scratch } from '../../support/scratch.ts';
 import {
@@ -38,7 +38,7 @@ async function verdictOf(
   const database = await member.commit();
   const { page } = mapDatabase(database).records.at(-1)!;
   database.fill(0, page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
-  return (await recover([await member.directory({ database })], {}, plainContext())).verdict;
+  return (await recoverGraded([await member.directory({ database })], {}, plainContext())).verdict;
 }
 
 const NO_WRITE: Request = { authUserList: {} };
@@ -52,7 +52,7 @@ const OLD_DATA: Record<string, Record<'stored' | 'logged', Request[]>> = {
 
 for (const [name, { stored, logged }] of Object.entries(OLD_DATA))
   test(`does not drop ${name} of a damaged database that the WAL has never created`, async (t) => {
-    assert.equal(await verdictOf(t, { stored, logged: stored }), 'COMPLETE');
+    assert.equal(await verdictOf(t, { stored, logged: stored }), 'CONSISTENT');
     assert.equal(await verdictOf(t, { stored, logged }), 'PARTIAL');
   });
 
@@ -61,7 +61,7 @@ test('does not bring back a user whose deletion the WAL has lost', async (t) => 
   member.apply({ authUserAdd: { name: 'bob', options: { noPassword: true } } }, ...puts(3));
   member.misapply(NO_WRITE, { authUserDelete: { name: 'bob' } });
   member.apply(...puts(3));
-  assert.equal((await recover([await member.directory()], {}, plainContext())).verdict, 'PARTIAL');
+  assert.equal((await recoverGraded([await member.directory()], {}, plainContext())).verdict, 'PARTIAL');
 });
 
 test('takes the value from the WAL if one record is damaged, although the first write is compacted', async (t) => {
@@ -69,7 +69,7 @@ test('takes the value from the WAL if one record is damaged, although the first 
   member.apply(put('a', 'first'), put('a', 'second'), put('b', 'intact value'), compact(4));
   const content = (await member.commit()).toString('latin1').replaceAll('intact value', 'intact valud');
   const dataDir = await member.directory({ database: Buffer.from(content, 'latin1') });
-  assert.equal((await recover([dataDir], {}, plainContext())).verdict, 'COMPLETE');
+  assert.equal((await recoverGraded([dataDir], {}, plainContext())).verdict, 'CONSISTENT');
 });
 
 test('does not go back through a new WAL that has not reached its compacted database', async (t) => {
@@ -77,7 +77,10 @@ test('does not go back through a new WAL that has not reached its compacted data
   old.apply(...puts(10), put('other', 'value'), remove('a', 'z'), compact(13));
   restarted.apply(put('skipped', 'a'), put('skipped', 'b'));
   const dataDir = await restarted.directory({ database: await old.commit() });
-  assert.equal((await recover([dataDir], { until: { revision: 2 } }, plainContext())).verdict, 'PARTIAL');
+  assert.equal(
+    (await recoverGraded([dataDir], { until: { revision: 2 } }, plainContext())).verdict,
+    'PARTIAL',
+  );
 });
 
 test('gives the empty store the same verdict if its own backup is an input', async (t) => {
@@ -85,8 +88,8 @@ test('gives the empty store the same verdict if its own backup is an input', asy
   member.apply(...puts(10), compact(5));
   const dataDir = await member.directory({ lastIndex: member.lastIndex - 2 });
   const [until, output] = [{ revision: 1 }, join(scratch(t), 'result.db')];
-  const { verdict } = await recover([dataDir], { until, output }, plainContext());
-  assert.equal((await recover([dataDir, output], { until }, plainContext())).verdict, verdict);
+  const { verdict } = await recoverGraded([dataDir], { until, output }, plainContext());
+  assert.equal((await recoverGraded([dataDir, output], { until }, plainContext())).verdict, verdict);
 });
 
 test('rejects entries that have another term than a raft snapshot at their index', async (t) => {
@@ -100,9 +103,9 @@ test('rejects entries that have another term than a raft snapshot at their index
     const snapshot = { term, index: member.lastIndex - 1 };
     rmSync(databasePath(dataDir));
     writeFileSync(join(dirname(databasePath(dataDir)), formatSnapName(snapshot)), snapFile(snapshot));
-    verdicts.push((await recover([dataDir], {}, plainContext())).verdict);
+    verdicts.push((await recoverGraded([dataDir], {}, plainContext())).verdict);
   }
-  assert.deepEqual(verdicts, ['COMPLETE', 'PARTIAL']);
+  assert.deepEqual(verdicts, ['CONSISTENT', 'PARTIAL']);
 });
 
 const TRY_COUNT = isFull ? 500 : 20;
@@ -138,9 +141,12 @@ test('exits with 0 only for a true state, whatever the WAL had lost at a restart
       : [await member.directory()];
     const revision = Math.max(2, member.revision - random.below(4));
     const until = revision <= member.revision && random.chance(0.5) ? { revision } : undefined;
-    const report = await recover(inputs, { until, output }, plainContext({ disk: UNSYNCED_DISK })).catch(
-      (error: unknown) =>
-        assert.ok(error instanceof ToolError && REFUSALS.includes(error.code), String(error)),
+    const report = await recoverGraded(
+      inputs,
+      { until, output },
+      plainContext({ disk: UNSYNCED_DISK }),
+    ).catch((error: unknown) =>
+      assert.ok(error instanceof ToolError && REFUSALS.includes(error.code), String(error)),
     );
     // A rollback keeps later leases, and says so.
     if (!report || report.verdict === 'PARTIAL' || report.base.revision > report.revision) continue;

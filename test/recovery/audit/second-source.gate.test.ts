@@ -6,7 +6,6 @@ import { latin1 } from '../../../src/bytes/memory/order.ts';
 import { lease } from '../../../src/format/proto/leasepb.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
@@ -14,6 +13,7 @@ import { mapDatabase } from '../../fuzz/database-map.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { liveAt, versionsIn } from '../../support/recovery-truth.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -43,7 +43,7 @@ describe('for a wrong version of a key below the compaction, beside a purged WAL
     test(`names the key with an earlier copy${hasOlderCopy ? ', and one that the WAL does not reach' : ''}`, async (t) => {
       const { unlinked, linked, damaged } = await directories(t);
       const inputs = [damaged, linked, ...(hasOlderCopy ? [unlinked] : [])];
-      const { verdict, losses } = await recover(inputs, {}, plainContext());
+      const { verdict, losses } = await recoverGraded(inputs, {}, plainContext());
       assert.equal(verdict, 'PARTIAL');
       assert.match(losses.map(({ message }) => message).join(), /leads to other records of 1 key/);
     });
@@ -62,8 +62,8 @@ for (const version of ['3.4.0', '3.6.0'])
     member.backend.delete('key', encodeRevision(2, 0));
     await member.commit();
     member.apply(put('one more', 'commit'));
-    const damaged = await recover([await member.directory({ firstIndex }), backup], {}, plainContext());
-    assert.deepEqual((await recover([sound, backup], {}, plainContext())).losses, []);
+    const damaged = await recoverGraded([await member.directory({ firstIndex }), backup], {}, plainContext());
+    assert.deepEqual((await recoverGraded([sound, backup], {}, plainContext())).losses, []);
     assert.match(damaged.losses.map(({ message }) => message).join(), /leads to other records of 1 key/);
   });
 
@@ -95,7 +95,7 @@ test('accepts the backup of a restore whose last write the member has repeated a
   writeFileSync(empty, sealed(await (await SimulatedMember.start(t)).commit()));
   const [, backup] = await restoredWith(t, empty, puts(3));
   const [dataDir] = await restoredWith(t, backup, [...puts(3), put('later')]);
-  assert.deepEqual((await recover([dataDir, backup], {}, plainContext())).losses, []);
+  assert.deepEqual((await recoverGraded([dataDir, backup], {}, plainContext())).losses, []);
 });
 
 describe('beside the backup of its restore', () => {
@@ -117,23 +117,27 @@ describe('beside the backup of its restore', () => {
   for (const bump of [0, 1000])
     for (const until of [undefined, { revision: 30 + bump }])
       test(`finds a flipped TTL after a bump of ${bump}${until ? ', with --until' : ''}`, async (t) => {
-        const sound = await recover(await inputsOf(t, bump), { until }, plainContext());
-        const damaged = await recover(await inputsOf(t, bump, intact, flipped), { until }, plainContext());
+        const sound = await recoverGraded(await inputsOf(t, bump), { until }, plainContext());
+        const damaged = await recoverGraded(
+          await inputsOf(t, bump, intact, flipped),
+          { until },
+          plainContext(),
+        );
         assert.deepEqual([sound.losses, damaged.verdict], [[], 'PARTIAL']);
       });
 
   test('takes the leases from it for its own revision', async (t) => {
-    const { verdict, base, losses } = await recover(
+    const { verdict, base, losses } = await recoverGraded(
       await inputsOf(t, 0),
       { until: { revision: 12 } },
       plainContext(),
     );
-    assert.deepEqual([losses, verdict, base.kind], [[], 'COMPLETE', 'backup']);
+    assert.deepEqual([losses, verdict, base.kind], [[], 'CONSISTENT', 'backup']);
   });
 
   test('takes a damaged value from it', async (t) => {
     const output = join(scratch(t), 'rescued.db');
-    await recover(await inputsOf(t, 0, 'intact value', 'intact valud'), { output }, plainContext());
+    await recoverGraded(await inputsOf(t, 0, 'intact value', 'intact valud'), { output }, plainContext());
     assert.ok(readFileSync(output).includes('intact value'));
   });
 });
@@ -146,7 +150,7 @@ test('reaches a revision that a restored member has compacted, from the backup o
   const updates = ['1', '2', '3', '4'].map((value) => put('key', value));
   const [dataDir] = await restoredWith(t, backup, [...updates, compact(member.revision + 4)]);
   const until = { revision: member.revision + 2 };
-  const { verdict, revision } = await recover([dataDir, backup], { until }, plainContext());
+  const { verdict, revision } = await recoverGraded([dataDir, backup], { until }, plainContext());
   assert.deepEqual({ verdict, revision }, { verdict: 'PARTIAL', ...until });
 });
 
@@ -160,7 +164,7 @@ test('does not continue the database of a restore that has never started', async
   const unstarted = join(scratch(t), 'unstarted');
   await restoreSnapshot(other, { target: { dataDir: unstarted }, bump: 0, token: 'same' }, plainContext());
   writeFileSync(databasePath(dataDir), readFileSync(databasePath(unstarted)));
-  assert.equal((await recover([dataDir], {}, plainContext())).verdict, 'PARTIAL');
+  assert.equal((await recoverGraded([dataDir], {}, plainContext())).verdict, 'PARTIAL');
 });
 
 for (const [wal, firstIndex] of [
@@ -180,7 +184,7 @@ for (const [wal, firstIndex] of [
     const header = { id: 1n, username: 'root', authRevision: member.applier.users.revision };
     member.backend.put('auth', text('authRevision'), encodeIndex(header.authRevision + 1));
     for (const request of puts(2)) member.append({ ...request, header });
-    const { verdict } = await recover([await member.directory({ firstIndex })], {}, plainContext());
+    const { verdict } = await recoverGraded([await member.directory({ firstIndex })], {}, plainContext());
     assert.equal(verdict, 'PARTIAL');
   });
 
@@ -198,7 +202,7 @@ test('salvages a restored member beside a backup that only seems to lie on its W
   const [, backup] = await restoredWith(t, empty, puts(3));
   const [dataDir] = await restoredWith(t, backup, [...puts(3), ...puts(300)]);
   zeroLeaf(databasePath(dataDir), 150);
-  const { revision } = await recover([dataDir, backup], {}, plainContext());
+  const { revision } = await recoverGraded([dataDir, backup], {}, plainContext());
   assert.equal(revision, 307);
 });
 
@@ -215,7 +219,7 @@ test('applies the WAL of a restored member without a database to its damaged bac
   );
   rmSync(databasePath(dataDir));
   zeroLeaf(backup, 100);
-  await recover([dataDir, backup], { output }, plainContext());
+  await recoverGraded([dataDir, backup], { output }, plainContext());
   const keys = liveAt(versionsIn(readFileSync(output)));
   assert.deepEqual([keys.has('k199'), keys.has('later299')], [true, true]);
 });

@@ -9,10 +9,10 @@ import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/pr
 import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
 import { formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { snapFile } from '../../check/directories.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed, text } from '../../store/database-builder.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
@@ -34,8 +34,8 @@ test('does not continue a backup of the old cluster with the WAL of a forced mem
   change(forced, { type: CONF_CHANGE_TYPE.removeNode, nodeId: 7n });
   forced.apply(put('later'));
   const wal = walPath(await forced.directory({ firstIndex: 5 }));
-  assert.equal((await recover([before, wal], {}, plainContext())).verdict, 'COMPLETE');
-  const { losses } = await recover([after, wal], {}, plainContext());
+  assert.equal((await recoverGraded([before, wal], {}, plainContext())).verdict, 'CONSISTENT');
+  const { losses } = await recoverGraded([after, wal], {}, plainContext());
   assert.match(losses.map(({ message }) => message).join(), /that --force-new-cluster has removed/);
 });
 
@@ -49,10 +49,10 @@ for (const type of ['nospace', 'corrupt'] as const)
     const database = await member.commit();
     member.apply(put('refused'), { alarm: { ...alarm, action: ALARM_ACTION.deactivate } });
     const verdictFrom = async (firstIndex: number): Promise<string> =>
-      (await recover([await member.directory({ database, firstIndex })], {}, plainContext())).verdict;
+      (await recoverGraded([await member.directory({ database, firstIndex })], {}, plainContext())).verdict;
     assert.deepEqual(
       [await verdictFrom(raisedAt), await verdictFrom(raisedAt + 1)],
-      ['COMPLETE', 'CONSISTENT'],
+      ['CONSISTENT', 'CONSISTENT with limits'],
     );
   });
 
@@ -95,7 +95,7 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
 
   /** Asserts that the result lacks the tail, or is PARTIAL and names its keys. */
   async function assertTailIsDoubted(...inputs: string[]): Promise<void> {
-    const { verdict, revision, affected } = await recover(inputs, { keepsTail: true }, plainContext());
+    const { verdict, revision, affected } = await recoverGraded(inputs, { keepsTail: true }, plainContext());
     if (revision === 11) return;
     assert.equal(verdict, 'PARTIAL');
     assert.match(affected.flatMap(({ examples }) => examples.map(({ key }) => latin1(key))).join(), /stale/);
@@ -122,7 +122,7 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
       const { deposed, bytes } = await depose(t, version, put('real'));
       const backup = join(scratch(t), 'backup.db');
       writeFileSync(backup, bytes);
-      const { base, revision, losses } = await recover(
+      const { base, revision, losses } = await recoverGraded(
         [deposed, backup],
         { keepsTail: true },
         plainContext(),
@@ -133,7 +133,7 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
 
     test(`recovers the current member of etcd ${version}`, async (t) => {
       const { deposed, current } = await depose(t, version, put('real'));
-      const { losses, revision } = await recover([deposed, current], {}, plainContext());
+      const { losses, revision } = await recoverGraded([deposed, current], {}, plainContext());
       assert.deepEqual({ losses, revision }, { losses: [], revision: 12 });
     });
   }
@@ -146,12 +146,12 @@ test('does not take a tail for committed because it removes the other voter', as
   const options = { database: await member.commit(), commit: member.lastIndex };
   change(member, { id: 1n, type: CONF_CHANGE_TYPE.removeNode, nodeId: 7n });
   member.apply(put('never'));
-  const { verdict, limits } = await recover(
+  const { verdict, limits } = await recoverGraded(
     [await member.directory(options)],
     { keepsTail: true },
     plainContext(),
   );
-  assert.equal(verdict, 'CONSISTENT');
+  assert.equal(verdict, 'CONSISTENT with limits');
   assert.match(limits.join(), /not known to be committed/);
 });
 
@@ -162,7 +162,7 @@ test('does not dismiss a database with later roles because the WAL of an abandon
   current.apply({ authRoleAdd: { name: 'new' } });
   const database = join(scratch(t), 'db');
   writeFileSync(database, await current.commit());
-  const { losses } = await recover([await abandoned.directory(), database], {}, plainContext());
+  const { losses } = await recoverGraded([await abandoned.directory(), database], {}, plainContext());
   assert.match(losses.map(({ message }) => message).join(), /db has later users or roles/);
 });
 
@@ -172,7 +172,7 @@ test('reports a later raft snapshot that is passed as a file', async (t) => {
   const point = { index: member.lastIndex + 5, term: member.term };
   const snap = join(scratch(t), formatSnapName(point));
   writeFileSync(snap, snapFile(point));
-  const { losses, warnings } = await recover([await member.directory(), snap], {}, plainContext());
+  const { losses, warnings } = await recoverGraded([await member.directory(), snap], {}, plainContext());
   assert.deepEqual(warnings, []);
   assert.match(losses.map(({ message }) => message).join(), /the cluster has reached entry 17/);
 });
@@ -185,7 +185,7 @@ test('does not dismiss a damaged backup whose keys the complete WAL has never wr
   own.apply(compact(own.revision));
   const [backup, bytes] = [join(scratch(t), 'backup.db'), sealed(await other.commit())];
   writeFileSync(backup, bytes.fill(0, bytes.length - 8));
-  const { losses } = await recover([await own.directory(), backup], {}, plainContext());
+  const { losses } = await recoverGraded([await own.directory(), backup], {}, plainContext());
   assert.match(losses.map(({ message }) => message).join(), /backup.db are of another history/);
 });
 
@@ -209,14 +209,18 @@ test('doubts a transaction of a user with a range that ends before it begins', a
   const [member, txn] = await withDisputedTxn(t);
   member.misapply(txn);
   const dataDir = await member.directory();
-  assert.deepEqual((await recover([dataDir], {}, plainContext())).losses, []);
-  const { losses } = await recover([walPath(dataDir)], {}, plainContext());
+  assert.deepEqual((await recoverGraded([dataDir], {}, plainContext())).losses, []);
+  const { losses } = await recoverGraded([walPath(dataDir)], {}, plainContext());
   assert.match(losses[0]!.message, /a range that ends before it begins/);
 });
 
 describe('does not take the revision of a later database for the outcome', () => {
   async function lossesUntil(member: SimulatedMember, revision: number): Promise<string> {
-    const { losses } = await recover([await member.directory()], { until: { revision } }, plainContext());
+    const { losses } = await recoverGraded(
+      [await member.directory()],
+      { until: { revision } },
+      plainContext(),
+    );
     return losses.map(({ message }) => message).join();
   }
 

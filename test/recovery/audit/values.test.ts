@@ -6,18 +6,18 @@ import { verify } from '../../../src/check/verify.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { ALARM_ACTION, ALARM_TYPE, COMPARE_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
 import { leaseKey } from '../../../src/store/apply/leases.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
+import { recoverGraded } from '../../support/graded-recovery.ts';
 import { scratch } from '../../support/scratch.ts';
 import { databasePath, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { compact, puts, swap } from '../../support/workloads.ts';
 
 const verdictOf = async (dataDir: string): Promise<string> =>
-  (await recover([dataDir], {}, plainContext())).verdict;
+  (await recoverGraded([dataDir], {}, plainContext())).verdict;
 
 /** Returns a member that has stored `stored` for a guarded update to `written`, and the index of that update. */
 async function updated(t: TestContext, written: string, stored: string): Promise<[SimulatedMember, number]> {
@@ -32,7 +32,7 @@ async function updated(t: TestContext, written: string, stored: string): Promise
   return [member, index];
 }
 
-for (const [stored, verdict] of Object.entries({ right: 'COMPLETE', wrong: 'PARTIAL' })) {
+for (const [stored, verdict] of Object.entries({ right: 'CONSISTENT', wrong: 'PARTIAL' })) {
   test(`is ${verdict} with a ${stored} value whose entry follows a damaged one`, async (t) => {
     const [member] = await updated(t, 'right', stored);
     const dataDir = await member.directory();
@@ -81,7 +81,7 @@ test('does not compare a value with a similar put from before its revision', asy
   member.apply(...puts(10), put('counter', 'a long value with the number 5'));
   const backup = join(scratch(t), 'later.db');
   writeFileSync(backup, await member.commit());
-  assert.deepEqual((await recover([dataDir, backup], {}, plainContext())).losses, []);
+  assert.deepEqual((await recoverGraded([dataDir, backup], {}, plainContext())).losses, []);
 });
 
 test('does not take a flipped compaction mark for later writes', async (t) => {
@@ -95,15 +95,15 @@ test('does not take a flipped compaction mark for later writes', async (t) => {
   for (let at = bytes.indexOf(mark); at >= 0; at = bytes.indexOf(mark, at + 1))
     bytes[at + mark.length + 1]! ^= 8;
   writeFileSync(databasePath(dataDir), bytes);
-  const { verdict, losses } = await recover([dataDir], {}, plainContext());
-  assert.deepEqual([verdict, losses], ['COMPLETE', []]);
+  const { verdict, losses } = await recoverGraded([dataDir], {}, plainContext());
+  assert.deepEqual([verdict, losses], ['CONSISTENT', []]);
 });
 
 test('names a key whose lease is missing, if nothing confirms the database', async (t) => {
   const member = await SimulatedMember.start(t);
   member.apply(grant(1n), put('leased', 'v', 1n), ...puts(5));
   member.backend.delete('lease', leaseKey(1n));
-  const { verdict, affected } = await recover(
+  const { verdict, affected } = await recoverGraded(
     [await member.directory({ firstIndex: 7 })],
     {},
     plainContext(),
@@ -124,7 +124,7 @@ test('takes a value that two databases hold against a third, and names the key',
       'latin1',
     );
   }
-  const { base, affected } = await recover(inputs, {}, plainContext());
+  const { base, affected } = await recoverGraded(inputs, {}, plainContext());
   assert.deepEqual([base.kind, base.path, affected[0]!.doubt], ['database', inputs[2], 'conflict']);
 });
 
@@ -135,7 +135,7 @@ test('does not take a failed update for the write of a value from before the WAL
   const firstIndex = member.lastIndex + 1;
   member.apply(swap('key', `${value}3`, 2), put('after'));
   member.apply(compact(member.revision));
-  assert.equal(await verdictOf(await member.directory({ firstIndex })), 'COMPLETE');
+  assert.equal(await verdictOf(await member.directory({ firstIndex })), 'CONSISTENT');
 });
 
 const EARLIER_VALUES: Record<string, (count: number) => string> = {
@@ -165,7 +165,7 @@ test('accepts a put that an alarm from before the WAL has refused', async (t) =>
   const firstIndex = member.lastIndex + 1;
   member.apply(put('key', 'new'), { alarm: { ...alarm, action: ALARM_ACTION.deactivate } }, put('after'));
   member.apply(compact(member.revision));
-  assert.equal(await verdictOf(await member.directory({ firstIndex })), 'CONSISTENT');
+  assert.equal(await verdictOf(await member.directory({ firstIndex })), 'CONSISTENT with limits');
 });
 
 test('doubts an uncovered value if a damaged database has another copy of it', async (t) => {
@@ -179,6 +179,6 @@ test('doubts an uncovered value if a damaged database has another copy of it', a
   const { page } = records.at(-1)!;
   database.fill(0, page * pageSize, (page + 1) * pageSize);
   const newer = await member.directory({ database, firstIndex: 10 });
-  const { losses } = await recover([older, newer], {}, plainContext());
+  const { losses } = await recoverGraded([older, newer], {}, plainContext());
   assert.match(losses.map(({ message }) => message).join(), /another copy of 1 value/);
 });

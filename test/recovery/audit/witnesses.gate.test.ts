@@ -6,15 +6,15 @@ import { test, type TestContext } from 'node:test';
 import { MemorySource } from '../../../src/bytes/disk/source.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { describeLosses, type RecoverReport } from '../../../src/ops/recover-summary.ts';
-import { recover } from '../../../src/ops/recover.ts';
+import { describeLosses } from '../../../src/ops/recover-summary.ts';
 import { filesIn, SEGMENT_0 } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { grant, put } from '../../store/apply/state-machine.ts';
+import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
 import { databasePath, type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
 import { puts } from '../../support/workloads.ts';
 
-const plan = (...inputs: string[]): Promise<RecoverReport> => recover(inputs, {}, plainContext());
+const plan = (...inputs: string[]): Promise<GradedReport> => recoverGraded(inputs, {}, plainContext());
 
 async function assertDoubted(pattern: RegExp, dataDir: string): Promise<void> {
   assert.match(describeLosses(await plan(dataDir)).join(), pattern);
@@ -56,14 +56,14 @@ test('doubts a member beside a renamed segment with a later write', async (t) =>
   await assertDoubted(/1 committed write, which .*wal.bak still holds/, dataDir);
 });
 
-test('is COMPLETE beside another member directory only if that is an input too', async (t) => {
+test('has no limit beside another member directory only if that is an input too', async (t) => {
   const [dataDir, later] = await directories(t, put('later'));
   const old = join(dataDir, 'member.old');
   cpSync(join(later, 'member'), old, { recursive: true });
   assert.deepEqual((await plan(dataDir)).limits, [
     `${old} may hold data of etcd, and must be passed on its own`,
   ]);
-  assert.equal((await plan(dataDir, old)).verdict, 'COMPLETE');
+  assert.equal((await plan(dataDir, old)).verdict, 'CONSISTENT');
 });
 
 test('doubts a member beside a later copy without meta pages', async (t) => {
@@ -76,27 +76,27 @@ test('doubts a member beside a later copy without meta pages', async (t) => {
   await assertDoubted(/db.bak reaches revision 102/, dataDir);
 });
 
-test('is not COMPLETE beside a later copy that is cut off anywhere', async (t) => {
+test('has a limit beside a later copy that is cut off anywhere', async (t) => {
   const [dataDir, later] = await directories(t, put('later'));
   const bytes = readFileSync(databasePath(later));
   for (let size = 4096; size < bytes.length; size += 4096) {
     writeFileSync(join(dataDir, 'snapshot.db'), bytes.subarray(0, size));
-    assert.notEqual((await plan(dataDir)).verdict, 'COMPLETE', `${size} bytes`);
+    assert.notEqual((await plan(dataDir)).verdict, 'CONSISTENT', `${size} bytes`);
   }
 });
 
 test('doubts a member whose preallocated file is a segment', async (t) => {
   const [dataDir, later] = await directories(t, put('later'));
   copyFileSync(join(walPath(later), SEGMENT_0), join(walPath(dataDir), '1.tmp'));
-  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
+  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT with limits');
 });
 
 test('ignores text in a data directory, but not a file of an unknown format', async (t) => {
   const [dataDir] = await directories(t, put('later'));
   writeFileSync(join(dataDir, 'config'), 'name: m1\n');
-  assert.equal((await plan(dataDir)).verdict, 'COMPLETE');
-  writeFileSync(join(dataDir, 'old'), Uint8Array.of(0xaa, 0, 1, 2));
   assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
+  writeFileSync(join(dataDir, 'old'), Uint8Array.of(0xaa, 0, 1, 2));
+  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT with limits');
 });
 
 test('places a database by a branch page that has outlived its last leaves', async (t) => {
@@ -111,8 +111,8 @@ test('places a database by a branch page that has outlived its last leaves', asy
   await assertDoubted(/db reaches revision/, dataDir);
 });
 
-test('is not COMPLETE beside a database that is encoded as text', async (t) => {
+test('has a limit beside a database that is encoded as text', async (t) => {
   const [dataDir, later] = await directories(t, put('later'));
   writeFileSync(join(dataDir, 'later.txt'), readFileSync(databasePath(later)).toString('base64'));
-  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT');
+  assert.equal((await plan(dataDir)).verdict, 'CONSISTENT with limits');
 });
