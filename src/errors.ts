@@ -4,7 +4,7 @@
  * A check reports damage as a {@link Finding}. An operation that cannot do its work throws a {@link ToolError}. Callers
  * branch on the five classes, or on the stable `code` for finer distinctions.
  */
-import { type ShellText } from './bytes/text/shell.ts';
+import type { ShellText } from './bytes/text/shell.ts';
 
 /** The part that an error or a finding affects. Code that handles a group of codes decides on this. */
 export type Affected =
@@ -180,6 +180,7 @@ export const CODES = {
   'mvcc.gap': ['records', 'revisions are missing'],
   'mvcc.lost-record': ['records', 'the last commit lacks records that no compaction has removed'],
   'mvcc.tombstone': ['records', 'a tombstone is malformed or deletes nothing'],
+  'mvcc.zeros': ['records', 'zeros have overwritten a part of a Kubernetes object'],
   'mvcc.lease': ['records', 'a key names a lease that does not exist'],
   'mvcc.compaction': ['records', 'the compaction marks contradict each other or the records'],
   'mvcc.bump': ['records', 'the database was restored with bumped revisions'],

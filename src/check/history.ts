@@ -14,6 +14,7 @@ import type { Page } from '../format/bolt/page.ts';
 import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
 import { type CompactionMarks, compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { RecordView } from '../store/mvcc/record.ts';
+import { ZeroSuspects } from './zeroed-values.ts';
 
 const LIVE = 1;
 const DEAD = 2;
@@ -64,6 +65,9 @@ export class HistoryCheck {
   isCompactRevisionHeld = false;
   /** Whether a record exists that the last compaction still has to delete. */
   isCompactionDue = false;
+
+  /** The live Kubernetes values with suspicious zeros. */
+  readonly zeroSuspects = new ZeroSuspects();
 
   readonly #bolt: BoltFile;
   readonly #compactRevision: number;
@@ -190,6 +194,7 @@ export class HistoryCheck {
       this.isCompactionDue = true;
     if (record.isTombstone) this.#checkTombstone(page, at);
     else this.#checkPut(page, at);
+    this.zeroSuspects.add(record, page.bytes);
     keys.floats[(keys.at >>> 1) + KEY_OFFSET] = page.fileOffset(record.keyStart);
     keys.words[keys.at + KEY_SIZE] = record.keyEnd - record.keyStart;
     this.historyBytes += this.#word(RECORD_SIZE) + (record.isTombstone ? size : 0);

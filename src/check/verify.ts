@@ -2,7 +2,8 @@
  * `verify`: one read-only pass over a backup, database or directory that accounts for every byte and produces one
  * verdict. A file that changes during the pass is reported as neither good nor damaged.
  */
-import { compareBytes } from '../bytes/memory/order.ts';
+import { isDirectory } from '../bytes/disk/directory.ts';
+import { compareBytes, fromLatin1, showBytes } from '../bytes/memory/order.ts';
 import { Pacer, type ProgressSink } from '../bytes/work/pacer.ts';
 import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
 import { containerOfName } from '../format/archive/container.ts';
@@ -10,11 +11,15 @@ import { DIGEST_MISMATCH, TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
+import { listSegments } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
+import { assertEtcdBuckets, beginsWithZeros, foreignFile, hasDatabaseRemains } from '../input/file-cause.ts';
 import type { LevelCheck } from '../input/level.ts';
 import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
+import { EffectiveWal } from '../member/effective-wal.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { type InputPaths, recognise, type RecogniseOptions } from '../member/paths.ts';
+import { BoltView } from '../store/backend/bolt-view.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
 import { compactRevisionOf } from '../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
@@ -31,21 +36,21 @@ import {
   UNREAD_MARKS,
   walkDatabase,
 } from './database.ts';
-import { assertEtcdBuckets, beginsWithZeros, foreignFile, hasDatabaseRemains } from '../input/file-cause.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
-import { checkSchema, alarmNote } from './schema.ts';
+import { alarmNote, checkSchema } from './schema.ts';
 import type { StartOutcome } from './start.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
+import { ZeroSuspects } from './zeroed-values.ts';
 
 export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
   /** Layers to check; all of them by default. */
   layers?: readonly Layer[] | undefined;
   /** Whether to check only the file layer and the meta pages. */
   isQuick?: boolean;
-  /** Whether an active CORRUPT alarm is damage. Otherwise it is a note, so that such data can still be rescued. */
-  isAlarmDamage?: boolean | undefined;
+  /** Whether a CORRUPT alarm and a zeroed object are damage. Otherwise they are notes, so that such data can be rescued. */
+  isStrict?: boolean | undefined;
   /** Whether the input is known to be a backup. It is then damaged if it has no SHA-256. */
   needsDigest?: boolean;
   /** Whether the input is a temporary copy. No other process writes to a copy. */
@@ -146,6 +151,7 @@ class Pass {
   #isTreeIntact = false;
   #start: StartOutcome = { starts: [] };
   #origin: Origin | undefined;
+  #zeroSuspects: ZeroSuspects | undefined;
   #members: SchemaState['members'] = [];
 
   constructor({ path, input, options, findings }: Subject) {
@@ -176,6 +182,8 @@ class Pass {
     if (this.#hasWalCheck()) {
       if ((await this.#checkWal(database, state, pacer)) === CHANGED || hasChanged(database)) return CHANGED;
     }
+    await this.#reportZeroedValues(database, pacer);
+    if (hasChanged(database)) return CHANGED;
     const alarms = this.#start.alarms ?? state?.alarms ?? [];
     this.#reportAlarms(alarms);
     await this.#options.checkFacts?.(this.#facts, (finding) => this.#findings.layer('SHA-256')(finding));
@@ -201,9 +209,27 @@ class Pass {
     return this.#input.memberDir !== undefined && this.#layers.has('WAL') && isSupported;
   }
 
+  async #reportZeroedValues({ source }: Database, pacer: Pacer): Promise<void> {
+    if (!this.#isTreeIntact) return;
+    const { walDir } = this.#input;
+    const wals = async (): Promise<EffectiveWal[]> => {
+      const { examineWal } = await import('../member/wal-reading.ts');
+      const segments = walDir !== undefined && isDirectory(walDir) ? listSegments(walDir).segments : [];
+      return segments.length > 0 ? [(await examineWal(segments, pacer)).wal] : [];
+    };
+    for (const { key, main } of (await this.#zeroSuspects?.findDamaged(new BoltView(source), wals)) ?? [])
+      this.#sink('history')?.({
+        code: 'mvcc.zeros',
+        severity: this.#options.isStrict ? 'lossy' : 'note',
+        where: { file: source.name, bucket: 'key', key },
+        message: `key ${showBytes(fromLatin1(key))} at revision ${main} is partly overwritten with zeros, so Kubernetes cannot read it`,
+        hint: 'take this object from another member or an older backup, or delete it',
+      });
+  }
+
   #reportAlarms(alarms: readonly AlarmMember[]): void {
     for (const note of alarms.map(alarmNote)) {
-      const isDamage = note.code === 'schema.corrupt' && this.#options.isAlarmDamage;
+      const isDamage = note.code === 'schema.corrupt' && this.#options.isStrict;
       this.#sink('schema')?.(isDamage ? { ...note, severity: 'lossy' } : note);
     }
   }
@@ -278,6 +304,7 @@ class Pass {
     if (!bolt.isRootLost)
       this.#facts = factsOf(walk, state, { isCopy: level !== undefined, findings: this.#findings.kept });
     this.#members = state.members;
+    this.#zeroSuspects = walk.history?.zeroSuspects;
     this.#origin = originOf(
       state,
       walk.history && Math.max(walk.history.revision, compactRevisionOf(walk.marks)),

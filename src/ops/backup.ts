@@ -195,7 +195,7 @@ async function fetchFrom(
       hint: MORE_ROOM_HINT,
     });
   });
-  const report = await verify(path, { isAlarmDamage: true, signal, progress: progress?.('verifying') });
+  const report = await verify(path, { isStrict: true, signal, progress: progress?.('verifying') });
   assertAccessible(report);
   const damage = report.findings.find(countsAsDamage);
   const { revision = member.revision, keys: keyCount = 0 } = report.facts;

@@ -29,6 +29,7 @@ import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from '../recovery/plan.ts';
 import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../state/losses.ts';
+import { describeRanges, subtractRanges } from '../state/ranges.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { assertHasPosition, encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
@@ -250,11 +251,12 @@ export async function openRecovery(
       { unreadable, pacer, disk },
     );
     const { base, replay, revision, until, sources } = plan;
-    const losses = [...plan.losses, ...audit.losses].sort(byLossKind);
+    const losses = mergeLosses(plan.losses, audit.losses);
     const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;
     function* affectedKeys(): Generator<AffectedKey> {
+      yield* audit.keys.filter(isZeroed);
       if (verdict === 'PARTIAL') yield* plan.affectedKeys(audit.guessedIndex);
-      yield* distinct(audit.keys);
+      yield* distinct(audit.keys.filter((key) => !isZeroed(key)));
     }
     // The planner checks only the databases that it may need.
     const mentioned = recoveryInputs.databases.flatMap(({ name, damage, live }) =>
@@ -263,6 +265,9 @@ export async function openRecovery(
     const unmentioned = audit.damaged.flatMap(({ name, damage }) =>
       mentioned.includes(name) ? [] : `${name} is damaged: ${damage}`,
     );
+    const rebuilt = audit.rebuilt?.length
+      ? [`the WAL has supplied every record of the damaged pages: ${describeRanges(audit.rebuilt)}`]
+      : [];
     const schema = schemaOfView(plan.rows, base.path, () => {});
     const report: RecoverReport = {
       paths: inputs.map(({ name }) => name),
@@ -281,7 +286,14 @@ export async function openRecovery(
       origin: plan.origin,
       losses,
       affected: groupByUncertainty(affectedKeys()),
-      warnings: [...skipped, ...unreadable, ...plan.warnings, ...unmentioned, ...restoreWarningsOf(schema)],
+      warnings: [
+        ...skipped,
+        ...unreadable,
+        ...plan.warnings,
+        ...unmentioned,
+        ...rebuilt,
+        ...restoreWarningsOf(schema),
+      ],
       backup: undefined,
       tookMs: 0,
     };
@@ -354,8 +366,19 @@ async function planAndAudit(
   return { plan, audit };
 }
 
+/** The summary gives the first reason of each key, and this one is certain. */
+const isZeroed = ({ doubt }: AffectedKey): boolean => doubt === 'zeroed-object';
+
 const KIND_ORDER = Object.keys(LOSS_KINDS);
-const byLossKind = (a: Loss, b: Loss): number => KIND_ORDER.indexOf(a.kind) - KIND_ORDER.indexOf(b.kind);
+
+/** Sorts the losses by kind. Drops the planner's doubts about revisions for which the audit states a loss. */
+function mergeLosses(planned: readonly Loss[], audited: readonly Loss[]): Loss[] {
+  const stated = audited.flatMap(({ revisions = [] }) => revisions);
+  const isRepeated = ({ kind, revisions }: Loss): boolean =>
+    kind !== 'revisions' && revisions !== undefined && subtractRanges(revisions, stated).length === 0;
+  const losses = [...planned.filter((loss) => !isRepeated(loss)), ...audited];
+  return losses.sort((a, b) => KIND_ORDER.indexOf(a.kind) - KIND_ORDER.indexOf(b.kind));
+}
 
 function isSamePath(a: string, b: string): boolean {
   const folderOf = (path: string): string => realpathSync(nearestExisting(dirname(resolve(path))));

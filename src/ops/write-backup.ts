@@ -81,12 +81,12 @@ export async function assertBackupUndamaged(
   { signal, progress }: Context,
   written?: CopiedRows,
 ): Promise<VerifyReport> {
-  // The caller has already judged the alarms of the rows that it wrote.
-  const isAlarmDamage = written === undefined;
+  // The caller has already judged the alarms and the objects in the rows that it wrote.
+  const isStrict = written === undefined;
   const rowHash = written && new RowHash();
   const report = await verify(path, {
     rowHash,
-    isAlarmDamage,
+    isStrict,
     signal,
     progress: progress?.('verifying the backup'),
   });

@@ -8,7 +8,9 @@ import type { Version } from '../store/versions.ts';
 export interface RecoveryClaim {
   rows: BackendView;
   /** The state that the WAL was applied to. Undefined for a result that was put together from pieces. */
-  source: { kind: 'live' | 'older'; path: string } | { kind: 'empty' } | undefined;
+  source: { kind: 'live' | 'older' | 'filled'; path: string } | { kind: 'empty' } | undefined;
+  /** The newest database that the pieces are from. The audit tries it as the source, `filled` from its WAL. */
+  salvagedFrom?: string | undefined;
   /** The backup that the member is presumed to have been restored from. The planner reports that as a loss. */
   restoredFrom?: string | undefined;
   until?: Until | undefined;

@@ -1,13 +1,12 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
 import { collectGarbage } from '../bytes/memory/garbage.ts';
-import { latin1, fromLatin1 } from '../bytes/memory/order.ts';
+import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { damageBetween } from '../check/agreement/writes.ts';
+import { findZeroedValues } from '../check/zeroed-values.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
+import { findDisputedKeys } from '../state/comparison.ts';
 import { scanPuts } from '../state/last-position.ts';
-import { RecordView } from '../store/mvcc/record.ts';
-import { eachRecord } from '../store/mvcc/records.ts';
-import type { ReadableInputs } from './bases.ts';
 import {
   type AffectedKey,
   distinct,
@@ -16,8 +15,10 @@ import {
   type SourceCount,
   type Uncertainty,
 } from '../state/losses.ts';
-import { findDisputedKeys } from '../state/comparison.ts';
 import { countRevisions } from '../state/ranges.ts';
+import { RecordView } from '../store/mvcc/record.ts';
+import { eachRecord } from '../store/mvcc/records.ts';
+import type { ReadableInputs } from './bases.ts';
 import { readRecord } from './pages/found-record.ts';
 import { scanRoots } from './pages/page-scan.ts';
 import { addedRecords, type Replayed } from './replay-to.ts';
@@ -70,7 +71,8 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       salvaged &&
       (name === base.path || salvaged.records.some(({ origin }) => origin.path === name)),
   );
-  if (altered) {
+  // A zeroed object explains the wrong SHA-256, and the audit names its key.
+  if (altered && (await findZeroedValues(salvaged!.rows, [], pacer)).length === 0) {
     const message = `the damage in ${altered.name} can be in any key: only its SHA-256 shows it`;
     losses.push({ kind: 'values', message });
   }

@@ -183,6 +183,7 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
     claim: {
       ...claimOf(attempt),
       restoredFrom,
+      salvagedFrom: attempt.salvaged && !attempt.behindGap ? base.path : undefined,
       searched: searched && claimOf(searched),
       until,
       keepsTail,

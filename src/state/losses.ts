@@ -2,9 +2,9 @@
 import { latin1 } from '../bytes/memory/order.ts';
 import { flatten, REVOCATION } from '../check/agreement/writes.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
+import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
 import type { RevisionRange } from './ranges.ts';
 import { writeIn } from './shared-history.ts';
-import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
 
 /** Data that is lost or may be lost. */
 export interface Loss {
@@ -12,6 +12,7 @@ export interface Loss {
    * - `revisions`: these revisions are certainly lost.
    * - `partial-revisions`: the last changes of these revisions may be missing.
    * - `compacted-keys`: keys that were last written at these revisions may be missing.
+   * - `lost-pages`: keys that were written at these revisions may be missing, outdated or back after a deletion.
    * - `later-writes`: writes after the result's revision may be missing.
    * - `uncommitted`: writes that are not known to be committed were skipped.
    * - `values`: a value may be wrong, and it is unknown which one.
@@ -24,6 +25,7 @@ export interface Loss {
     | 'revisions'
     | 'partial-revisions'
     | 'compacted-keys'
+    | 'lost-pages'
     | 'later-writes'
     | 'uncommitted'
     | 'values'
@@ -42,6 +44,7 @@ export const LOSS_KINDS: Readonly<Record<Loss['kind'], string>> = {
   revisions: 'revisions are lost',
   'partial-revisions': 'transactions may be incomplete',
   'compacted-keys': 'old keys may be missing',
+  'lost-pages': 'the keys of some revisions may be missing or old',
   'later-writes': 'later writes may be missing',
   uncommitted: 'writes that may not be committed are missing',
   values: 'values may be wrong',
@@ -58,6 +61,7 @@ export const UNCERTAINTIES = {
   'may-be-deleted': 'may be old or deleted, because only an older input has the record',
   rebuilt: 'rebuilt from the WAL, so the version and the create revision may differ',
   'zero-sector': 'the value includes a zeroed or stale sector and may be damaged',
+  'zeroed-object': 'partly overwritten with zeros, so Kubernetes cannot read the object',
   'missing-lease': 'attached to a lease that does not exist, so the key would never expire',
   conflict: 'the inputs disagree about this record',
   'other-history': 'changed since an older input, which may be from after a restore',

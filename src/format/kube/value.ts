@@ -80,6 +80,15 @@ export function decodeKubeHead(value: Uint8Array): KubeHead {
   return decode(value, { isWhole: false });
 }
 
+/**
+ * Returns whether a value that begins like an object cannot be read. Any encrypted value counts, so ask only about one that
+ * looks damaged. An unknown kind is malformed only if its protobuf fields are.
+ */
+export function isMalformedKubeValue(value: Uint8Array): boolean {
+  const { encoding, problem } = decode(value, { isWhole: true });
+  return encoding === 'protobuf' ? problem !== undefined : encoding !== 'json';
+}
+
 interface Depth {
   isWhole: boolean;
 }

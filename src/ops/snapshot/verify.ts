@@ -2,14 +2,14 @@
 import { join, resolve } from 'node:path';
 import { listNames } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { assertBinaryCopy } from '../../input/file-cause.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type ClusterMatch, isWalOnly, type Layer, type VerifyReport } from '../../check/report.ts';
 import { verify, type VerifyOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Context } from '../../input/context.ts';
-import { displayNameOf, type InputOptions, openInput, type OpenedInput } from '../../input/input.ts';
+import { assertBinaryCopy } from '../../input/file-cause.ts';
+import { displayNameOf, type InputOptions, type OpenedInput, openInput } from '../../input/input.ts';
 import { isBackupOfZip, isNamedAsBackup } from '../../input/layouts.ts';
 import { isSeparateWal } from '../../member/paths.ts';
 import { assertNotV2Backup } from '../../member/v2-backup.ts';
@@ -24,7 +24,7 @@ import {
 
 export interface VerifySnapshotOptions
   extends
-    Pick<VerifyOptions, 'follower' | 'isAlarmDamage'>,
+    Pick<VerifyOptions, 'follower' | 'isStrict'>,
     Omit<
       InputOptions,
       | 'skipsLevelCopy'
@@ -119,7 +119,7 @@ async function check(
     progress: progress?.(`verifying ${name}`),
     onFinding,
     follower: options.follower,
-    isAlarmDamage: options.isAlarmDamage ?? true,
+    isStrict: options.isStrict ?? true,
     checkFacts: await loadFactCheck(input, options),
   });
   if (report.kind === 'data directory') await noteOtherData(input);

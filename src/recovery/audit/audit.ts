@@ -3,9 +3,14 @@
  * inputs itself and imports nothing from the planner, so a mistake there can cost data, but cannot hide the loss.
  * `../README.md` explains the proof.
  */
+import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
+import { FileSource } from '../../bytes/disk/source.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { placeState } from '../../state/comparison.ts';
 import type { AffectedKey, Loss } from '../../state/losses.ts';
+import type { RevisionRange } from '../../state/ranges.ts';
 import type { RecoveryClaim } from '../claim.ts';
 import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
 import {
@@ -22,12 +27,14 @@ import { nameDisputedKeys } from './disputed-keys.ts';
 import { auditEarlierSpans } from './earlier-spans.ts';
 import { auditEnd, type WalEnds } from './end.ts';
 import { auditEarlyLeases, auditGoal, auditRollback, isRolledBack, type SearchedHistory } from './goal.ts';
+import { auditBounds, revisionsOf } from './holes.ts';
+import { locateDamage, type LocatedDamage } from './located-damage.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
 import { auditSecondSource } from './second-source.ts';
 import { type Proof, proveSource } from './source.ts';
 import { auditV2Keys } from './v2-keys.ts';
-import { auditAlarms, auditLeaseTtls, auditValues, nameAlteredValues } from './values.ts';
+import { auditAlarms, auditLeaseTtls, auditValues, auditZeroedValues, nameAlteredValues } from './values.ts';
 import { type DatabaseWitness, Witnesses } from './witnesses.ts';
 
 /**
@@ -44,6 +51,8 @@ export interface Audit extends Pick<AuditRecord, 'losses' | 'keys' | 'limits' | 
   uncoveredCount: number | undefined;
   /** The databases that are damaged by their own evidence. */
   damaged: Array<{ name: string; damage: string }>;
+  /** The revisions of damaged pages whose records were all rebuilt from the WAL. */
+  rebuilt?: RevisionRange[] | undefined;
   /** Whether the result is the state after a committed entry, so that a WAL can continue it. */
   isExact: boolean;
 }
@@ -62,30 +71,76 @@ export async function auditResult(
   inputs: readonly OpenedInput[],
   context: Pick<AuditCase, 'pacer' | 'disk'> & { unreadable?: readonly string[] },
 ): Promise<Audit> {
-  const { unreadable = [], pacer, disk } = context;
+  const { unreadable = [], pacer } = context;
   // A merged backup has such a gap in its origin record, which a salvage may not get.
   const gaps = inputs
     .flatMap(({ damage }) => (claim.source ? [] : damage))
     .filter(({ code }) => code === 'delta.gap')
     .map(({ message }): Loss => ({ kind: 'later-writes', message }));
-  // One damaged file cannot confirm or contradict what was salvaged from it, and needs no second pass.
-  if (!claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0)
-    return {
-      verdict: 'PARTIAL',
-      losses: [...gaps, NO_SOURCE],
-      keys: [],
-      limits: [],
-      uncoveredCount: undefined,
-      damaged: [],
-      isExact: false,
-    };
-  using witnesses = await Witnesses.read(inputs, pacer);
-  witnesses.unreadable.push(...unreadable);
-  const { source: _, ...audit } = await auditClaim(claim, { witnesses, pacer, disk });
+  // One damaged file cannot confirm or contradict what was salvaged from it.
+  const isAlone = !claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0;
+  const audit = isAlone
+    ? await auditAlone(claim, inputs[0]!, pacer)
+    : await auditInputs(claim, inputs, context);
   return { ...audit, losses: [...gaps, ...audit.losses] };
 }
 
+async function auditAlone(claim: RecoveryClaim, input: OpenedInput, pacer: Pacer): Promise<Audit> {
+  const record = new AuditRecord();
+  const path = input.damage.some(countsAsDamage) ? undefined : claim.salvagedFrom;
+  using file = path === undefined ? undefined : new FileSource(path);
+  const located = file && (await locateDamage(new BadSectors().wrap(file), pacer));
+  await record.take(auditZeroedValues(claim.rows, [], pacer));
+  await record.take(auditSalvage(located, { claim, result: placeState(claim.rows, 'the result'), pacer }));
+  const { losses, keys } = record;
+  return {
+    verdict: 'PARTIAL',
+    losses,
+    keys,
+    limits: [],
+    uncoveredCount: undefined,
+    damaged: [],
+    isExact: false,
+  };
+}
+
+async function auditInputs(
+  claim: RecoveryClaim,
+  inputs: readonly OpenedInput[],
+  { unreadable = [], pacer, disk }: Parameters<typeof auditResult>[2],
+): Promise<Audit> {
+  using witnesses = await Witnesses.read(inputs, pacer);
+  witnesses.unreadable.push(...unreadable);
+  const setting = { witnesses, pacer, disk };
+  const { source: _, ...audit } = (await auditFilled(claim, setting)) ?? (await auditClaim(claim, setting));
+  return audit;
+}
+
+/** Returns the audit of a salvage if it equals the damaged database, with its holes filled, plus the later entries. */
+async function auditFilled(claim: RecoveryClaim, setting: Setting): Promise<ClaimAudit | undefined> {
+  const { salvagedFrom: path, until } = claim;
+  if (path === undefined || until) return undefined;
+  const record = new AuditRecord();
+  const proof = await record.take(
+    proveSource(caseOf({ ...claim, source: { kind: 'filled', path } }, setting)),
+  );
+  // After a guessed outcome, the proof has not compared the rows.
+  return proof.source && record.guessedIndex === undefined ? await auditProof(record, proof) : undefined;
+}
+
+/** Bounds the loss of a result without a source, if the damage of its database is located. */
+async function* auditSalvage(
+  located: LocatedDamage | undefined,
+  audit: Parameters<typeof auditBounds>[1],
+): Objections {
+  const { intactRows, holes = [], buckets = [] } = located ?? {};
+  if (intactRows && holes.length + buckets.length > 0)
+    yield* auditBounds({ intactRows, holes, buckets }, audit);
+  else yield { loss: NO_SOURCE };
+}
+
 type Setting = Pick<AuditCase, 'witnesses' | 'pacer' | 'disk'>;
+type ClaimAudit = Audit & Pick<SearchedHistory, 'source'>;
 
 /** The objections that the rules have yielded so far. */
 class AuditRecord {
@@ -122,17 +177,19 @@ class AuditRecord {
   }
 }
 
-/** The obligations, in the order of `README.md`. */
-async function auditClaim(
-  claim: RecoveryClaim,
-  setting: Setting,
-): Promise<Audit & Pick<SearchedHistory, 'source'>> {
-  const record = new AuditRecord();
-  const result = placeState(claim.rows, 'the result');
-  const unproven = { ...setting, claim, result, ownWals: new Set<never>() };
-  const { audit, source }: Proof = claim.source
-    ? await record.take(proveSource(unproven))
-    : { audit: unproven };
+function caseOf(claim: RecoveryClaim, setting: Setting): AuditCase {
+  return { ...setting, claim, result: placeState(claim.rows, 'the result'), ownWals: new Set() };
+}
+
+async function auditClaim(claim: RecoveryClaim, setting: Setting): Promise<ClaimAudit> {
+  const [record, audit] = [new AuditRecord(), caseOf(claim, setting)];
+  return await auditProof(record, claim.source ? await record.take(proveSource(audit)) : { audit });
+}
+
+/** Runs the obligations that follow the proof of the source, in the order of `README.md`. */
+async function auditProof(record: AuditRecord, { audit, source }: Proof): Promise<ClaimAudit> {
+  const { claim, result, witnesses, pacer, disk } = audit;
+  await record.take(auditZeroedValues(result.rows, witnesses.wals, pacer));
   const isExact = source !== undefined && record.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await record.take(auditDatabases(audit, source));
   const uncoveredCount = source && (await auditSource(record, audit, { ...source, confirmedRevision }));
@@ -140,16 +197,17 @@ async function auditClaim(
   await record.take(auditV2Keys(audit));
   if (source) {
     const whole = { ...claim, ...claim.searched, until: undefined, keepsHistory: true };
-    await record.take(auditGoal(audit, () => auditClaim(whole, setting)));
+    await record.take(auditGoal(audit, () => auditClaim(whole, { witnesses, pacer, disk })));
     await record.take(auditRollback(audit, source));
     await record.take(auditEarlyLeases(audit, source));
   }
-  if (!claim.source) record.add({ loss: NO_SOURCE });
+  const salvaged = witnesses.databases.find(({ name }) => name === claim.salvagedFrom);
+  if (!claim.source) await record.take(auditSalvage(await salvaged?.locate(), audit));
   await nameAffectedKeys(record, audit, source);
   const { losses, keys, limits, doubt, guessedIndex, refuted } = record;
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
   const verdict = isProven ? 'CONSISTENT' : 'PARTIAL';
-  const damaged = setting.witnesses.databases.flatMap((one) => {
+  const damaged = witnesses.databases.flatMap((one) => {
     const damage = one.damage ?? refuted.get(one);
     return damage ? { name: one.name, damage } : [];
   });
@@ -163,6 +221,10 @@ async function auditClaim(
     guessedIndex,
     uncoveredCount,
     damaged,
+    rebuilt:
+      claim.source?.kind === 'filled'
+        ? revisionsOf(source!.locatedDamage!.holes, source!.revision)
+        : undefined,
     isExact: isExact && isProven,
     source,
   };

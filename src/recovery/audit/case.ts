@@ -10,6 +10,7 @@ import { certainEntries, type EntryRange, isCertainSpan } from '../../member/eff
 import type { PlacedState } from '../../state/comparison.ts';
 import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../../state/losses.ts';
 import type { RecoveryClaim } from '../claim.ts';
+import type { LocatedDamage } from './located-damage.ts';
 import type { DatabaseWitness, WalWitness, Witnesses } from './witnesses.ts';
 
 /** Requests that change users, roles or authentication. */
@@ -30,6 +31,8 @@ export interface AuditCase {
 export interface ProvenSource extends PlacedState {
   /** Undefined for the empty database. */
   witness: DatabaseWitness | undefined;
+  /** The damage of its file, if that is located outside of the rows that the source has taken from there. */
+  locatedDamage?: LocatedDamage | undefined;
 }
 
 /** What the WALs leave open about the source. */

@@ -117,7 +117,7 @@ export function isSourceOf(
   { claim }: AuditCase,
   source: ProvenSource | undefined,
 ): boolean {
-  return name === source?.witness?.name && claim.source?.kind === 'live';
+  return name === source?.witness?.name && claim.source?.kind !== 'older';
 }
 
 /** Returns a loss for foreign records, unless the WAL in the same directory ties the database to the result. */

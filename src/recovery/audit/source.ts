@@ -2,7 +2,9 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { listNames } from '../../bytes/disk/directory.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
+import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
@@ -11,6 +13,7 @@ import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.t
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import { type PlacedState, placeState } from '../../state/comparison.ts';
 import { writeIn } from '../../state/shared-history.ts';
+import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
@@ -25,11 +28,12 @@ import {
   type ProvenSource,
   type SourceGaps,
 } from './case.ts';
+import { fillHoles } from './holes.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
 import { replayAndCompare } from './outcomes.ts';
 import { findWeakTie } from './restores.ts';
 import { tieWals } from './ties.ts';
-import { findDamage, type WalWitness } from './witnesses.ts';
+import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
 
 export const EMPTY_NAME = 'an empty database';
 
@@ -102,25 +106,42 @@ async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promi
   }
   const witness = witnesses.databases.find(({ name }) => name === source?.path);
   if (!witness?.metas) return 'the result has no undamaged source';
-  const { name, metas, isTreeIntact } = witness;
-  const file = source!.kind === 'live' ? witness.source : withOlderMeta(witness.source, metas);
-  const isIntact = source!.kind === 'live' ? isTreeIntact : file && !(await findDamage(file, pacer));
-  if (!isIntact) return `${name} is damaged: ${witness.damage}`;
-  const original = witnesses.databases.find(
-    (other) =>
-      !witness.isSealed &&
-      !witness.member &&
-      other.hasBadDigest &&
-      isDeepStrictEqual(other.metas?.live, metas.live),
-  );
+  const kind = source!.kind;
+  const rows = await readSourceRows(kind, witness, pacer);
+  if (!rows) return `${witness.name} is damaged: ${witness.damage}`;
+  const original = witnesses.databases.find((other) => mayBeCopyOf(other, witness));
   const damage =
     witness.damage ??
     (original && `it may be a copy of ${original.name}, which fails its SHA-256`) ??
-    (source!.kind === 'older' ? 'its last commit is unusable' : undefined);
-  const state = placeState(new BoltView(file!), name);
+    (kind === 'live' ? undefined : 'its last commit is unusable');
+  const state = placeState(rows, witness.name);
   // etcd 3.4 stores no term, but a member applies only the entries of its own WAL.
   const term = state.term ?? witness.member?.wal?.wal.termAt(state.index);
-  return { ...state, term, witness: { ...witness, damage } };
+  const locatedDamage = damage !== undefined && !original ? await witness.locate() : undefined;
+  return { ...state, term, witness: { ...witness, damage }, locatedDamage };
+}
+
+/** Returns undefined if that state of the file is damaged. */
+async function readSourceRows(
+  kind: 'live' | 'older' | 'filled',
+  witness: DatabaseWitness,
+  pacer: Pacer,
+): Promise<BackendView | undefined> {
+  const { source, metas, isTreeIntact } = witness;
+  if (kind === 'live') return isTreeIntact ? new BoltView(source) : undefined;
+  if (kind === 'filled') {
+    const located = await witness.locate();
+    return located && (await fillHoles(witness, located, pacer).catch(ignoreDamage));
+  }
+  const older = withOlderMeta(source, metas!);
+  return older && !(await findDamage(older, pacer)) ? new BoltView(older) : undefined;
+}
+
+/** Returns whether a file without a SHA-256 holds the same commit as one that fails its own. */
+function mayBeCopyOf(original: DatabaseWitness, { isSealed, member, metas }: DatabaseWitness): boolean {
+  return (
+    !isSealed && !member && original.hasBadDigest && isDeepStrictEqual(original.metas?.live, metas!.live)
+  );
 }
 
 /** Returns why the source must not be continued by these links, of which there is at least one. */

@@ -1,6 +1,7 @@
 /** Checks the rows of the source that no checksum covers against their second copies. */
 import { fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
 import {
   findAltered,
   findDamagedCopies,
@@ -8,11 +9,13 @@ import {
   PutDigests,
   type RecordPosition,
 } from '../../check/agreement/doubtful-values.ts';
+import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { isCertainSpan } from '../../member/effective-wal.ts';
 import { hasAlteredTtl } from '../../state/lease-ttls.ts';
 import type { AffectedKey, Uncertainty } from '../../state/losses.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
+import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
@@ -28,6 +31,7 @@ import {
   type ProvenSource,
 } from './case.ts';
 import { findSuspectRecords } from './foreign-records.ts';
+import type { WalWitness } from './witnesses.ts';
 
 const PAGE_SIZE = 4096;
 /** Number of zeros that a value may have next to a zeroed page by chance. */
@@ -68,7 +72,7 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Obj
   yield nameKeys(altered, 'conflict');
   // Without a WAL, only a later copy shows that a damaged file has lost no key.
   const hasAllKeys = (!puts.isEmpty && audit.ownWals.size > 0) || confirmedRevision >= revision;
-  if (damage !== undefined && (uncoveredCount > 0 || !hasAllKeys))
+  if (damage !== undefined && !source.locatedDamage && (uncoveredCount > 0 || !hasAllKeys))
     yield lossOf(
       'values',
       `a value may be wrong: ${name} is damaged (${damage}), and nothing confirms ${plural(uncoveredCount, 'value')}`,
@@ -124,6 +128,22 @@ async function readLiveRecords(
   };
   await eachRecord(source.rows, { pacer }, visit, { to: encodeRevision(source.revision + 1, 0) });
   return found;
+}
+
+/** Objects to the Kubernetes objects of the result that zeros have overwritten. A SHA-256 or a copy can have kept them. */
+export async function* auditZeroedValues(
+  rows: BackendView,
+  wals: readonly WalWitness[],
+  pacer: Pacer,
+): Objections {
+  const zeroed = await findZeroedValues(
+    rows,
+    wals.map(({ wal }) => wal),
+    pacer,
+  );
+  yield {
+    keys: zeroed.map(({ key, main }) => ({ key: fromLatin1(key), doubt: 'zeroed-object', revision: main })),
+  };
 }
 
 /** Names the altered values of a result without a source. */

@@ -33,6 +33,7 @@ import { holdsSecondDatabase, readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
+import { locateDamage, type LocatedDamage } from './located-damage.ts';
 
 /** A data directory or a member directory. */
 export interface MemberWitness {
@@ -56,6 +57,8 @@ export interface DatabaseWitness {
   metas: Metas | undefined;
   /** The first damage anywhere in the file, or in the archive around it. */
   damage: string | undefined;
+  /** Returns the place of all its damage, if the pages show it. */
+  locate(): Promise<LocatedDamage | undefined>;
   /** Whether the live tree passes every check. */
   isTreeIntact: boolean;
   /** Whether a SHA-256 confirms the file. */
@@ -142,6 +145,8 @@ export class Witnesses implements Disposable {
         this.unreadable.push(`${path} continues with a second database, which may be later`);
       this.databases.push({
         ...database,
+        // A damaged archive can have changed any byte.
+        ...(outerDamage !== undefined && { locate: () => Promise.resolve(undefined) }),
         damage: database.damage ?? (database.isSealed ? undefined : outerDamage),
       });
     }
@@ -170,6 +175,7 @@ async function examineDatabase(
     name: file.name,
     member,
     damage,
+    locate: once(() => locateDamage(source, pacer)),
     isOpen: !hasBothMetas(metas) || schema === undefined || treeRevision === undefined,
     schema,
     origin: schema && !wal?.isRestored ? originOf(schema, treeRevision) : undefined,

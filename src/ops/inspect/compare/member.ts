@@ -76,7 +76,7 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
 export async function examineMember(input: OpenedInput): Promise<ComparedMember> {
   const { name: path, files } = input;
   // Every member stores a CORRUPT alarm, and the comparison shows which of them is damaged.
-  const report = await verifyOpened(input, { isAlarmDamage: false });
+  const report = await verifyOpened(input, { isStrict: false });
   const { kind, verdict, damageCount, findings, facts, totalBytes, alarms } = report;
   const damage = findings.find(({ severity }) => severity !== 'note');
   if (verdict === 'CHANGED WHILE READ') throw changedWhileRead({ source: { name: files.database } });

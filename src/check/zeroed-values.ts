@@ -1,0 +1,91 @@
+/**
+ * Finds the live Kubernetes objects that zeros have overwritten. bbolt has no checksum for the pages of a large value, but
+ * such an object no longer decodes. Only the values with suspicious zeros are decoded.
+ */
+import { compareBytes, latin1 } from '../bytes/memory/order.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { knownPrefixOf } from '../format/kube/registry.ts';
+import { EffectiveWal } from '../member/effective-wal.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import { valueOf } from '../store/mvcc/key-value.ts';
+import { encodeRevision, RecordView } from '../store/mvcc/record.ts';
+import { eachRecord } from '../store/mvcc/records.ts';
+
+/** A page of zeros is at least this long. */
+const PAGE_BYTES = 4096;
+/** Number of zeros at the end of a value that make it a suspect. No object ends with that many. */
+const END_ZEROS_MIN = 16;
+const ZEROS = Buffer.alloc(PAGE_BYTES);
+/** The start of a protobuf object, and of an encrypted one. */
+const MAGIC = /^k8s(?:\0|:enc:)/;
+const MAGIC_BYTES_MAX = 8;
+
+/** A live record. `key` is `latin1`. */
+export interface ZeroedValue {
+  key: string;
+  main: number;
+  sub: number;
+}
+
+export class ZeroSuspects {
+  readonly #byKey = new Map<string, ZeroedValue>();
+
+  /** Takes each record in the order of the revisions. The positions in `record` refer to `bytes`. */
+  add(record: RecordView, bytes: Uint8Array): void {
+    const { keyStart, keyEnd, valueStart, valueEnd, main, sub } = record;
+    const hasZeros = hasSuspiciousZeros(bytes, valueStart, valueEnd);
+    if (!hasZeros && this.#byKey.size === 0) return;
+    const key = latin1(bytes, keyStart, keyEnd);
+    if (hasZeros && isKubernetesValue(key, bytes.subarray(valueStart, valueEnd)))
+      this.#byKey.set(key, { key, main, sub });
+    else this.#byKey.delete(key);
+  }
+
+  /** Returns the suspects that are damaged. `wals` is called only if one does not decode; a put of the same bytes clears it. */
+  async findDamaged(
+    rows: Pick<BackendView, 'get'>,
+    wals: () => Promise<readonly EffectiveWal[]>,
+  ): Promise<ZeroedValue[]> {
+    if (this.#byKey.size === 0) return [];
+    // Loaded on demand, since a good backup rarely has a suspect.
+    const { isMalformedKubeValue } = await import('../format/kube/value.ts');
+    const { putsIn } = await import('./agreement/doubtful-values.ts');
+    const read = ({ main, sub }: ZeroedValue): Uint8Array =>
+      valueOf(rows.get('key', encodeRevision(main, sub))!);
+    const damaged = new Map([...this.#byKey].filter(([, one]) => isMalformedKubeValue(read(one))));
+    for (const span of damaged.size > 0 ? (await wals()).flatMap((wal) => wal.spans()) : [])
+      for (const { put } of putsIn(span, Infinity)) {
+        const suspect = damaged.get(latin1(put.key));
+        if (suspect && compareBytes(put.value, read(suspect)) === 0) damaged.delete(suspect.key);
+      }
+    return [...damaged.values()];
+  }
+}
+
+/** Returns the damaged objects among all live values of `rows`. */
+export async function findZeroedValues(
+  rows: BackendView,
+  wals: readonly EffectiveWal[],
+  pacer: Pacer,
+): Promise<ZeroedValue[]> {
+  const suspects = new ZeroSuspects();
+  await eachRecord(rows, { pacer }, (record, { value }) => suspects.add(record, value));
+  return await suspects.findDamaged(rows, () => Promise.resolve(wals));
+}
+
+function hasSuspiciousZeros(bytes: Uint8Array, start: number, end: number): boolean {
+  if (end - start < END_ZEROS_MIN) return false;
+  if (bytes[end - 2] === 0 && ZEROS.compare(bytes, end - END_ZEROS_MIN, end, 0, END_ZEROS_MIN) === 0)
+    return true;
+  // A page of zeros includes one of these bytes.
+  for (let at = start + PAGE_BYTES - 1; at < end; at += PAGE_BYTES)
+    if (bytes[at] === 0)
+      return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).includes(ZEROS);
+  return false;
+}
+
+/** JSON has no magic, so its key must show that an API server wrote it. */
+function isKubernetesValue(key: string, value: Uint8Array): boolean {
+  const start = latin1(value, 0, MAGIC_BYTES_MAX);
+  return MAGIC.test(start) || (start.startsWith('{') && knownPrefixOf(key) !== undefined);
+}

@@ -1,0 +1,157 @@
+/** Fills the holes of a damaged database from its WAL, or else bounds the loss of a result by them. */
+import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { Pacer } from '../../bytes/work/pacer.ts';
+import { certainEntries, type WalEntry } from '../../member/effective-wal.ts';
+import { placeState } from '../../state/comparison.ts';
+import { appendRange, describeRanges, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
+import { canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
+import { rebuildRecords } from '../../state/rebuild/records.ts';
+import type { BackendView, Pair } from '../../store/backend/backend.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
+import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
+import { eachRecord } from '../../store/mvcc/records.ts';
+import { type AuditCase, lossOf, nameKeys, type Objections } from './case.ts';
+import { type Hole, isInHole, type LocatedDamage } from './located-damage.ts';
+import type { DatabaseWitness } from './witnesses.ts';
+
+/** Layout of a key's record: 32-bit words. */
+const IS_LIVE = RECORD_START;
+const IS_DISPUTED = RECORD_START + 1;
+
+/**
+ * Returns the rows of the database with every lost record. Returns undefined unless its own WAL supplies each of them, by a
+ * replay that starts from a complete state and agrees with the intact records.
+ */
+export async function fillHoles(
+  { member, schema }: DatabaseWitness,
+  { intactRows, holes, buckets }: LocatedDamage,
+  pacer: Pacer,
+): Promise<BackendView | undefined> {
+  const wal = member?.wal?.wal;
+  const index = schema?.consistentIndex;
+  if (!wal || !intactRows || index === undefined || buckets.length > 0) return undefined;
+  const { revision, compactRevision } = placeState(intactRows, member.name);
+  // A compaction has removed the records that the versions in such a hole follow from.
+  if (holes.some(({ first }) => first <= compactRevision)) return undefined;
+  const entries = (): Iterable<WalEntry> =>
+    certainEntries([wal], { after: wal.lastForcedIndex, upTo: index });
+  const isOpen = holes.at(-1)?.last === Infinity;
+  const found = await findAnchors(intactRows, entries(), pacer);
+  const end = { index, revision };
+  const anchors = isOpen ? found : [...found.filter((anchor) => canFollow(anchor, end)), end];
+  const job = {
+    rows: intactRows,
+    entries,
+    anchors,
+    openEnd: isOpen ? index : undefined,
+    compactRevision,
+    hasCompactedHoles: false,
+    pacer,
+  };
+  const rows = new Overlay(intactRows);
+  const proven: RevisionRange[] = [];
+  for await (const { steps, records, isExact } of rebuildRecords(job)) {
+    if (!isExact) continue;
+    const last = steps.at(-1)!;
+    appendRange(proven, steps[0]!.revision + 1, last.index === index ? Infinity : last.revision);
+    for (const { key, value } of records)
+      if (holes.some((hole) => isInHole(key, hole))) rows.put('key', key, value);
+  }
+  return subtractRanges(holes, proven).length === 0 ? rows : undefined;
+}
+
+/** Returns the revisions of the holes, up to the end of a state. */
+export function revisionsOf(holes: readonly Hole[], revision: number): RevisionRange[] {
+  return holes.map(({ first, last }) => ({
+    first,
+    last: last === Infinity ? Math.max(first, revision) : last,
+  }));
+}
+
+/** States what a salvage of the database can lack, and names the keys for which it has not followed the intact pages. */
+export async function* auditBounds(
+  { intactRows, holes, buckets }: LocatedDamage & { intactRows: BackendView },
+  { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
+): Objections {
+  const revisions = revisionsOf(holes, result.revision);
+  const outcome = 'keys written there may be missing, outdated or back after a deletion';
+  if (holes.length > 0)
+    yield {
+      loss: {
+        kind: 'lost-pages',
+        message: `${describeRanges(revisions)}: in a damaged page, so ${outcome}`,
+        revisions,
+      },
+    };
+  for (const bucket of buckets)
+    yield lossOf('bucket', `bucket ${bucket} has a damaged page, so its rows may be missing or old`);
+  const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
+  const disputed = await findDisputed(
+    pairsOf(intactRows.scan('key', range), result.rows.scan('key')),
+    holes,
+    pacer,
+  );
+  const names = new Set<string>();
+  for (const rows of disputed ? [intactRows, result.rows] : [])
+    await eachRecord(rows, { pacer }, ({ keyStart, keyEnd }, { value }) => {
+      if (disputed!.find(value, keyStart, keyEnd, false) && disputed!.words[disputed!.at + IS_DISPUTED])
+        names.add(latin1(value, keyStart, keyEnd));
+    });
+  yield nameKeys(names, 'conflict');
+}
+
+/** The rows of the intact pages and of the result at one revision key. */
+interface RowPair {
+  intact: Pair | undefined;
+  own: Pair | undefined;
+  /** Whether the intact pages have ended before it. */
+  isLater: boolean;
+}
+
+function* pairsOf(intactRows: Iterable<Pair>, ownRows: Iterable<Pair>): Generator<RowPair> {
+  const [left, right] = [intactRows[Symbol.iterator](), ownRows[Symbol.iterator]()];
+  const next = (rows: Iterator<Pair>): Pair | undefined => rows.next().value as Pair | undefined;
+  for (let [a, b] = [next(left), next(right)]; a ?? b;) {
+    const order = a && b ? compareBytes(a.key, b.key) : a ? -1 : 1;
+    yield { intact: order <= 0 ? a : undefined, own: order >= 0 ? b : undefined, isLater: !a };
+    if (order <= 0) a = next(left);
+    if (order >= 0) b = next(right);
+  }
+}
+
+/**
+ * Marks each key whose last intact record the result lacks, and each whose last record in the result lies where the intact
+ * pages have none. Returns undefined if there is no such key.
+ */
+async function findDisputed(
+  pairs: Iterable<RowPair>,
+  holes: readonly Hole[],
+  pacer: Pacer,
+): Promise<KeyTable | undefined> {
+  const [keys, record] = [new KeyTable(IS_DISPUTED + 1), new RecordView()];
+  let count = 0;
+  const select = ({ key, value }: Pair): void => {
+    record.decodeRevision(key, 0, key.length);
+    record.decodeValue(value, 0, value.length);
+    keys.find(value, record.keyStart, record.keyEnd);
+  };
+  const mark = (isDisputed: boolean): void => {
+    count += Number(isDisputed) - keys.words[keys.at + IS_DISPUTED]!;
+    keys.words[keys.at + IS_DISPUTED] = Number(isDisputed);
+  };
+  for (const { intact, own, isLater } of pairs) {
+    if (pacer.isDue()) await pacer.yieldIfDue();
+    const isEqual = intact !== undefined && own !== undefined && compareBytes(intact.value, own.value) === 0;
+    if (intact?.value.length && !isEqual) {
+      select(intact);
+      // A compaction of the result drops a tombstone together with the earlier records of its key.
+      mark(!record.isTombstone || keys.words[keys.at + IS_LIVE] === 1);
+    }
+    if (!own?.value.length) continue;
+    select(own);
+    keys.words[keys.at + IS_LIVE] = Number(!record.isTombstone);
+    mark(!isEqual && !isLater && !holes.some((hole) => isInHole(own.key, hole)));
+  }
+  return count > 0 ? keys : undefined;
+}
