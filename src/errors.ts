@@ -183,7 +183,6 @@ export const CODES = {
   'mvcc.zeros': ['records', 'zeros have overwritten a part of a Kubernetes object'],
   'mvcc.lease': ['records', 'a key names a lease that does not exist'],
   'mvcc.compaction': ['records', 'the compaction marks contradict each other or the records'],
-  'mvcc.bump': ['records', 'the database was restored with bumped revisions'],
   'mvcc.compacted': ['call', 'the revision has been compacted'],
   'mvcc.future': ['call', 'the revision is in the future'],
 
@@ -201,6 +200,10 @@ export const CODES = {
   'schema.downgrade': ['schema', 'a downgrade is in progress'],
   'log.database-behind': ['wal', 'the database is older than the snapshot at which the WAL starts'],
   'log.leftover': ['wal', 'a file was left behind by an interrupted run'],
+  'log.old-restore': [
+    'wal',
+    'an older etcdctl has restored this directory, and has left rows of the old cluster',
+  ],
   'log.start': ['wal', 'a server could not start from this directory'],
   'log.tail': ['wal', 'entries at the end of the WAL are lost or contradict the database'],
   'log.replay': ['wal', 'the state shown is a base with entries of the WAL applied to it'],

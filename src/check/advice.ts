@@ -37,6 +37,7 @@ export interface Advice {
 const PLAIN_STEPS = {
   start: 'a server can start from it',
   'start-full': 'a server can start from it; for the steps that free space, run on its host: etcdkit doctor',
+  'restore-again': 'restore the same backup again, with etcdkit or with the etcdutl of its version',
   'do-not-start': 'do not start a server on it',
   'other-cluster': 'do not use it for the cluster that it was compared with',
   'replace-member':

@@ -48,9 +48,6 @@ export interface LeaseIds {
 export class HistoryCheck {
   recordCount = 0;
   tombstoneCount = 0;
-  bumpCount = 0;
-  /** Main revision of the last record written by `--bump-revision`. */
-  bumpRevision = 0;
   liveKeyCount = 0;
   /** Main revision of the last record. */
   revision = 0;
@@ -178,10 +175,7 @@ export class HistoryCheck {
           `${this.#name()} has an empty value, but was not written by --bump-revision`,
           at,
         );
-        return;
       }
-      this.bumpCount++;
-      this.bumpRevision = record.main;
       return;
     }
     if (record.keyEnd === record.keyStart) {

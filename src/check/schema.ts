@@ -12,7 +12,7 @@ import {
 import { BoltFile } from '../format/bolt/file.ts';
 import { role, user } from '../format/proto/authpb.ts';
 import { decodeObject } from '../format/proto/member-json.ts';
-import { alarmName, ALARM_TYPE, type AlarmMember } from '../format/proto/rpcpb.ts';
+import { ALARM_TYPE, type AlarmMember, alarmName } from '../format/proto/rpcpb.ts';
 import { findPeerUrlProblem } from '../format/urls.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { nonUtf8Name } from '../member/upgrade.ts';
@@ -206,8 +206,10 @@ function checkMembership(state: SchemaState, report: Report): void {
   if (!confState || ids.length === 0) return;
   const voters = [...confState.voters, ...confState.learners];
   const isEqual = voters.length === ids.length && voters.every((id) => ids.includes(id));
-  if (isEqual) return;
-  const message = `confState lists ${voters.map(hex).join(', ') || 'no members'}, but the members are ${ids.map(hex).join(', ')}: stale, as after every restore by etcdutl`;
+  // etcdutl's restore gives all members new ids, and leaves the old confState.
+  const isRestored = voters.length > 0 && !voters.some((id) => ids.includes(id));
+  if (isEqual || isRestored) return;
+  const message = `confState lists ${voters.map(hex).join(', ') || 'no members'}, but the members are ${ids.map(hex).join(', ')}`;
   report('schema.conf-state', 'note', message, { bucket: 'meta', field: 'key confState' });
 }
 
@@ -373,14 +375,6 @@ function checkMarks(walk: DatabaseWalk, report: Report): void {
     const cause = 'an older etcd compacted at a deletion, or records are lost';
     const message = `the newest record is at revision ${history.revision}, below the compaction at ${finished}: ${cause}`;
     report('mvcc.compaction', 'note', message, 'key');
-  }
-  if (history && history.bumpCount > 0) {
-    report(
-      'mvcc.bump',
-      'note',
-      `${history.bumpCount} empty record(s) of --bump-revision: the revision was raised to ${history.bumpRevision}`,
-      'key',
-    );
   }
 }
 

@@ -3,12 +3,12 @@ import { basename } from 'node:path';
 import { type ErrorCode, ignoreDamage, type Severity } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
-import { hasPlaceholderMember, isOwnerRemoved } from '../member/membership.ts';
 import { type MemberState, memberStateOf, snapAt, startIndex } from '../member/member-state.ts';
+import { hasPlaceholderMember, isOwnerRemoved } from '../member/membership.ts';
 import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../member/upgrade.ts';
 import type { WalScan } from '../member/wal-scan.ts';
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
-import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
+import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import {
   compareVersions,
   isSupportedVersion,
@@ -17,6 +17,7 @@ import {
   type Version,
   VERSIONS,
 } from '../store/versions.ts';
+import { isRestoredByOldEtcdctl } from './agreement/position.ts';
 import { faultOfAlarm } from './agreement/remaining.ts';
 import { v3RequestOf } from './agreement/writes.ts';
 import type { StartReport, VerifyReport } from './report.ts';
@@ -87,7 +88,7 @@ export async function judgeStart(
   else
     found(
       'log.start',
-      'lossy',
+      isRestoredByOldEtcdctl({ schema: state, wal: scan.wal }) ? 'note' : 'lossy',
       `etcd ${own.version} cannot start: ${own.obstacle} (${able.join(', ')} could)`,
     );
   return outcome;

@@ -5,12 +5,12 @@ import { basename } from 'node:path';
 import { type Finding, findingOf, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { DATABASE_NAME } from '../format/datadir.ts';
 import { formatId } from '../format/ids.ts';
-import { ALARM_TYPE, alarmName, type AlarmMember } from '../format/proto/rpcpb.ts';
+import { ALARM_TYPE, type AlarmMember, alarmName } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { unsupportedVersionOf } from '../member/data-version.ts';
 import { memberAround } from '../member/locate.ts';
 import { type InputKind, isDirectoryKind } from '../member/paths.ts';
-import { schemaVersionOf, type SchemaState } from '../store/schema/state.ts';
+import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import type { AdvisedStep } from './advice.ts';
 import { type Facts, Findings, leavesUnchecked, type VerifyReport } from './report.ts';
 
@@ -156,6 +156,7 @@ function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedSte
 function stepForDirectory({ path, kind, starts }: Omit<Judged, 'bytes'>, findings: Findings): AdvisedStep {
   const cannotStart = starts.length > 0 && starts.every(({ obstacle }) => obstacle !== undefined);
   if (findings.damageCount > 0 || cannotStart) return { kind: 'do-not-start' };
+  if (findings.kept.some(({ code }) => code === 'log.old-restore')) return { kind: 'restore-again' };
   if (kind === 'log directory') return { kind: 'check-directory' };
   const isFullyChecked = findings.layers().every(({ status }) => status === 'checked');
   return isFullyChecked ? { kind: 'start' } : { kind: 'check-all-layers', path };

@@ -10,19 +10,19 @@ import {
   CorruptError,
   type ErrorCode,
   type Finding,
-  type FindingSink,
   findingOf,
+  type FindingSink,
   type Severity,
   ToolError,
 } from '../errors.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { envelope } from '../format/proto/snappb.ts';
-import { parseSnapName, receivedName, parseReceivedName } from '../format/snap/file.ts';
+import { parseReceivedName, parseSnapName, receivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { dataVersionOf, unsupportedVersionOf } from '../member/data-version.ts';
 import type { EffectiveWal } from '../member/effective-wal.ts';
-import { type WalPaths, memberDatabaseOf, findStrayEntry } from '../member/paths.ts';
+import { findStrayEntry, memberDatabaseOf, type WalPaths } from '../member/paths.ts';
 import { readSnap, type Snap } from '../member/snap-reader.ts';
 import { RESTORE_TERM } from '../member/start.ts';
 import { endsInFullSegment, missingCommitted, scanWal } from '../member/wal-reading.ts';
@@ -224,14 +224,9 @@ function checkSnapRecords({ wal, snaps }: WalScan, input: WalPaths, found: Found
         `${name} was written by a restore, but the WAL is from before that restore`,
         path,
       );
-    else if (!record)
-      found(
-        'snap.orphan',
-        'note',
-        `${name} has no record in the WAL: it was left by a crash, or its record was purged`,
-        path,
-      );
-    else if (record.term !== term) {
+    else if (!record && index >= wal.firstIndex)
+      found('snap.orphan', 'note', `${name} has no record in the WAL: it was probably left by a crash`, path);
+    else if (record && record.term !== term) {
       found(
         'wal.snapshot.mismatch',
         'lossy',

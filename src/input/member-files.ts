@@ -80,8 +80,11 @@ export function listUnusedData(input: OpenedInput): string[] {
   const copied = input.databaseCopy && snapDir !== undefined ? [join(snapDir, DATABASE_NAME)] : [];
   const used = new Set([...folders, ...databases, ...copied, ...files].map((path) => resolve(path)));
   const paths = folders.filter(isDirectory).flatMap((one) => listNames(one).map((name) => join(one, name)));
-  return [...new Set(paths)].filter((path) => !used.has(resolve(path)) && mayHoldData(path));
+  return [...new Set(paths)].filter((path) => !used.has(resolve(path)) && !isKept(path) && mayHoldData(path));
 }
+
+/** The operator has given up the data that a `member` command has set aside. A WAL directory gets the same suffix. */
+const isKept = (path: string): boolean => /\.old-\d{8}T\d{6}$/.test(path);
 
 /**
  * Returns whether a file can hold keys, or a directory has such files in its first levels. Damage and unknown formats hide

@@ -1,6 +1,7 @@
 /** The report of a recovery, and the sentences about it that `recover`, `snapshot restore` and `snapshot verify` share. */
 import { isUtf8 } from 'node:buffer';
 import { plural } from '../bytes/text/humanize.ts';
+import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import type { Audit } from '../recovery/audit/audit.ts';
 import type { WalEnds } from '../recovery/audit/end.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
@@ -24,9 +25,26 @@ export interface RecoverReport
   /** The etcd version that a restore must be written for, if the WAL has downgraded the cluster. */
   downgradedVersion: Version | undefined;
   affected: AffectedGroup[];
+  /** The histories among the inputs, beginning with that of the result. Empty if there is only one. */
+  histories: InputHistory[];
   /** Undefined if only the plan was made. */
   backup: { path: string; sizeBytes: number; sha256: Uint8Array } | undefined;
   tookMs: number;
+}
+
+/** The inputs of one history, and the state that they lead to. */
+export interface InputHistory {
+  paths: string[];
+  revision: number;
+  keyCount: number;
+}
+
+export function describeHistory({ revision, keyCount }: InputHistory): string {
+  return `revision ${revision} with ${plural(keyCount, 'key')}`;
+}
+
+export function commandOfHistory({ paths }: InputHistory): ShellText {
+  return sh`etcdkit recover ${paths.map(argument)}`;
 }
 
 const BASES: Record<RecoveryBaseKind, (path: string) => string> = {

@@ -27,6 +27,7 @@ import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
+import { DifferentHistories } from '../recovery/pages/record-set.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from '../recovery/plan.ts';
 import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../state/losses.ts';
 import { describeRanges, subtractRanges } from '../state/ranges.ts';
@@ -37,6 +38,7 @@ import type { SchemaState } from '../store/schema/state.ts';
 import { compareVersions, knownVersion, type Version } from '../store/versions.ts';
 import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
+import { groupByHistory, planHistories, withHistories } from './recover-histories.ts';
 import { affectedJson, originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
 
@@ -237,6 +239,19 @@ export async function openRecovery(
   options: OpenedOptions,
   context: Context,
 ): Promise<Recovery> {
+  try {
+    return await openOneHistory(inputs, options, context);
+  } catch (error) {
+    if (!(error instanceof DifferentHistories)) throw error;
+    throw await withHistories(error, inputs, options, new Pacer({ signal: context.signal }));
+  }
+}
+
+async function openOneHistory(
+  inputs: readonly OpenedInput[],
+  options: OpenedOptions,
+  context: Context,
+): Promise<Recovery> {
   const { signal, progress, disk } = context;
   const { unreadable = [], skipped = [] } = options;
   const pacer = new Pacer({ signal, progress: progress?.('reading') });
@@ -269,6 +284,7 @@ export async function openRecovery(
       ? [`the WAL has supplied every record of the damaged pages: ${describeRanges(audit.rebuilt)}`]
       : [];
     const schema = schemaOfView(plan.rows, base.path, () => {});
+    const histories = await planHistories(groupByHistory(inputs, audit.foreignFiles ?? []), options, pacer);
     const report: RecoverReport = {
       paths: inputs.map(({ name }) => name),
       laterPaths: recoveryInputs.namesBeyond(revision),
@@ -285,6 +301,7 @@ export async function openRecovery(
       sources,
       origin: plan.origin,
       losses,
+      histories: histories.length > 1 ? histories : [],
       affected: groupByUncertainty(affectedKeys()),
       warnings: [
         ...skipped,

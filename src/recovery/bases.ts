@@ -12,6 +12,7 @@ import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } 
 import { parseReceivedName } from '../format/snap/file.ts';
 import { certainEntries, type EffectiveWal, isCertainSpan, type WalEntry } from '../member/effective-wal.ts';
 import { replayEntries } from '../member/replay.ts';
+import { RESTORE_TERM } from '../member/start.ts';
 import { type BaseKind, isContradiction } from '../state/base.ts';
 import { ACCOUNT_BUCKETS, findDifferentRow } from '../state/comparison.ts';
 import { findReapplied } from '../state/early-rows.ts';
@@ -40,7 +41,7 @@ import { schemaTraitsOf } from '../store/schema/state.ts';
 import type { Version } from '../store/versions.ts';
 import type { InputDatabase } from './inputs/database.ts';
 import type { AppliedPoint, InputWal, MergedWal } from './inputs/merged-wal.ts';
-import { differentHistories } from './pages/record-set.ts';
+import { DifferentHistories } from './pages/record-set.ts';
 import type { StateTree } from './pages/tree.ts';
 
 export type RecoveryBaseKind = BaseKind | 'backup' | 'salvaged records';
@@ -299,7 +300,9 @@ async function findDisagreement(
   readable: ReadableInputs,
 ): Promise<ToolError | undefined> {
   const { databases, pacer } = readable;
-  const contradiction = await findWalContradiction(database, tree, readable);
+  const contradiction =
+    (await findRestoreBesideOldWal(database, tree, pacer)) ??
+    (await findWalContradiction(database, tree, readable));
   if (contradiction) return contradiction;
   const ownWal = databases.length > 1 ? database.member?.wal?.wal : undefined;
   const state = { rows: new BoltView(tree.source), schema: tree.schema, index: tree.index ?? 0 };
@@ -335,13 +338,31 @@ async function findDisagreement(
       (isChecksummed && other.digest === 'good' && readable.wals.length === 0) ||
       differentAtEnd >= (isChecksummed && isNewer ? 1 : 2);
     const isDamage = different === 1 && altered === 1 && isChecksummed && !other.hasDigest;
-    if (isFork && !isDamage) throw differentHistories(database.name, other.name);
+    if (isFork && !isDamage) throw new DifferentHistories(database.name, other.name);
     other.damage = await findWalContradiction(other, other.live!, readable, { isDisputed: true });
     if (isChecksummed || other.damage) continue;
     if (!(await outvotes(tree, other, others, pacer))) return differsFrom(other);
     other.damage = differsFrom(database);
   }
   return undefined;
+}
+
+/** A restore numbers the entries anew, so its database looks older than the WAL whose writes it has. */
+async function findRestoreBesideOldWal(
+  { member }: InputDatabase,
+  { source, index = 0 }: StateTree,
+  pacer: Pacer,
+): Promise<CorruptError | undefined> {
+  const wal = member?.wal?.wal;
+  if (!wal || wal.isRestored || wal.termAt(index) !== RESTORE_TERM) return undefined;
+  const rows = new BoltView(source);
+  const entries = certainEntries([wal], { after: index, upTo: Infinity });
+  const anchors = (await findAnchors(rows, entries, pacer).catch(ignoreDamage)) ?? [];
+  if (!areEvidence(anchors, rows, wal)) return undefined;
+  return new CorruptError(
+    'agreement.ahead',
+    `it comes from a restore, and already has the writes of its WAL up to entry ${anchors.at(-1)!.index}`,
+  );
 }
 
 /** Returns a backup of the same entry that has a valid SHA-256, agrees with the WALs, and has other leases, users or roles. */
@@ -514,7 +535,7 @@ export async function findForeignWal({
         }),
       );
     if (!member && isRenumbered && !isOnWal() && (await database.check(pacer)))
-      return differentHistories(name, wals[0]!.path);
+      return new DifferentHistories(name, wals[0]!.path);
     if (!isForeignWal({ schema, wal })) continue;
     const hasSuccessor = databases.some(
       (other) =>
@@ -532,7 +553,8 @@ export async function findForeignWal({
     ];
     const isListed = member !== undefined && otherIds.includes(wal.reader.metadata!.nodeId);
     const isExcused = isListed || (!member?.wal && isNewcomer) || (!member && mayPrecede);
-    if (!isExcused) return member ? foreignWal({ file: name, wal }) : differentHistories(name, wals[0]!.path);
+    if (!isExcused)
+      return member ? foreignWal({ file: name, wal }) : new DifferentHistories(name, wals[0]!.path);
   }
   return undefined;
 }

@@ -269,28 +269,27 @@ describe('counters', () => {
       deletion(5, 'b'),
       put(5, 'c', { sub: 1 }),
     ]);
-    const { recordCount, tombstoneCount, liveKeyCount, valueBytes, revision, bumpCount } = history;
+    const { recordCount, tombstoneCount, liveKeyCount, valueBytes, revision } = history;
     assert.deepEqual(
-      { recordCount, tombstoneCount, liveKeyCount, valueBytes, revision, bumpCount },
+      { recordCount, tombstoneCount, liveKeyCount, valueBytes, revision },
       {
         recordCount: 5,
         tombstoneCount: 1,
         liveKeyCount: 2,
         valueBytes: 5,
         revision: 5,
-        bumpCount: 0,
       },
     );
   });
 
   test('do not count an empty value above the last compaction as a revision bump', () => {
     const { history } = check([put(2, 'a'), row(3, '')]);
-    assert.deepEqual([history.bumpCount, history.recordCount], [0, 2]);
+    assert.deepEqual(history.recordCount, 2);
   });
 
   test('do not count the record of --bump-revision as a key', () => {
     const { history } = check([put(4, 'b'), bump(1004)], { scheduled: 1004 });
-    assert.deepEqual([history.bumpCount, history.liveKeyCount, history.revision], [1, 1, 1004]);
+    assert.deepEqual([history.liveKeyCount, history.revision], [1, 1004]);
   });
 });
 

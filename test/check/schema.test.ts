@@ -10,8 +10,6 @@ import { BUCKETS } from '../../src/store/schema/buckets.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import {
   buildDatabase,
-  bump,
-  compactedAt,
   type DatabaseSpec,
   deletion,
   leaseRow,
@@ -135,12 +133,6 @@ describeCases('membership', [
     /lists 8e9e05c52164694d, but the members are 8e9e05c52164694d, abc/,
     members(memberRow(MEMBER), memberRow(OTHER)),
   ],
-  [
-    'schema.conf-state',
-    'note',
-    /lists abc, but the members are 8e9e05c52164694d/,
-    meta({ confState: encodeConfState({ voters: [OTHER.id] }) }),
-  ],
   ['schema.conf-state', 'note', /lists no members/, meta({ confState: encodeConfState({ voters: [] }) })],
 ]);
 
@@ -220,16 +212,6 @@ describeCases('marks of compaction', [
     'note',
     /scheduled at 9 and almost finished/,
     pending([put(4, 'b'), put(10, 'a'), put(11, 'a', { createRevision: 10, version: 2 })], 9),
-  ],
-  ['mvcc.bump', 'note', /1 empty record.* raised to 1004$/, pending([put(4, 'b'), bump(1004)], 1004)],
-  [
-    'mvcc.bump',
-    'note',
-    /1 empty record.* raised to 1004$/,
-    {
-      records: [put(4, 'b'), bump(1004), put(2000, 'c')],
-      buckets: { meta: compactedAt({ scheduled: 2000, finished: 2000 }) },
-    },
   ],
   [
     'mvcc.lease',

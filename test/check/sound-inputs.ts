@@ -1,7 +1,5 @@
 /** The fixtures that verify must accept, with the notes expected for each. */
 
-const RESTORED = ['schema schema.conf-state'];
-const BUMPED = [...RESTORED, 'schema mvcc.bump'];
 const OF_3_4 = ['schema schema.version'];
 
 interface SoundInput {
@@ -36,10 +34,10 @@ export const SOUND_INPUTS: readonly SoundInput[] = [
   directory('tail/tail-before-3.6'),
   directory('tail/tail-before-3.7'),
   directory('restore/restored-3node-by-3.4', [...OF_3_4, 'WAL schema.membership']),
-  directory('restore/restored-3node-by-3.5', RESTORED),
-  directory('restore/restored-3node-by-3.6', RESTORED),
-  directory('restore/restored-3node-by-3.7', RESTORED),
-  directory('restore/restored-bump1000-by-3.5', BUMPED),
-  directory('restore/restored-bump1000-by-3.6', BUMPED),
-  directory('restore/restored-bump1000-by-3.7', BUMPED),
+  directory('restore/restored-3node-by-3.5'),
+  directory('restore/restored-3node-by-3.6'),
+  directory('restore/restored-3node-by-3.7'),
+  directory('restore/restored-bump1000-by-3.5'),
+  directory('restore/restored-bump1000-by-3.6'),
+  directory('restore/restored-bump1000-by-3.7'),
 ];

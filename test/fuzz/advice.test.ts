@@ -81,7 +81,7 @@ const NOT_DAMAGE = new Set([
   ...[
     'log.leftover',
     'log.replay',
-    'mvcc.bump',
+    'log.old-restore',
     'mvcc.lease',
     'schema.conf-state',
     'wal.name',

@@ -2,15 +2,30 @@
 import { dirname } from 'node:path';
 import type { ErrorCode, Severity } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
+import { certainEntries } from '../../member/effective-wal.ts';
 import { hasPlaceholderMember } from '../../member/membership.ts';
+import { RESTORE_TERM } from '../../member/start.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion } from '../../store/versions.ts';
 import type { Subject } from './subject.ts';
+import { countWrites } from './writes.ts';
+
+/**
+ * Returns whether etcdctl 3.4 or older has restored a newer backup, and no client has written to it yet. That etcdctl resets the
+ * consistent index, but leaves the term and the members of the old cluster.
+ */
+export function isRestoredByOldEtcdctl({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): boolean {
+  const { consistentIndex = 0, term = RESTORE_TERM } = schema;
+  const hasOldTerm = wal.isRestored && wal.termAt(consistentIndex) === RESTORE_TERM && term > RESTORE_TERM;
+  // A damaged consistent index looks the same, but only a member that has run has writes.
+  return hasOldTerm && countWrites(certainEntries([wal], { after: consistentIndex, upTo: Infinity })) === 0;
+}
 
 /** Returns whether the WAL belongs to a different cluster than the database, judging by the member ids in each. */
 export function isForeignWal({ schema, wal }: Pick<Subject, 'schema' | 'wal'>): boolean {
   const { metadata } = wal.reader;
   if (!metadata || schema.members.length === 0 || hasPlaceholderMember(schema)) return false;
+  if (isRestoredByOldEtcdctl({ schema, wal })) return false;
   const known = new Set([...schema.members.map(({ id }) => id), ...schema.removedMembers]);
   if (known.has(metadata.nodeId)) return false;
   // A new member that is still catching up has not applied its own addition yet.
@@ -40,7 +55,13 @@ export function checkPosition({ schema, wal, sink }: Pick<Subject, 'schema' | 'w
       `${applied}, but the WAL ends at ${wal.lastIndex}: they do not belong together, or entries are lost`,
     );
   const walTerm = consistentIndex > wal.lastForcedIndex ? wal.termAt(consistentIndex) : undefined;
-  if (walTerm !== undefined && term !== undefined && walTerm !== term)
+  if (isRestoredByOldEtcdctl({ schema, wal }))
+    report(
+      'log.old-restore',
+      'note',
+      'etcdctl 3.4 or older has restored it from a newer backup, and has left the old members in the database',
+    );
+  else if (walTerm !== undefined && term !== undefined && walTerm !== term)
     report('log.tail', 'lossy', `${applied} of term ${term}, but in the WAL it has term ${walTerm}`);
 
   const unset = findUnsetVersion({ schema, wal });

@@ -3,9 +3,12 @@ import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts';
 import { restoreCommand } from '../../check/advice.ts';
+import { flagText } from '../../library/flags.ts';
 import {
+  commandOfHistory,
   describeAssumption,
   describeBase,
+  describeHistory,
   describeVerdict,
   lacksOnlyTail,
   type RecoverReport,
@@ -13,7 +16,6 @@ import {
 import { freeName } from '../../ops/verdict.ts';
 import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
-import { flagText } from '../../library/flags.ts';
 import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../print/text.ts';
 
 interface RecoverTextOptions {
@@ -87,6 +89,12 @@ function nextStep(
   const output = sh`-o ${argument(freeName(report.paths[0]!))}`;
   if (lacksOnlyTail(report))
     return stepLines('To apply the last entries too', sh`${command} ${option('keep-tail')} ${output}`);
+  if (report.histories.length > 0) {
+    const steps = report.histories.map((one) =>
+      stepLines(`To recover ${describeHistory(one)}`, sh`${commandOfHistory(one)}${inputFlags} ${output}`),
+    );
+    return `The inputs may be of different histories. Choose one.\n${steps.join('')}`;
+  }
   if (verdict === 'PARTIAL' && report.sources.length === 0)
     return 'A restore would give an empty cluster. Add a backup, a WAL or another member to the inputs.\n';
   const goal =

@@ -72,6 +72,14 @@ export function recoverEntry(report: RecoverReport) {
     { json: 'inputs', value: report.paths.map((path) => ({ path })) },
     { field: 'Inputs', value: report.paths },
     { json: 'verdict', field: 'Verdict', column: 'verdict', value: report.verdict },
+    {
+      json: 'histories',
+      value: report.histories.map(({ paths, revision, keyCount }) => ({
+        inputs: paths,
+        revision,
+        keys: keyCount,
+      })),
+    },
     { json: 'walEnds', value: report.walEnds ? { ...report.walEnds } : null },
     { json: 'limits', value: report.limits },
     { json: 'valuesWithoutChecksum', field: 'Values without checksum', value: report.uncoveredCount ?? null },

@@ -16,6 +16,7 @@ import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
 import {
   type AuditCase,
   type CheckedSource,
+  isIntact,
   nameKeysOf,
   type Objection,
   type Objections,
@@ -51,6 +52,8 @@ export interface Audit extends Pick<AuditRecord, 'losses' | 'keys' | 'limits' | 
   uncoveredCount: number | undefined;
   /** The databases that are damaged by their own evidence. */
   damaged: Array<{ name: string; damage: string }>;
+  /** The undamaged databases that may be of another history. */
+  foreignFiles?: string[] | undefined;
   /** The revisions of damaged pages whose records were all rebuilt from the WAL. */
   rebuilt?: RevisionRange[] | undefined;
   /** Whether the result is the state after a committed entry, so that a WAL can continue it. */
@@ -149,16 +152,29 @@ class AuditRecord {
   readonly limits: string[] = [];
   readonly rivals = new Map<DatabaseWitness, Rivalry>();
   readonly refuted = new Map<DatabaseWitness, string>();
+  readonly foreignFiles = new Set<string>();
   doubt?: string | undefined;
   guessedIndex?: number | undefined;
   committedIndex: number | undefined;
 
-  add({ loss, keys = [], limit, doubt, guessedIndex, committedIndex, rival, refuted }: Objection): void {
+  add({
+    loss,
+    keys = [],
+    limit,
+    doubt,
+    guessedIndex,
+    committedIndex,
+    rival,
+    refuted,
+    foreign,
+  }: Objection): void {
     if (loss) this.losses.push(loss);
     for (const key of keys) this.keys.push(key);
     if (limit) this.limits.push(limit);
     if (rival) this.rivals.set(rival.database, rival.rivalry);
     if (refuted) this.refuted.set(refuted.database, refuted.contradiction);
+    const other = rival?.rivalry === 'foreign' ? rival.database : foreign;
+    if (other && isIntact(other)) this.foreignFiles.add(other.name);
     this.doubt ??= doubt;
     this.guessedIndex ??= guessedIndex;
     this.committedIndex ??= committedIndex;
@@ -221,6 +237,7 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
     guessedIndex,
     uncoveredCount,
     damaged,
+    foreignFiles: [...record.foreignFiles],
     rebuilt:
       claim.source?.kind === 'filled'
         ? revisionsOf(source!.locatedDamage!.holes, source!.revision)

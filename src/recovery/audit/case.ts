@@ -67,6 +67,8 @@ export interface Objection {
   /** The last entry that is known to be committed, if the result has later writes. */
   committedIndex?: number;
   rival?: { database: DatabaseWitness; rivalry: Rivalry };
+  /** A database that contradicts the result, and whose keys the rule has named itself. */
+  foreign?: DatabaseWitness;
   /** A database without damage of its own that a WAL refutes. */
   refuted?: { database: DatabaseWitness; contradiction: string };
 }

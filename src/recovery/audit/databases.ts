@@ -179,7 +179,7 @@ async function* auditDescent({ database, state }: Comparison, audit: AuditCase):
   const found = isEarlierBackup && (await findRefutation(database, state, audit));
   if (found) {
     yield lossOf('history', `${name} is damaged or of another history: ${found.message}`);
-    yield await nameRivalKeys(state, 'other-history', audit);
+    yield { ...(await nameRivalKeys(state, 'other-history', audit)), foreign: database };
   } else if (!(await isShownToPrecede(database, state, audit)))
     yield { limit: `nothing shows that ${name} is older, and not of a newer cluster` };
   return !found;
@@ -198,11 +198,11 @@ async function mayBeDamage(
 }
 
 async function* describeDifference(
-  { database: { name, member }, state, conflicts, difference, isReordered }: Comparison,
+  { database, state, conflicts, difference, isReordered }: Comparison,
   audit: AuditCase,
   source: ProvenSource,
 ): Objections {
-  const { result } = audit;
+  const [{ name, member }, { result }] = [database, audit];
   if (difference !== undefined)
     yield lossOf(isReordered ? 'history' : 'bucket', `${name} has ${difference} than the result`);
   if (conflicts.size > 0)
@@ -212,6 +212,7 @@ async function* describeDifference(
     );
   yield nameKeys(conflicts, 'conflict');
   const isOtherHistory = conflicts.size >= FOREIGN_RECORDS_MIN || !shareMember(state.schema, result.schema);
+  if (isOtherHistory || isReordered) yield { foreign: database };
   // The WAL beside this database may have been applied to the source.
   if (isOtherHistory && member?.wal)
     yield nameKeysOf([member.wal], { after: source.index, upTo: result.index }, 'replayed');

@@ -2,7 +2,7 @@
  * Finds the WALs of the source's history. A restore can keep all ids, and uses indexes and terms again, so only a common
  * directory or common content ties a WAL to a database.
  */
-import { isForeignWal } from '../../check/agreement/position.ts';
+import { isForeignWal, isRestoredByOldEtcdctl } from '../../check/agreement/position.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import type { Finding } from '../../errors.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
@@ -138,8 +138,11 @@ function isMoreRecent(a: EffectiveWal, b: EffectiveWal): boolean {
 }
 
 /** A member applies only entries of its own WAL. Its term otherwise makes later entries look replaced. */
-function* auditTerm({ index, term, witness }: ProvenSource, { wal, name }: WalWitness): Iterable<Objection> {
-  if (term === undefined || index <= wal.lastForcedIndex) return;
+function* auditTerm(
+  { index, term, witness, schema }: ProvenSource,
+  { wal, name }: WalWitness,
+): Iterable<Objection> {
+  if (term === undefined || index <= wal.lastForcedIndex || isRestoredByOldEtcdctl({ schema, wal })) return;
   const fits = (wal.termAt(index) ?? term) === term && (wal.termAt(index + 1) ?? term) >= term;
   if (!fits)
     yield lossOf(

@@ -17,12 +17,12 @@ import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
 import { memberAround } from '../../member/locate.ts';
 import { scanWal } from '../../member/wal-reading.ts';
+import { compareWals } from '../../state/shared-history.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { isEdited, type Origin, startsHistory } from '../../store/schema/origin.ts';
-import { differentHistories } from '../pages/record-set.ts';
+import { DifferentHistories } from '../pages/record-set.ts';
 import { InputDatabase } from './database.ts';
 import type { InputWal } from './merged-wal.ts';
-import { compareWals } from '../../state/shared-history.ts';
 
 export class RecoveryInputs implements Disposable {
   readonly databases: InputDatabase[] = [];
@@ -107,7 +107,7 @@ export class RecoveryInputs implements Disposable {
       this.derived.push(...this.databases.splice(this.databases.indexOf(database), 1));
     const [first, ...others] = used;
     const other = others.find(({ origin }) => !isDeepStrictEqual(origin, first!.origin));
-    if (other) throw differentHistories(first!.name, other.name);
+    if (other) throw new DifferentHistories(first!.name, other.name);
   }
 
   /** A copy of a file is no evidence for it. The copy that has a WAL is kept. */
@@ -237,7 +237,7 @@ function assertOneCluster(wals: readonly InputWal[]): void {
 function assertOneLog(wals: readonly InputWal[]): void {
   for (const [i, { path, wal }] of wals.entries()) {
     const other = wals.slice(i + 1).find((one) => compareWals(wal, one.wal) === 'different');
-    if (other) throw differentHistories(path, other.path);
+    if (other) throw new DifferentHistories(path, other.path);
   }
 }
 

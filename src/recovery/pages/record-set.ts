@@ -173,16 +173,21 @@ export class RecordSet {
     const compared = this.#compared;
     compared[isEqual ? 'equal' : 'different']++;
     if (compared.different > Math.max(DIFFERENCES_MAX, compared.equal))
-      throw differentHistories(a.path, b.path);
+      throw new DifferentHistories(a.path, b.path);
   }
 }
 
-/** Returns the error for two databases that do not come from one cluster. */
-export function differentHistories(a: string, b: string): RefusedError {
-  const inputs = dataDirOf(a) === dataDirOf(b) ? [a, b] : [a, b].map(dataDirOf);
-  return new RefusedError('agreement.cluster', `${a} and ${b} hold different histories`, {
-    hint: `recover each with its own files:${inputs.map((path) => `\n  ${recoverCommand(path, undefined)}`).join('')}`,
-  });
+/** The error for two files that do not come from one cluster. */
+export class DifferentHistories extends RefusedError {
+  readonly paths: readonly [string, string];
+
+  constructor(a: string, b: string) {
+    const inputs = dataDirOf(a) === dataDirOf(b) ? [a, b] : [a, b].map(dataDirOf);
+    super('agreement.cluster', `${a} and ${b} hold different histories`, {
+      hint: `recover each with its own files:${inputs.map((path) => `\n  ${recoverCommand(path, undefined)}`).join('')}`,
+    });
+    this.paths = [a, b];
+  }
 }
 
 /** Returns how little a copy is trusted. */
