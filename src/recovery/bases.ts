@@ -301,7 +301,7 @@ async function findDisagreement(
 ): Promise<ToolError | undefined> {
   const { databases, pacer } = readable;
   const contradiction =
-    (await findRestoreBesideOldWal(database, tree, pacer)) ??
+    (await findRestoreBesideOldWal(database, pacer)) ??
     (await findWalContradiction(database, tree, readable));
   if (contradiction) return contradiction;
   const ownWal = databases.length > 1 ? database.member?.wal?.wal : undefined;
@@ -349,13 +349,12 @@ async function findDisagreement(
 
 /** A restore numbers the entries anew, so its database looks older than the WAL whose writes it has. */
 async function findRestoreBesideOldWal(
-  { member }: InputDatabase,
-  { source, index = 0 }: StateTree,
+  { member, live }: InputDatabase,
   pacer: Pacer,
 ): Promise<CorruptError | undefined> {
-  const wal = member?.wal?.wal;
+  const [wal, index] = [member?.wal?.wal, live?.index ?? 0];
   if (!wal || wal.isRestored || wal.termAt(index) !== RESTORE_TERM) return undefined;
-  const rows = new BoltView(source);
+  const rows = new BoltView(live!.source);
   const entries = certainEntries([wal], { after: index, upTo: Infinity });
   const anchors = (await findAnchors(rows, entries, pacer).catch(ignoreDamage)) ?? [];
   if (!areEvidence(anchors, rows, wal)) return undefined;

@@ -1,13 +1,16 @@
 // Starts real servers on members that we restored, for every pair of backup version and server version.
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { recover } from '../../src/ops/recover.ts';
 import { type RestoreOptions, type RestoreReport, restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
 import { scratch } from '../support/scratch.ts';
+import { databasePath } from '../support/simulated-member.ts';
 import { until } from '../support/wait.ts';
 import {
   ask,
@@ -30,6 +33,7 @@ import {
   type Version,
   VERSIONS,
 } from './etcd.ts';
+import { runTool } from './tools.ts';
 
 /** A server's content as clients see it. */
 interface Content {
@@ -149,6 +153,57 @@ for (const from of VERSIONS) {
     }
   });
 }
+
+test(
+  'a backup that etcdctl 3.4 has restored is GOOD, and starts where verify says',
+  { skip: skipUnless('3.4', '3.5') },
+  async (t) => {
+    const [{ snapshot, content }, dataDir, ports] = [
+      await sourceOf('3.5'),
+      join(scratch(t), 'data'),
+      await freeMemberPorts(),
+    ];
+    const flags = [
+      '--name=m1',
+      `--initial-cluster=m1=${peerUrlOf(ports)}`,
+      `--initial-advertise-peer-urls=${peerUrlOf(ports)}`,
+    ];
+    await succeeded(
+      runTool('3.4', 'etcdctl', ['snapshot', 'restore', snapshot, '--data-dir', dataDir, ...flags]),
+    );
+    const { verdict, starts, next } = await verify(dataDir);
+    assert.deepEqual([verdict, next.step?.kind], ['GOOD with notes', 'restore-again']);
+    assert.deepEqual(
+      starts.flatMap(({ version, obstacle }) => (obstacle ? [] : version)),
+      ['3.4', '3.5'],
+    );
+    const server = await started(t, '3.5', { name: 'm1', dataDir, ports });
+    assert.deepEqual((await getAll(server)).kvs, content.kvs);
+    await ask(server, ['put', 'after', 'restore']);
+    await server.stop();
+    assert.match((await verify(dataDir)).verdict, /^GOOD/);
+  },
+);
+
+test(
+  'recover does not apply a WAL to a restored database that has its writes',
+  { skip: skipUnless('3.6') },
+  async (t) => {
+    const [dataDir, backup, elsewhere] = ['data', 'b.db', 'elsewhere'].map((name) =>
+      join(scratch(t), name),
+    ) as [string, string, string];
+    const server = await started(t, '3.6', { dataDir });
+    for (const key of ['a', 'b', 'c']) await ask(server, ['put', key, 'v']);
+    await snapshotSave(server, backup);
+    await ask(server, ['put', 'later', 'v']);
+    await server.stop();
+    await succeeded(runTool('3.6', 'etcdutl', ['snapshot', 'restore', backup, '--data-dir', elsewhere]));
+    copyFileSync(databasePath(elsewhere), databasePath(dataDir));
+    const { verdict, revision, warnings } = await recover([dataDir], {}, plainContext());
+    assert.deepEqual([verdict, revision], ['CONSISTENT', 5]);
+    assert.match(warnings.join('\n'), /comes from a restore/);
+  },
+);
 
 describe('a cluster restored in one run', { concurrency: 2 }, () => {
   for (const [i, to] of VERSIONS.entries()) {

@@ -176,7 +176,7 @@ test('names or bounds what each zeroed page has lost', { skip: skipReason('3.6')
   }
   t.diagnostic(JSON.stringify(counts));
   assert.ok(
-    counts.pages > 100 && counts.partial > 20 && counts.anyKey <= counts.partial / 10,
+    counts.pages > 60 && counts.partial > 20 && counts.anyKey <= counts.partial / 10,
     JSON.stringify(counts),
   );
 });

@@ -202,7 +202,7 @@ async function auditClaim(claim: RecoveryClaim, setting: Setting): Promise<Claim
   return await auditProof(record, claim.source ? await record.take(proveSource(audit)) : { audit });
 }
 
-/** Runs the obligations that follow the proof of the source, in the order of `README.md`. */
+/** Runs the obligations that follow the proof of the source, as `../README.md` lists them. */
 async function auditProof(record: AuditRecord, { audit, source }: Proof): Promise<ClaimAudit> {
   const { claim, result, witnesses, pacer, disk } = audit;
   await record.take(auditZeroedValues(result.rows, witnesses.wals, pacer));

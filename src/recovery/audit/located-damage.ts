@@ -2,18 +2,20 @@
  * Locates the damage of a database: each damaged page is unreadable by its own evidence, and its intact parent gives the
  * range of its rows. The other pages are then trusted as far as those of an undamaged database.
  */
-import type { Source } from '../../bytes/disk/source.ts';
+import { readAt, type Source } from '../../bytes/disk/source.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { walkDatabase } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
 import { affectedBy, type ErrorCode, type Finding, ignoreDamage } from '../../errors.ts';
 import type { KeyBounds } from '../../format/bolt/check.ts';
-import { BoltFile } from '../../format/bolt/file.ts';
+import { BoltFile, type Bucket } from '../../format/bolt/file.ts';
 import { Page } from '../../format/bolt/page.ts';
+import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import type { RevisionRange } from '../../state/ranges.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
+import { readFileParts } from '../../store/file-parts.ts';
 import { compactRevisionOf } from '../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
@@ -60,19 +62,30 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
       findings.push(finding);
   };
   const bolt = new BoltFile(source, { report });
-  const walk = await walkDatabase(bolt, { pages: report, history: report, schema: report }, pacer);
+  /** The leaves with a zeroed overflow page, each with its bucket. */
+  const zeroed = new Map<number, string>();
+  const leaf = ({ label }: Bucket, page: Page): unknown =>
+    hasZeroedOverflow(page, bolt.live.pageSize) && zeroed.set(page.id, label);
+  const follower = { begin() {}, leaf, end() {} };
+  const walk = await walkDatabase(bolt, { pages: report, history: report, schema: report }, pacer, {
+    follower,
+  });
   if (!walk.incomplete.has('schema')) checkSchema(walk, report);
-  const pages = new Set(
-    findings.flatMap(({ code, where }) => (UNREADABLE.has(code) ? (where.page ?? []) : [])),
-  );
+  const unreadable = findings.flatMap(({ code, where }) => (UNREADABLE.has(code) ? (where.page ?? []) : []));
+  const pages = new Set([...unreadable, ...zeroed.keys()]);
   if (!findings.every(({ where }) => pages.has(where.page!))) return undefined;
+  const invalidMetas = [0, 1].filter((id) => bolt.metas.slots[id]!.meta === undefined);
+  // A fault that alters bytes can have struck anywhere. So only zeros explain a wrong SHA-256.
+  const isZeroed = (id: number): boolean =>
+    zeroed.has(id) || isZeros(readAt(source, id * bolt.live.pageSize, SECTOR_SIZE));
+  if (readFileParts(source, bolt.metas).digest && ![...pages, ...invalidMetas].every(isZeroed))
+    return undefined;
   if (bolt.isRootLost) return { intactRows: undefined, holes: [], buckets: [] };
   const holes = await findHoles(source, pages, { compactRevision: compactRevisionOf(walk.marks), pacer });
   const buckets = [...new Set(findings.map(({ where }) => where.bucket ?? 'key'))].filter(
     (name) => name !== 'key',
   );
-  const hasInvalidMeta = bolt.metas.slots.some(({ meta }) => meta === undefined);
-  if (!holes || (holes.length + buckets.length === 0 && !hasInvalidMeta)) return undefined;
+  if (!holes || holes.length + buckets.length + invalidMetas.length === 0) return undefined;
   return { intactRows: new IntactRows(source, holes), holes, buckets };
 }
 
@@ -95,7 +108,7 @@ async function findHoles(
   const leaves = bolt.leaves(bucket, { onLost });
   for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    if (damagedPages.has(leaf.id) || hasZeroedOverflow(leaf, bolt.live.pageSize)) {
+    if (damagedPages.has(leaf.id)) {
       onLost(leaves.bounds);
       continue;
     }
@@ -110,14 +123,13 @@ async function findHoles(
   return holes;
 }
 
+const isZeros = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);
+
 /** An overflow page has no header, so only its content shows that it is zeroed. */
 function hasZeroedOverflow({ bytes, start, usedSize }: Page, pageSize: number): boolean {
-  for (let at = pageSize; at < usedSize; at += pageSize)
-    if (
-      bytes.subarray(start + at, start + Math.min(at + pageSize, usedSize)).every((byte) => byte === 0) &&
-      usedSize - at > 1
-    )
-      return true;
+  // A single byte does not count, because a protobuf object ends with a zero.
+  for (let at = pageSize; at < usedSize - 1; at += pageSize)
+    if (isZeros(bytes.subarray(start + at, start + Math.min(at + pageSize, usedSize)))) return true;
   return false;
 }
 

@@ -1,5 +1,6 @@
 /** Places a database before or after the result, or in another history. */
 import { isDeepStrictEqual } from 'node:util';
+import { RESTORE_TERM } from '../../member/start.ts';
 import type { PlacedState } from '../../state/comparison.ts';
 import type { Loss } from '../../state/losses.ts';
 import { endsInBump, shareMember } from '../../state/shared-history.ts';
@@ -82,17 +83,23 @@ function isOfRestoredMember({ database, audit }: Placing): boolean {
 function placeOtherHistory(placing: Placing): Loss | undefined {
   const { database, audit, isProven } = placing;
   const { name, revision } = database;
-  if (isProven && hasOwnWal(database, audit))
+  if (isProven && hasOwnWal(database, audit) && !isMisplacedRestore(placing))
     return { kind: 'entries', message: `the WAL of ${name} continues another history` };
   const unknown: Loss = {
     kind: 'history',
     message: `${name} is of another history, and may hold later writes`,
   };
   if (revision > audit.result.revision) return mayFollowGoal(placing) ? undefined : unknown;
-  if (!mayDescend(audit, database)) return unknown;
+  if (!mayDescend(audit, database) && !isMisplacedRestore(placing)) return unknown;
   // Only the comparison with a proven result can confirm an ancestor, and a salvage may have taken its records.
   const message = `${name} is probably from before a restore, but only an undamaged database can confirm that`;
   return isProven ? undefined : { kind: 'history', message };
+}
+
+/** Returns whether the database was restored from an earlier state and put beside the old WAL. It is then compared like a backup. */
+function isMisplacedRestore({ database: { member, index, revision }, audit }: Placing): boolean {
+  const wal = member?.wal?.wal;
+  return wal?.isRestored === false && wal.termAt(index) === RESTORE_TERM && revision <= audit.result.revision;
 }
 
 /** A restore after the point of `--until` can change the ids. `agrees` and `restores.ts` check that descent. */
