@@ -62,17 +62,17 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
       findings.push(finding);
   };
   const bolt = new BoltFile(source, { report });
-  /** The leaves with a zeroed overflow page, each with its bucket. */
-  const zeroed = new Map<number, string>();
+  /** The leaves of bucket `key` with a zeroed overflow page. */
+  const zeroed = new Set<number>();
   const leaf = ({ label }: Bucket, page: Page): unknown =>
-    hasZeroedOverflow(page, bolt.live.pageSize) && zeroed.set(page.id, label);
+    label === 'key' && hasZeroedOverflow(page, bolt.live.pageSize) && zeroed.add(page.id);
   const follower = { begin() {}, leaf, end() {} };
   const walk = await walkDatabase(bolt, { pages: report, history: report, schema: report }, pacer, {
     follower,
   });
   if (!walk.incomplete.has('schema')) checkSchema(walk, report);
   const unreadable = findings.flatMap(({ code, where }) => (UNREADABLE.has(code) ? (where.page ?? []) : []));
-  const pages = new Set([...unreadable, ...zeroed.keys()]);
+  const pages = new Set([...unreadable, ...zeroed]);
   if (!findings.every(({ where }) => pages.has(where.page!))) return undefined;
   const invalidMetas = [0, 1].filter((id) => bolt.metas.slots[id]!.meta === undefined);
   // A fault that alters bytes can have struck anywhere. So only zeros explain a wrong SHA-256.
@@ -80,11 +80,11 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
     zeroed.has(id) || isZeros(readAt(source, id * bolt.live.pageSize, SECTOR_SIZE));
   if (readFileParts(source, bolt.metas).digest && ![...pages, ...invalidMetas].every(isZeroed))
     return undefined;
-  if (bolt.isRootLost) return { intactRows: undefined, holes: [], buckets: [] };
+  const isRootDamaged =
+    bolt.isRootLost || pages.has(bolt.live.root) || findings.some(({ where }) => !where.bucket);
+  if (isRootDamaged) return { intactRows: undefined, holes: [], buckets: [] };
   const holes = await findHoles(source, pages, { compactRevision: compactRevisionOf(walk.marks), pacer });
-  const buckets = [...new Set(findings.map(({ where }) => where.bucket ?? 'key'))].filter(
-    (name) => name !== 'key',
-  );
+  const buckets = [...new Set(findings.map(({ where }) => where.bucket!))].filter((name) => name !== 'key');
   if (!holes || holes.length + buckets.length + invalidMetas.length === 0) return undefined;
   return { intactRows: new IntactRows(source, holes), holes, buckets };
 }
