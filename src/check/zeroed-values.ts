@@ -5,7 +5,8 @@
 import { compareBytes, latin1 } from '../bytes/memory/order.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
 import { knownPrefixOf } from '../format/kube/registry.ts';
-import { EffectiveWal } from '../member/effective-wal.ts';
+import type { RequestOp } from '../format/proto/rpcpb.ts';
+import { certainEntries, EffectiveWal } from '../member/effective-wal.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { encodeRevision, RecordView } from '../store/mvcc/record.ts';
@@ -49,15 +50,16 @@ export class ZeroSuspects {
     if (this.#byKey.size === 0) return [];
     // Loaded on demand, since a good backup rarely has a suspect.
     const { isMalformedKubeValue } = await import('../format/kube/value.ts');
-    const { putsIn } = await import('./agreement/doubtful-values.ts');
+    const { flatten, v3RequestOf, writeOf } = await import('./agreement/writes.ts');
     const read = ({ main, sub }: ZeroedValue): Uint8Array =>
       valueOf(rows.get('key', encodeRevision(main, sub))!);
     const damaged = new Map([...this.#byKey].filter(([, one]) => isMalformedKubeValue(read(one))));
-    for (const span of damaged.size > 0 ? (await wals()).flatMap((wal) => wal.spans()) : [])
-      for (const { put } of putsIn(span, Infinity)) {
-        const suspect = damaged.get(latin1(put.key));
-        if (suspect && compareBytes(put.value, read(suspect)) === 0) damaged.delete(suspect.key);
-      }
+    const clear = ({ requestPut: put }: RequestOp): void => {
+      const suspect = put && damaged.get(latin1(put.key));
+      if (suspect && compareBytes(put.value, read(suspect)) === 0) damaged.delete(suspect.key);
+    };
+    for (const entry of damaged.size > 0 ? certainEntries(await wals(), { after: 0, upTo: Infinity }) : [])
+      flatten(writeOf(v3RequestOf(entry)) ?? {}).forEach(clear);
     return [...damaged.values()];
   }
 }

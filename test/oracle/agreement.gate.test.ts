@@ -1,7 +1,7 @@
 /** Compares database and WAL handling with real etcd: each version's replay, and inconsistent directories. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { renameSync, rmSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
@@ -64,9 +64,11 @@ for (const [writer, replayers] of REPLAYS) {
     async (t) => {
       const folder = scratch(t);
       const dataDir = join(folder, 'data');
+      await serve(writer, { dataDir }, (server) => hashKv(server));
+      const beforeRequests = readFileSync(databaseIn(dataDir));
       await serve(writer, { dataDir, args: ['--bcrypt-cost=4'] }, sendAmbiguousRequests);
       assert.equal((await verify(dataDir)).damageCount, 0);
-      rmSync(databaseIn(dataDir));
+      writeFileSync(databaseIn(dataDir), beforeRequests);
       const hashes = new Set<number>();
       for (const targetVersion of replayers) {
         const copy = copyMember(folder, join(dataDir, 'member'), targetVersion);

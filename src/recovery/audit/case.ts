@@ -35,7 +35,7 @@ export interface ProvenSource extends PlacedState {
   locatedDamage?: LocatedDamage | undefined;
 }
 
-/** What the WALs leave open about the source. */
+/** The parts of the source that the WALs leave open. */
 export interface SourceGaps {
   /** For each WAL of its history, the writes that the source lacks. They may have failed. */
   absentWrites: ReadonlyMap<WalWitness, readonly AbsentWrite[]>;
@@ -52,7 +52,7 @@ export interface CheckedSource extends ProvenSource, SourceGaps {
 /** How a database that the result does not account for relates to it. */
 export type Rivalry = 'later' | 'foreign';
 
-/** What a rule holds against the result. */
+/** A fact that a rule holds against the result. */
 export interface Objection {
   /** Makes the verdict PARTIAL. */
   loss?: Loss;

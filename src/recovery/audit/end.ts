@@ -32,9 +32,9 @@ interface Ends extends AuditCase {
   isProven: boolean;
   /** The WALs that may be of the result's history. */
   wals: readonly WalWitness[];
-  /** Those of them that end intact. */
+  /** The WALs that end intact. */
   intact: readonly WalWitness[];
-  /** Those of them whose end is also that of their member. */
+  /** The intact WALs whose end is also that of their member. */
   current: readonly WalWitness[];
   /** A sentence for each input whose end is unreadable. */
   open: readonly string[];

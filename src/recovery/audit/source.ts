@@ -37,7 +37,7 @@ import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.t
 
 export const EMPTY_NAME = 'an empty database';
 
-/** What the proof has established. Without a source, the result does not follow from any input. */
+/** The outcome of the proof. Without a source, the result does not follow from any input. */
 export interface Proof {
   audit: AuditCase;
   source?: ProvenSource & SourceGaps;

@@ -2,16 +2,16 @@
 import { fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
+import { findZeroedValues } from '../../check/zeroed-values.ts';
+import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import { isCertainSpan } from '../../member/effective-wal.ts';
 import {
   findAltered,
   findDamagedCopies,
   type LoggedSpan,
   PutDigests,
   type RecordPosition,
-} from '../../check/agreement/doubtful-values.ts';
-import { findZeroedValues } from '../../check/zeroed-values.ts';
-import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
-import { isCertainSpan } from '../../member/effective-wal.ts';
+} from '../../state/doubtful-values.ts';
 import { hasAlteredTtl } from '../../state/lease-ttls.ts';
 import type { AffectedKey, Uncertainty } from '../../state/losses.ts';
 import { leaseKey } from '../../store/apply/leases.ts';

@@ -1,17 +1,17 @@
 /** etcd 3.4 stores leases and alarms ahead of its consistent index, and applies entries again at a restart. */
 import assert from 'node:assert/strict';
 import { describe, test, type TestContext } from 'node:test';
-import { verify } from '../../../src/check/verify.ts';
-import { ALARM_ACTION, ALARM_TYPE } from '../../../src/format/proto/rpcpb.ts';
-import { v2Request } from '../../../src/format/proto/v2pb.ts';
-import { plainContext } from '../../../src/input/context.ts';
-import { describeLosses } from '../../../src/ops/recover-summary.ts';
-import { encodeIndex } from '../../../src/store/schema/rows.ts';
-import { grant, put, remove } from '../../store/apply/state-machine.ts';
-import { MEMBER, text } from '../../store/database-builder.ts';
-import { recoverGraded } from '../../support/graded-recovery.ts';
-import { type Request, SimulatedMember, walPath } from '../../support/simulated-member.ts';
-import { puts } from '../../support/workloads.ts';
+import { verify } from '../../src/check/verify.ts';
+import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
+import { v2Request } from '../../src/format/proto/v2pb.ts';
+import { plainContext } from '../../src/input/context.ts';
+import { describeLosses } from '../../src/ops/recover-summary.ts';
+import { encodeIndex } from '../../src/store/schema/rows.ts';
+import { grant, put, remove } from '../store/apply/state-machine.ts';
+import { MEMBER, text } from '../store/database-builder.ts';
+import { recoverGraded } from '../support/graded-recovery.ts';
+import { type Request, SimulatedMember, walPath } from '../support/simulated-member.ts';
+import { puts } from '../support/workloads.ts';
 
 const alarm = (action: number): Request => ({ alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace } });
 const [RAISE, CLEAR] = [alarm(ALARM_ACTION.activate), alarm(ALARM_ACTION.deactivate)];

@@ -1,26 +1,26 @@
 /**
- * Finds the live values that a put in the WAL puts in doubt. `live-values.ts` proves damage, and needs the entries up to
+ * Finds the live values that a put in the WAL puts in doubt. `check/agreement/live-values.ts` proves damage, and needs the entries up to
  * the end of the database. These rules also work on a span before a gap, but a failed put can mislead them. So they make a
  * recovery PARTIAL, and never a database DAMAGED.
  */
-import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
-import { ignoreDamage } from '../../errors.ts';
-import { keyValue, type KeyValue } from '../../format/proto/mvccpb.ts';
-import type { PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
-import { SECTOR_SIZE } from '../../format/wal/layout.ts';
-import type { EntrySpan } from '../../member/effective-wal.ts';
-import { type Anchor, findAnchors } from '../../state/rebuild/anchors.ts';
-import { writeIn } from '../../state/shared-history.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
-import { Overlay } from '../../store/backend/overlay.ts';
-import { valueOf } from '../../store/mvcc/key-value.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
-import { MvccStore } from '../../store/mvcc/store.ts';
-import type { SchemaState } from '../../store/schema/state.ts';
-import { DISTINCTIVE_BYTES } from './live-values.ts';
-import { canFail, damageBetween, fitsRecord, flatten, isDamagedCopy } from './writes.ts';
+import { crc32c } from '../bytes/hash/crc32c.ts';
+import { compareBytes, fromLatin1, latin1, partitionPoint } from '../bytes/memory/order.ts';
+import { Pacer } from '../bytes/work/pacer.ts';
+import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
+import { canFail, damageBetween, fitsRecord, flatten, isDamagedCopy } from '../check/agreement/writes.ts';
+import { ignoreDamage } from '../errors.ts';
+import { keyValue, type KeyValue } from '../format/proto/mvccpb.ts';
+import type { PutRequest, RequestOp } from '../format/proto/rpcpb.ts';
+import { SECTOR_SIZE } from '../format/wal/layout.ts';
+import type { EntrySpan } from '../member/effective-wal.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import { Overlay } from '../store/backend/overlay.ts';
+import { valueOf } from '../store/mvcc/key-value.ts';
+import { encodeRevision } from '../store/mvcc/record.ts';
+import { MvccStore } from '../store/mvcc/store.ts';
+import type { SchemaState } from '../store/schema/state.ts';
+import { type Anchor, findAnchors } from './rebuild/anchors.ts';
+import { writeIn } from './shared-history.ts';
 
 /** Size above which a value continues in an overflow page, which can be stale on its own. */
 const PAGE_BYTES = 4096;
@@ -98,7 +98,7 @@ interface Candidate {
   isPossible: boolean;
 }
 
-/** What the anchors of a span show about one put. */
+/** The facts that the anchors of a span show about one put. */
 interface Place {
   /** The revision of the anchor before the put, or 0. */
   after: number;
@@ -268,7 +268,7 @@ export async function findDamagedCopies(
   return [...altered].filter((key) => !confirmed.has(key));
 }
 
-export function* putsIn(span: EntrySpan, upTo: number): Generator<LoggedPut> {
+function* putsIn(span: EntrySpan, upTo: number): Generator<LoggedPut> {
   for (const entry of span.entries({ after: 0, upTo })) {
     const op = writeIn(entry);
     for (const { requestPut: put } of op ? flatten(op) : [])

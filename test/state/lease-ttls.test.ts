@@ -2,17 +2,17 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { verify } from '../../../src/check/verify.ts';
-import { lease } from '../../../src/format/proto/leasepb.ts';
-import { plainContext } from '../../../src/input/context.ts';
-import { recover } from '../../../src/ops/recover.ts';
-import { leaseKey } from '../../../src/store/apply/leases.ts';
-import { BoltView } from '../../../src/store/backend/bolt-view.ts';
-import { backupOf } from '../../fuzz/simulation/files.ts';
-import { scratch } from '../../support/scratch.ts';
-import { SimulatedMember } from '../../support/simulated-member.ts';
-import { puts } from '../../support/workloads.ts';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { verify } from '../../src/check/verify.ts';
+import { lease } from '../../src/format/proto/leasepb.ts';
+import { plainContext } from '../../src/input/context.ts';
+import { recover } from '../../src/ops/recover.ts';
+import { leaseKey } from '../../src/store/apply/leases.ts';
+import { BoltView } from '../../src/store/backend/bolt-view.ts';
+import { backupOf } from '../fuzz/simulation/files.ts';
+import { scratch } from '../support/scratch.ts';
+import { SimulatedMember } from '../support/simulated-member.ts';
+import { puts } from '../support/workloads.ts';
 
 test('accepts a lease whose revocation was refused for lack of a user', async (t) => {
   const member = await SimulatedMember.start(t);
