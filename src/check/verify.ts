@@ -16,7 +16,7 @@ import type { ByteLine } from '../input/byte-line.ts';
 import { assertEtcdBuckets, beginsWithZeros, foreignFile, hasDatabaseRemains } from '../input/file-cause.ts';
 import type { LevelCheck } from '../input/level.ts';
 import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
-import { EffectiveWal } from '../member/effective-wal.ts';
+import type { EffectiveWal } from '../member/effective-wal.ts';
 import { fingerprintOf } from '../member/fingerprint.ts';
 import { type InputPaths, recognise, type RecogniseOptions } from '../member/paths.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
@@ -42,7 +42,7 @@ import { alarmNote, checkSchema } from './schema.ts';
 import type { StartOutcome } from './start.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
-import { ZeroSuspects } from './zeroed-values.ts';
+import type { ZeroSuspects } from './zeroed-values.ts';
 
 export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
   /** Layers to check; all of them by default. */

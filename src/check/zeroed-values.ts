@@ -3,13 +3,15 @@
  * such an object no longer decodes. Only the values with suspicious zeros are decoded.
  */
 import { compareBytes, latin1 } from '../bytes/memory/order.ts';
-import { Pacer } from '../bytes/work/pacer.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { knownPrefixOf } from '../format/kube/registry.ts';
 import type { RequestOp } from '../format/proto/rpcpb.ts';
-import { certainEntries, EffectiveWal } from '../member/effective-wal.ts';
+import type { EffectiveWal } from '../member/effective-wal.ts';
+import { certainEntries } from '../member/effective-wal.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
-import { encodeRevision, RecordView } from '../store/mvcc/record.ts';
+import type { RecordView } from '../store/mvcc/record.ts';
+import { encodeRevision } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 
 /** A page of zeros is at least this long. */
@@ -45,7 +47,7 @@ export class ZeroSuspects {
   /** Returns the suspects that are damaged. `wals` is called only if one does not decode; a put of the same bytes clears it. */
   async findDamaged(
     rows: Pick<BackendView, 'get'>,
-    wals: () => Promise<readonly EffectiveWal[]>,
+    wals = (): Promise<readonly EffectiveWal[]> => Promise.resolve([]),
   ): Promise<ZeroedValue[]> {
     if (this.#byKey.size === 0) return [];
     // Loaded on demand, since a good backup rarely has a suspect.

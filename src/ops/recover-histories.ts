@@ -1,10 +1,10 @@
 /** Describes each of the histories among the inputs of a recovery, so that the operator can choose one. */
-import { Pacer } from '../bytes/work/pacer.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { RefusedError } from '../errors.ts';
-import { OpenedInput } from '../input/input.ts';
+import type { OpenedInput } from '../input/input.ts';
 import { listMemberFiles } from '../input/member-files.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
-import { DifferentHistories } from '../recovery/pages/record-set.ts';
+import type { DifferentHistories } from '../recovery/pages/record-set.ts';
 import { planRecovery, type RecoveryOptions } from '../recovery/plan.ts';
 import { ignoreDataError } from '../state/base.ts';
 import { Overlay } from '../store/backend/overlay.ts';

@@ -6,8 +6,14 @@ import type { Audit } from '../recovery/audit/audit.ts';
 import type { WalEnds } from '../recovery/audit/end.ts';
 import type { RecoveryBaseKind } from '../recovery/bases.ts';
 import type { RecoveryPlan } from '../recovery/plan.ts';
-import { type AffectedGroup, type AffectedKey, LOSS_KINDS, UNCERTAINTIES } from '../state/losses.ts';
-import { countRevisions } from '../state/ranges.ts';
+import {
+  type AffectedGroup,
+  type AffectedKey,
+  type Loss,
+  LOSS_KINDS,
+  UNCERTAINTIES,
+} from '../state/losses.ts';
+import { countRevisions, type RevisionRange, subtractRanges } from '../state/ranges.ts';
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
 
@@ -111,13 +117,17 @@ export function describeVerdict({
   const head = `${verdict} up to revision ${revision}`;
   const facts = [...(walEnds ? [describeWalEnds(walEnds)] : []), ...limits];
   if (verdict === 'CONSISTENT') return facts.length > 0 ? `${head} (${facts.join('; ')})` : head;
-  const revisionCount = countRevisions(
-    losses.flatMap((loss) => (loss.kind === 'revisions' ? loss.revisions! : [])),
-  );
+  const rangesOf = (kind: Loss['kind']): RevisionRange[] =>
+    losses.flatMap((loss) => (loss.kind === kind ? loss.revisions! : []));
+  const [lost, inPages] = [rangesOf('revisions'), rangesOf('lost-pages')];
+  const uncertainCount = countRevisions(subtractRanges(inPages, lost));
+  const revisionCount = countRevisions(lost) + uncertainCount;
   const entryCount = countRevisions(losses.flatMap(({ entries = [] }) => entries));
   const keyCount = affected.reduce((sum, { count }) => sum + count, 0);
   const amounts = [
-    ...(revisionCount > 0 ? [`${plural(revisionCount, 'revision')} lost`] : []),
+    ...(revisionCount > 0
+      ? [`${uncertainCount > 0 ? 'up to ' : ''}${plural(revisionCount, 'revision')} lost`]
+      : []),
     ...(entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : []),
     ...(keyCount > 0 ? [`${plural(keyCount, 'key')} uncertain`] : []),
   ];

@@ -1,13 +1,14 @@
 /** Lists the undamaged states to which a recovery can apply the WAL. A state is checked only when it is needed. */
 import { basename } from 'node:path';
-import { compareBytes } from '../bytes/memory/order.ts';
+import { compareBytes, fromLatin1, showBytes } from '../bytes/memory/order.ts';
 import { once } from '../bytes/work/once.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { checkAgreement, foreignWal } from '../check/agreement.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import type { Subject } from '../check/agreement/subject.ts';
-import { countWrites, isDamagedCopy } from '../check/agreement/writes.ts';
+import { countWrites, damageBetween, isDamagedCopy } from '../check/agreement/writes.ts';
+import { findZeroedValues, type ZeroedValue } from '../check/zeroed-values.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
 import { certainEntries, type EffectiveWal, isCertainSpan, type WalEntry } from '../member/effective-wal.ts';
@@ -34,6 +35,7 @@ import { Overlay } from '../store/backend/overlay.ts';
 import { emptyDatabase } from '../store/empty-database.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
+import { encodeRevision } from '../store/mvcc/record.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import { startsHistory } from '../store/schema/origin.ts';
 import { encodeIndex } from '../store/schema/rows.ts';
@@ -323,6 +325,10 @@ async function findDisagreement(
     const { equal, different, differentAtEnd, altered } = await compareRecords(views[0]!, views[1]!, pacer);
     const mayBeAncestor = readable.wals.length > 0 || shareMember(tree.schema, other.live!.schema);
     if ((different === 0 && (equal > 0 || mayBeAncestor)) || !(await other.check(pacer))) continue;
+    const zeroed = await findZeroedObject(tree, other.live!, readable);
+    if (zeroed) return zeroed;
+    other.damage ??= await findZeroedObject(other.live!, tree, readable);
+    if (other.damage) continue;
     if (database.hasDamagedArchive !== other.hasDamagedArchive) {
       const [loser, winner] = database.hasDamagedArchive ? [database, other] : [other, database];
       if (loser.digest !== 'good') loser.damage = differsFrom(winner);
@@ -345,6 +351,30 @@ async function findDisagreement(
     other.damage = differsFrom(database);
   }
   return undefined;
+}
+
+/** Returns the damage if zeros have overwritten an object of the tree, and the other tree has another copy of that record. */
+async function findZeroedObject(
+  tree: StateTree,
+  other: StateTree,
+  { wals, pacer }: ReadableInputs,
+): Promise<CorruptError | undefined> {
+  const [rows, copies] = [new BoltView(tree.source), new BoltView(other.source)];
+  const hasOtherCopy = ({ main, sub }: ZeroedValue): boolean => {
+    const [own, copy] = [rows, copies].map((view) => view.get('key', encodeRevision(main, sub)));
+    return copy !== undefined && damageBetween(copy, own!) === 'zeros';
+  };
+  const found = (
+    await findZeroedValues(
+      rows,
+      wals.map(({ wal }) => wal),
+      pacer,
+    )
+  ).find(hasOtherCopy);
+  return (
+    found &&
+    new CorruptError('mvcc.zeros', `key ${showBytes(fromLatin1(found.key))} is partly overwritten with zeros`)
+  );
 }
 
 /** A restore numbers the entries anew, so its database looks older than the WAL whose writes it has. */

@@ -5,7 +5,7 @@
  */
 import { crc32c } from '../bytes/hash/crc32c.ts';
 import { compareBytes, fromLatin1, latin1, partitionPoint } from '../bytes/memory/order.ts';
-import { Pacer } from '../bytes/work/pacer.ts';
+import type { Pacer } from '../bytes/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { canFail, damageBetween, fitsRecord, flatten, isDamagedCopy } from '../check/agreement/writes.ts';
 import { ignoreDamage } from '../errors.ts';

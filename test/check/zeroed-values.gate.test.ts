@@ -6,7 +6,7 @@ import { plainContext } from '../../src/input/context.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { put, remove, type Request } from '../store/apply/state-machine.ts';
 import { latin1 } from '../support/bolt-spec.ts';
-import { SimulatedMember } from '../support/simulated-member.ts';
+import { databasePath, SimulatedMember } from '../support/simulated-member.ts';
 
 const KEY = '/registry/configmaps/shop/a';
 const [PAGE, END] = ['\0'.repeat(4096), '\0'.repeat(16)];
@@ -46,4 +46,23 @@ for (const [name, value] of Object.entries(DAMAGED))
 test('accepts an unknown kind, fewer zeros, and the zeros of other applications', async (t) => {
   const writes = [put(KEY, UNKNOWN_KIND + END), put(`${KEY}2`, `{${END.slice(1)}`), put('/app/a', `{${END}`)];
   assert.deepEqual(await namedBy(t, writes), [[], []]);
+});
+
+test('recovers the object from an input that has an intact copy', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put(KEY, `k8s:enc:aescbc:v1:key:${'data'.repeat(2000)}END`));
+  const firstIndex = member.lastIndex + 1;
+  member.apply(put('later'));
+  const database = Buffer.from(await member.commit());
+  const intact = await member.directory({ firstIndex });
+  const end = database.indexOf('END') + 3;
+  const zeroed = await member.directory({ firstIndex, database: database.fill(0, end - (end % 4096), end) });
+  for (const inputs of [
+    [zeroed, intact],
+    [intact, zeroed],
+  ]) {
+    const { verdict, base, warnings } = await recover(inputs, {}, plainContext());
+    assert.deepEqual([verdict, base.path], ['CONSISTENT', databasePath(intact)]);
+    assert.match(warnings.join(), /overwritten with zeros/);
+  }
 });

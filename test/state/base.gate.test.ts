@@ -98,10 +98,7 @@ test('unwritten-root-page: uses the older meta page, also beside a purged WAL', 
   const { member, newer } = await twoCommits(t);
   const database = zeroPage(newer, new BoltFile(new MemorySource(newer)).live.root);
   await assertRecovers(await member.directory({ database }), 'older meta page', newer);
-  // The purged WAL cannot confirm the older values of the damaged file.
-  const purged = await member.directory({ database, firstIndex: 20 });
-  await assert.rejects(save(purged), { code: 'recover.loss', message: /a value may be wrong/ });
-  assert.deepEqual(contentOf(readFileSync((await save(purged, true)).output)), contentOf(newer));
+  await assertRecovers(await member.directory({ database, firstIndex: 20 }), 'older meta page', newer);
   await assert.rejects(save(await member.directory({ database, firstIndex: 25 })), { code: 'bolt.page.id' });
 });
 

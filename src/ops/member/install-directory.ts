@@ -5,7 +5,7 @@ import { type Lock, lockExclusive, type LockOptions } from '../../bytes/disk/loc
 import { ownedDisk, ownerOf } from '../../bytes/disk/ownership.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
-import { RefusedError } from '../../errors.ts';
+import type { RefusedError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { compactTime } from '../../host/doctor/gather/nearby.ts';
 import type { Context } from '../../input/context.ts';

@@ -3,7 +3,8 @@
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { RefusedError, ToolError, UsageError } from '../../errors.ts';
+import type { ToolError } from '../../errors.ts';
+import { RefusedError, UsageError } from '../../errors.ts';
 import type { Context } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { runningMember } from '../../member/assert-stopped.ts';

@@ -5,7 +5,7 @@
  */
 import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import { FileSource } from '../../bytes/disk/source.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { placeState } from '../../state/comparison.ts';
@@ -48,11 +48,11 @@ export interface Audit extends Pick<AuditRecord, 'losses' | 'keys' | 'limits' | 
   verdict: RecoveryVerdict;
   /** The voters whose WALs end at the result. Undefined with `--until`, and if no WAL reaches the result. */
   walEnds?: WalEnds | undefined;
-  /** Number of live values that no checksum and no second copy cover. Undefined if the result has no proven source. */
+  /** Number of live values that no checksum and no second copy cover. Undefined if nothing bounds the loss. */
   uncoveredCount: number | undefined;
   /** The databases that are damaged by their own evidence. */
   damaged: Array<{ name: string; damage: string }>;
-  /** The undamaged databases that may be of another history. */
+  /** The undamaged databases that may be of another history than a proven result. */
   foreignFiles?: string[] | undefined;
   /** The revisions of damaged pages whose records were all rebuilt from the WAL. */
   rebuilt?: RevisionRange[] | undefined;
@@ -94,14 +94,16 @@ async function auditAlone(claim: RecoveryClaim, input: OpenedInput, pacer: Pacer
   using file = path === undefined ? undefined : new FileSource(path);
   const located = file && (await locateDamage(new BadSectors().wrap(file), pacer));
   await record.take(auditZeroedValues(claim.rows, [], pacer));
-  await record.take(auditSalvage(located, { claim, result: placeState(claim.rows, 'the result'), pacer }));
+  const uncoveredCount = await record.take(
+    auditSalvage(located, { claim, result: placeState(claim.rows, 'the result'), pacer }),
+  );
   const { losses, keys } = record;
   return {
     verdict: 'PARTIAL',
     losses,
     keys,
     limits: [],
-    uncoveredCount: undefined,
+    uncoveredCount,
     damaged: [],
     isExact: false,
   };
@@ -135,11 +137,11 @@ async function auditFilled(claim: RecoveryClaim, setting: Setting): Promise<Clai
 async function* auditSalvage(
   located: LocatedDamage | undefined,
   audit: Parameters<typeof auditBounds>[1],
-): Objections {
-  const { intactRows, holes = [], buckets = [] } = located ?? {};
-  if (intactRows && holes.length + buckets.length > 0)
-    yield* auditBounds({ intactRows, holes, buckets }, audit);
-  else yield { loss: NO_SOURCE };
+): Objections<number | undefined> {
+  const { intactRows } = located ?? {};
+  if (intactRows) return yield* auditBounds({ ...located!, intactRows }, audit);
+  yield { loss: NO_SOURCE };
+  return undefined;
 }
 
 type Setting = Pick<AuditCase, 'witnesses' | 'pacer' | 'disk'>;
@@ -208,7 +210,7 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
   await record.take(auditZeroedValues(result.rows, witnesses.wals, pacer));
   const isExact = source !== undefined && record.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await record.take(auditDatabases(audit, source));
-  const uncoveredCount = source && (await auditSource(record, audit, { ...source, confirmedRevision }));
+  let uncoveredCount = source && (await auditSource(record, audit, { ...source, confirmedRevision }));
   const walEnds = await record.take(auditEnd(audit, source !== undefined));
   await record.take(auditV2Keys(audit));
   if (source) {
@@ -218,7 +220,7 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
     await record.take(auditEarlyLeases(audit, source));
   }
   const salvaged = witnesses.databases.find(({ name }) => name === claim.salvagedFrom);
-  if (!claim.source) await record.take(auditSalvage(await salvaged?.locate(), audit));
+  if (!claim.source) uncoveredCount = await record.take(auditSalvage(await salvaged?.locate(), audit));
   await nameAffectedKeys(record, audit, source);
   const { losses, keys, limits, doubt, guessedIndex, refuted } = record;
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
@@ -237,7 +239,7 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
     guessedIndex,
     uncoveredCount,
     damaged,
-    foreignFiles: [...record.foreignFiles],
+    foreignFiles: source ? [...record.foreignFiles] : [],
     rebuilt:
       claim.source?.kind === 'filled'
         ? revisionsOf(source!.locatedDamage!.holes, source!.revision)

@@ -2,6 +2,7 @@
 import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import { isDamagedCopy, v3RequestOf } from '../../check/agreement/writes.ts';
+import { findZeroedValues } from '../../check/zeroed-values.ts';
 import type { Finding } from '../../errors.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
@@ -164,10 +165,8 @@ async function* agrees(
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
   const comparison = { database, state, conflicts, difference, isReordered };
   if (conflicts.size === 0 && difference === undefined) return yield* auditDescent(comparison, audit);
-  const refutation = (await mayBeDamage(comparison, audit))
-    ? await findRefutation(database, state, audit)
-    : undefined;
-  if (refutation) yield { refuted: { database, contradiction: refutation.message } };
+  const contradiction = await explainDifference(comparison, audit);
+  if (contradiction) yield { refuted: { database, contradiction } };
   else yield* describeDifference(comparison, audit, source);
   return false;
 }
@@ -183,6 +182,26 @@ async function* auditDescent({ database, state }: Comparison, audit: AuditCase):
   } else if (!(await isShownToPrecede(database, state, audit)))
     yield { limit: `nothing shows that ${name} is older, and not of a newer cluster` };
   return !found;
+}
+
+/** Returns the damage of the database that explains how it differs, if there is any. */
+async function explainDifference(comparison: Comparison, audit: AuditCase): Promise<string | undefined> {
+  const { database, state, conflicts, difference } = comparison;
+  const zeroed = await findZeroedValues(
+    state.rows,
+    audit.witnesses.wals.map(({ wal }) => wal),
+    audit.pacer,
+  );
+  const isZeroed = (key: string): boolean => zeroed.some((one) => one.key === key);
+  if (
+    difference === undefined &&
+    [...conflicts].every(isZeroed) &&
+    (await isAltered(database, conflicts, audit))
+  )
+    return 'a Kubernetes object is partly overwritten with zeros';
+  return (await mayBeDamage(comparison, audit))
+    ? (await findRefutation(database, state, audit))?.message
+    : undefined;
 }
 
 /** A branch contradicts the WAL as damage does. Only a common directory, or the form of the difference, shows damage. */

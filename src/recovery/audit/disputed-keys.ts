@@ -31,7 +31,7 @@ interface Dispute {
   /** Whether the result is a salvage that may have taken records of another history. */
   isMixed: boolean;
   /** Opens the keys of the result. */
-  liveKeys(): Promise<MvccStore>;
+  liveKeys: () => Promise<MvccStore>;
 }
 
 export async function* nameDisputedKeys(

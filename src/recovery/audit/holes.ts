@@ -1,6 +1,6 @@
 /** Fills the holes of a damaged database from its WAL, or else bounds the loss of a result by them. */
 import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { certainEntries, type WalEntry } from '../../member/effective-wal.ts';
 import { placeState } from '../../state/comparison.ts';
 import { appendRange, describeRanges, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
@@ -16,8 +16,10 @@ import { type Hole, isInHole, type LocatedDamage } from './located-damage.ts';
 import type { DatabaseWitness } from './witnesses.ts';
 
 /** Layout of a key's record: 32-bit words. */
-const IS_LIVE = RECORD_START;
+const STATE = RECORD_START;
 const IS_DISPUTED = RECORD_START + 1;
+/** The states of a key in the result: absent, or live with a record from an intact page or from elsewhere. */
+const [ABSENT, INTACT, SUPPLIED] = [0, 1, 2];
 
 /**
  * Returns the rows of the database with every lost record. Returns undefined unless its own WAL supplies each of them, by a
@@ -69,11 +71,14 @@ export function revisionsOf(holes: readonly Hole[], revision: number): RevisionR
   }));
 }
 
-/** States what a salvage of the database can lack, and names the keys for which it has not followed the intact pages. */
+/**
+ * States what a salvage of the database can lack, and names the keys for which it has not followed the intact pages. Returns
+ * the number of live values that it has taken from them on trust.
+ */
 export async function* auditBounds(
   { intactRows, holes, buckets }: LocatedDamage & { intactRows: BackendView },
   { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
-): Objections {
+): Objections<number> {
   const revisions = revisionsOf(holes, result.revision);
   const outcome = 'keys written there may be missing, outdated or back after a deletion';
   if (holes.length > 0)
@@ -86,19 +91,24 @@ export async function* auditBounds(
     };
   for (const bucket of buckets)
     yield lossOf('bucket', `bucket ${bucket} has a damaged page, so its rows may be missing or old`);
+  // Located damage without a lost row is that of a meta page.
+  if (holes.length + buckets.length === 0)
+    yield lossOf('later-writes', 'a meta page is invalid, so the last commit may be lost');
   const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
-  const disputed = await findDisputed(
-    pairsOf(intactRows.scan('key', range), result.rows.scan('key')),
-    holes,
-    pacer,
-  );
+  const keys = await markKeys(pairsOf(intactRows.scan('key', range), result.rows.scan('key')), holes, pacer);
+  let [trustedCount, disputedCount] = [0, 0];
+  keys.forEach(() => {
+    trustedCount += Number(keys.words[keys.at + STATE] === INTACT);
+    disputedCount += keys.words[keys.at + IS_DISPUTED]!;
+  });
   const names = new Set<string>();
-  for (const rows of disputed ? [intactRows, result.rows] : [])
+  for (const rows of disputedCount > 0 ? [intactRows, result.rows] : [])
     await eachRecord(rows, { pacer }, ({ keyStart, keyEnd }, { value }) => {
-      if (disputed!.find(value, keyStart, keyEnd, false) && disputed!.words[disputed!.at + IS_DISPUTED])
+      if (keys.find(value, keyStart, keyEnd, false) && keys.words[keys.at + IS_DISPUTED])
         names.add(latin1(value, keyStart, keyEnd));
     });
   yield nameKeys(names, 'conflict');
+  return trustedCount;
 }
 
 /** The rows of the intact pages and of the result at one revision key. */
@@ -122,22 +132,16 @@ function* pairsOf(intactRows: Iterable<Pair>, ownRows: Iterable<Pair>): Generato
 
 /**
  * Marks each key whose last intact record the result lacks, and each whose last record in the result lies where the intact
- * pages have none. Returns undefined if there is no such key.
+ * pages have none.
  */
-async function findDisputed(
-  pairs: Iterable<RowPair>,
-  holes: readonly Hole[],
-  pacer: Pacer,
-): Promise<KeyTable | undefined> {
+async function markKeys(pairs: Iterable<RowPair>, holes: readonly Hole[], pacer: Pacer): Promise<KeyTable> {
   const [keys, record] = [new KeyTable(IS_DISPUTED + 1), new RecordView()];
-  let count = 0;
   const select = ({ key, value }: Pair): void => {
     record.decodeRevision(key, 0, key.length);
     record.decodeValue(value, 0, value.length);
     keys.find(value, record.keyStart, record.keyEnd);
   };
   const mark = (isDisputed: boolean): void => {
-    count += Number(isDisputed) - keys.words[keys.at + IS_DISPUTED]!;
     keys.words[keys.at + IS_DISPUTED] = Number(isDisputed);
   };
   for (const { intact, own, isLater } of pairs) {
@@ -146,12 +150,13 @@ async function findDisputed(
     if (intact?.value.length && !isEqual) {
       select(intact);
       // A compaction of the result drops a tombstone together with the earlier records of its key.
-      mark(!record.isTombstone || keys.words[keys.at + IS_LIVE] === 1);
+      mark(!record.isTombstone || keys.words[keys.at + STATE] !== ABSENT);
     }
     if (!own?.value.length) continue;
     select(own);
-    keys.words[keys.at + IS_LIVE] = Number(!record.isTombstone);
+    const liveState = isEqual ? INTACT : SUPPLIED;
+    keys.words[keys.at + STATE] = record.isTombstone ? ABSENT : liveState;
     mark(!isEqual && !isLater && !holes.some((hole) => isInHole(own.key, hole)));
   }
-  return count > 0 ? keys : undefined;
+  return keys;
 }

@@ -4,13 +4,13 @@
  */
 import { readAt, type Source } from '../../bytes/disk/source.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { walkDatabase } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
 import { affectedBy, type ErrorCode, type Finding, ignoreDamage } from '../../errors.ts';
 import type { KeyBounds } from '../../format/bolt/check.ts';
 import { BoltFile, type Bucket } from '../../format/bolt/file.ts';
-import { Page } from '../../format/bolt/page.ts';
+import type { Page } from '../../format/bolt/page.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import type { RevisionRange } from '../../state/ranges.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
@@ -40,6 +40,7 @@ export interface LocatedDamage {
 const UNREADABLE: ReadonlySet<ErrorCode> = new Set([
   'bolt.page.id',
   'bolt.page.flags',
+  'bolt.page.overflow',
   'bolt.page.element',
   'bolt.page.bounds',
   'mvcc.revision-key',
@@ -75,11 +76,15 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
   const pages = new Set([...unreadable, ...zeroed]);
   if (!findings.every(({ where }) => pages.has(where.page!))) return undefined;
   const invalidMetas = [0, 1].filter((id) => bolt.metas.slots[id]!.meta === undefined);
-  // A fault that alters bytes can have struck anywhere. So only zeros explain a wrong SHA-256.
-  const isZeroed = (id: number): boolean =>
-    zeroed.has(id) || isZeros(readAt(source, id * bolt.live.pageSize, SECTOR_SIZE));
-  if (readFileParts(source, bolt.metas).digest && ![...pages, ...invalidMetas].every(isZeroed))
-    return undefined;
+  if (readFileParts(source, bolt.metas).digest) {
+    // A fault that alters bytes can have struck anywhere. So only zeros that no client has written explain a wrong SHA-256.
+    const isZeroed = (id: number): boolean =>
+      zeroed.has(id) || isZeros(readAt(source, id * bolt.live.pageSize, SECTOR_SIZE));
+    const causes = [...unreadable, ...invalidMetas];
+    const hasCause =
+      causes.length > 0 || (await walk.history!.zeroSuspects.findDamaged(new BoltView(source))).length > 0;
+    if (!hasCause || !causes.every(isZeroed)) return undefined;
+  }
   const isRootDamaged =
     bolt.isRootLost || pages.has(bolt.live.root) || findings.some(({ where }) => !where.bucket);
   if (isRootDamaged) return { intactRows: undefined, holes: [], buckets: [] };

@@ -4,6 +4,7 @@
  */
 import { plural } from '../../bytes/text/humanize.ts';
 import { REVOCATION } from '../../check/agreement/writes.ts';
+import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { dataVersionOf } from '../../member/data-version.ts';
 import { isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
 import {
@@ -105,6 +106,7 @@ async function deriveFromPeer(audit: AuditCase, source: ProvenSource): Promise<D
   for (const { name, source: file, member, index } of peers.sort((a, b) => a.index - b.index)) {
     const stored = placeState(new BoltView(file), name);
     if (await findContradiction(stored, member!.wal!, pacer)) continue;
+    if ((await findZeroedValues(stored.rows, [member!.wal!.wal], pacer)).length > 0) continue;
     const state = await deriveFrom(stored, audit, { after: index });
     if (state) return { name, state };
   }

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { listNames } from '../../bytes/disk/directory.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';

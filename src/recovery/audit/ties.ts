@@ -21,7 +21,8 @@ import {
   type ProvenSource,
   type SourceGaps,
 } from './case.ts';
-import { isCopy, type WalWitness, Witnesses } from './witnesses.ts';
+import type { Witnesses } from './witnesses.ts';
+import { isCopy, type WalWitness } from './witnesses.ts';
 
 /** The relation between the source and one WAL. */
 interface Tie {

@@ -7,7 +7,7 @@ import { describeV2Keys } from '../../member/v2-data.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { type AuditCase, lossOf, type Objection } from './case.ts';
 import { lastWithoutGap } from './end.ts';
-import { Witnesses } from './witnesses.ts';
+import type { Witnesses } from './witnesses.ts';
 
 export function* auditV2Keys({ witnesses, result }: AuditCase): Iterable<Objection> {
   const [first] = witnesses.wals;

@@ -1,7 +1,7 @@
 /** Checks the rows of the source that no checksum covers against their second copies. */
 import { fromLatin1, latin1 } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../bytes/work/pacer.ts';
 import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { isCertainSpan } from '../../member/effective-wal.ts';

@@ -22,7 +22,7 @@ import {
   listUnusedData,
   snapIndexOf,
 } from '../../input/member-files.ts';
-import { EffectiveWal } from '../../member/effective-wal.ts';
+import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { readSnapDirectory } from '../../member/snap-reader.ts';
 import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
@@ -195,7 +195,7 @@ interface ReadTree extends CheckedFile, Pick<DatabaseWitness, 'schema'> {
   /** The WAL in the same directory. */
   wal: EffectiveWal | undefined;
   /** Returns the highest position in any page, including the free ones. */
-  scan(): Promise<LastPosition>;
+  scan: () => Promise<LastPosition>;
 }
 
 const hasBothMetas = (metas: Metas | undefined): boolean =>

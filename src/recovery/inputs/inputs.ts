@@ -7,7 +7,7 @@ import { ascending } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { type Finding, RefusedError, UsageError } from '../../errors.ts';
+import { type Finding, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Segment } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -229,9 +229,7 @@ function assertOneCluster(wals: readonly InputWal[]): void {
   const other = named.find(({ clusterId }) => clusterId !== named[0]!.clusterId);
   if (!other) return;
   const [a, b] = [named[0]!, other].map(({ path, clusterId }) => `${path} (${formatId(clusterId)})`);
-  throw new RefusedError('agreement.cluster', `${a} and ${b} belong to different clusters`, {
-    hint: 'pass the files of one cluster only',
-  });
+  throw new DifferentHistories(named[0]!.path, other.path, `${a} and ${b} belong to different clusters`);
 }
 
 function assertOneLog(wals: readonly InputWal[]): void {

@@ -181,9 +181,9 @@ export class RecordSet {
 export class DifferentHistories extends RefusedError {
   readonly paths: readonly [string, string];
 
-  constructor(a: string, b: string) {
+  constructor(a: string, b: string, message = `${a} and ${b} hold different histories`) {
     const inputs = dataDirOf(a) === dataDirOf(b) ? [a, b] : [a, b].map(dataDirOf);
-    super('agreement.cluster', `${a} and ${b} hold different histories`, {
+    super('agreement.cluster', message, {
       hint: `recover each with its own files:${inputs.map((path) => `\n  ${recoverCommand(path, undefined)}`).join('')}`,
     });
     this.paths = [a, b];

@@ -117,10 +117,18 @@ export function seemsToEndAt(
  * Returns whether damage has changed rows that no checksum and no second copy cover, in a database that still passes
  * its own checks. With `isCopyIgnored`, second copies do not count.
  */
-export async function hasSilentDamage({ folder, inputs }: Recovery, isCopyIgnored = false): Promise<boolean> {
+export async function hasSilentDamage(
+  { folder, inputs, result }: Recovery,
+  isCopyIgnored = false,
+): Promise<boolean> {
+  // A lost page can have held the records that an altered one contradicts.
+  const hasHoles = result?.report.losses.some(({ kind }) => kind === 'lost-pages');
+  const isHidden = (code: string): boolean =>
+    hasHoles === true && ['mvcc.history', 'mvcc.tombstone'].includes(code);
   for (const file of inputs.flatMap(({ files }) => files)) {
-    // A backup that is cut has lost its SHA-256.
-    const isUnprotected = file.kind === 'backup' ? hasDamage(file, 'cut') : file.kind === 'database';
+    // A backup that is cut has lost its SHA-256. Zeros make it fail, so that it cannot show further damage.
+    const isUnprotected =
+      file.kind === 'backup' ? hasDamage(file, 'cut', 'zeroed') : file.kind === 'database';
     if (!isUnprotected || hasDamage(file, 'missing')) continue;
     // A stale meta page selects an older tree, in which other bytes matter.
     const staleMetas = (file.damage ?? []).filter(
@@ -132,7 +140,7 @@ export async function hasSilentDamage({ folder, inputs }: Recovery, isCopyIgnore
       const path = join(folder, 'probe.db');
       writeFileSync(path, content.subarray(0, content.length - (content.length % PAGE_SIZE)));
       const { findings } = await verify(path, {});
-      if (findings.some(({ severity }) => severity !== 'note')) continue;
+      if (findings.some(({ severity, code }) => severity !== 'note' && !isHidden(code))) continue;
       const [before, after] = [rowsOf(damagedBytes({ ...file, damage: staleMetas })!), rowsOf(content)];
       const changed = [...new Set([...before.keys(), ...after.keys()])].filter(
         (name) => before.get(name) !== after.get(name),

@@ -18,7 +18,7 @@ const fill = (prefix: string): Request[] =>
   Array.from({ length: 40 }, (_, i) => put(`${prefix}/${i}`, `${prefix}-${i}-`.padEnd(500, '.')));
 
 /** Recovers a member in which the leaf with `text` is zeroed. `change` can add other damage. */
-async function recovered(t: TestContext, text: string, change = (_: Buffer): unknown => undefined) {
+async function recovered(t: TestContext, text: string, change?: (database: Buffer) => void) {
   const member = await SimulatedMember.start(t);
   member.apply({ authRoleAdd: { name: 'r' } }, ...fill('old'), compact(41));
   const firstIndex = member.lastIndex + 1;
@@ -30,7 +30,8 @@ async function recovered(t: TestContext, text: string, change = (_: Buffer): unk
   const { page } = mapDatabase(expected).records.find(({ valueStart }) =>
     expected.toString('latin1', valueStart, valueStart + 60).includes(text),
   )!;
-  change(database.fill(0, page * PAGE_SIZE, (page + 1) * PAGE_SIZE));
+  database.fill(0, page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
+  change?.(database);
   const output = join(scratch(t), 'out.db');
   const report = await recover(
     [await member.directory({ database, firstIndex })],
@@ -50,13 +51,14 @@ test('is CONSISTENT if the WAL supplies every record of the page, and counts the
 });
 
 test('bounds the loss by the revisions of a page that the WAL lacks', async (t) => {
-  const { losses } = await recovered(t, 'old-20-');
+  const { losses, uncoveredCount } = await recovered(t, 'old-20-');
   assert.deepEqual(
     losses.map(({ kind }) => kind),
     ['lost-pages'],
   );
   const [{ first, last }] = losses[0]!.revisions as [RevisionRange];
   assert.ok(first <= 22 && last >= 22 && last - first < 8, losses[0]!.message);
+  assert.equal(uncoveredCount, 81 - (last - first + 1));
 });
 
 test('doubts any key if the tree has other damage, which cannot be located', async (t) => {

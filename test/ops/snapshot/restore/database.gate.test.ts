@@ -46,7 +46,7 @@ test('copies a large backup, and gets as many rows as a packed restore', async (
   ];
   assert.deepEqual([copied.layout, copied.recordCount], ['preserved', packed.recordCount]);
   const { verdict, facts } = await verifySnapshot(`${path}.etcd`, {}, plainContext());
-  assert.deepEqual([verdict, facts.keys], ['GOOD with notes', RECORDS.length]);
+  assert.deepEqual([verdict, facts.keys], ['GOOD', RECORDS.length]);
 });
 
 test('checks the history of a backup that it copies', async (t) => {
