@@ -36,6 +36,9 @@ const RECORD_SIZE = STATE + 5;
 const CREATE = 4;
 const MOD = CREATE + 1;
 const KEY_OFFSET = CREATE + 2;
+/** Two more words, about the key's newest put: its position among all records, and its sub revision. */
+const POSITION = 14;
+const SUB = 15;
 /** An empty store is at revision 1; the first write creates revision 2. */
 const EMPTY_STORE_REVISION = 1;
 const TWO_32 = 2 ** 32;
@@ -73,10 +76,14 @@ export class HistoryCheck {
   readonly #record = new RecordView();
   #expectedMain: number;
   #lastSub = -1;
+  readonly #findsCollisions: boolean;
+  #hasCollision = false;
 
   readonly #keys = new KeyTable(RECORD_WORDS);
 
-  constructor(bolt: BoltFile, marks: CompactionMarks = readMarks(bolt)) {
+  /** {@link liveRecords} needs `findsCollisions`, which costs a read for each deletion. */
+  constructor(bolt: BoltFile, marks: CompactionMarks = readMarks(bolt), { findsCollisions = false } = {}) {
+    this.#findsCollisions = findsCollisions;
     this.#bolt = bolt;
     this.#compactRevision = compactRevisionOf(marks);
     this.#isCompacting = (marks.scheduled ?? -1) > (marks.finished ?? -1);
@@ -186,6 +193,9 @@ export class HistoryCheck {
     keys.findPrepared(index, page.bytes, record.keyStart, record.keyEnd);
     if (record.main <= this.#compactRevision && (record.isTombstone || !keys.isNew))
       this.isCompactionDue = true;
+    // Any other record continues the versions of its key, or contradicts them, and a contradiction compares the keys too.
+    const mayCollide = record.isTombstone || record.main <= this.#compactRevision;
+    if (this.#findsCollisions && mayCollide) this.#isSurely(page);
     if (record.isTombstone) this.#checkTombstone(page, at);
     else this.#checkPut(page, at);
     this.zeroSuspects.add(record, page.bytes);
@@ -249,6 +259,8 @@ export class HistoryCheck {
     words[from + LEASE_HIGH] = record.leaseHigh;
     floats[(from >>> 1) + CREATE] = create;
     floats[(from >>> 1) + MOD] = main;
+    words[from + POSITION] = this.recordCount - 1;
+    words[from + SUB] = record.sub;
   }
 
   #followsDroppedPut(): boolean {
@@ -291,14 +303,37 @@ export class HistoryCheck {
     const state = this.#word(STATE);
     if (state === 0) return true;
     const { keyStart, keyEnd } = this.#record;
-    const size = this.#word(KEY_SIZE);
-    if (size !== keyEnd - keyStart) return false;
-    const known = readAt(this.#bolt.source, this.#float(KEY_OFFSET), size);
-    return Buffer.compare(known, page.bytes.subarray(keyStart, keyEnd)) === 0;
+    const known = readAt(this.#bolt.source, this.#float(KEY_OFFSET), this.#word(KEY_SIZE));
+    const isSame = Buffer.compare(known, page.bytes.subarray(keyStart, keyEnd)) === 0;
+    this.#hasCollision ||= !isSame;
+    return isSame;
   }
 
   #userKey(page: Page): string {
     return `key ${showBytes(page.bytes.subarray(this.#record.keyStart, this.#record.keyEnd))}`;
+  }
+
+  /** Returns one byte per record: 1 for the newest record of a live key. Returns undefined if two keys may share a hash. */
+  liveRecords(): Uint8Array | undefined {
+    if (!this.#findsCollisions || this.#hasCollision || this.isIncomplete) return undefined;
+    const live = new Uint8Array(this.recordCount);
+    this.#keys.forEach(() => {
+      if (this.#word(STATE) === LIVE) live[this.#word(POSITION)] = 1;
+    });
+    return live;
+  }
+
+  /** Calls `visit` for each key. `newest` has the lease and revision of its last put, and whether it was deleted since. */
+  forEachKey(visit: (key: KeyTable, newest: RecordView) => void): void {
+    const newest = new RecordView();
+    this.#keys.forEach(() => {
+      newest.isTombstone = this.#word(STATE) !== LIVE;
+      newest.main = this.#float(MOD);
+      newest.sub = this.#word(SUB);
+      newest.leaseLow = this.#word(LEASE_LOW);
+      newest.leaseHigh = this.#word(LEASE_HIGH);
+      visit(this.#keys, newest);
+    });
   }
 
   /** Calls `visit` for each live key whose lease is not among `leases`. */

@@ -42,7 +42,6 @@ import { alarmNote, checkSchema } from './schema.ts';
 import type { StartOutcome } from './start.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
-import type { ZeroSuspects } from './zeroed-values.ts';
 
 export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
   /** Layers to check; all of them by default. */
@@ -151,7 +150,7 @@ class Pass {
   #isTreeIntact = false;
   #start: StartOutcome = { starts: [] };
   #origin: Origin | undefined;
-  #zeroSuspects: ZeroSuspects | undefined;
+  #history: DatabaseWalk['history'];
   #members: SchemaState['members'] = [];
 
   constructor({ path, input, options, findings }: Subject) {
@@ -217,7 +216,8 @@ class Pass {
       const segments = walDir !== undefined && isDirectory(walDir) ? listSegments(walDir).segments : [];
       return segments.length > 0 ? [(await examineWal(segments, pacer)).wal] : [];
     };
-    for (const { key, main } of (await this.#zeroSuspects?.findDamaged(new BoltView(source), wals)) ?? [])
+    for (const { key, main } of (await this.#history?.zeroSuspects.findDamaged(new BoltView(source), wals)) ??
+      [])
       this.#sink('history')?.({
         code: 'mvcc.zeros',
         severity: this.#options.isStrict ? 'lossy' : 'note',
@@ -254,6 +254,7 @@ class Pass {
       this.#start = await checkWal({
         input,
         source: isComparable ? source : undefined,
+        history: this.#history,
         state,
         sink,
         bytes: this.#bytes,
@@ -304,7 +305,7 @@ class Pass {
     if (!bolt.isRootLost)
       this.#facts = factsOf(walk, state, { isCopy: level !== undefined, findings: this.#findings.kept });
     this.#members = state.members;
-    this.#zeroSuspects = walk.history?.zeroSuspects;
+    this.#history = walk.history;
     this.#origin = originOf(
       state,
       walk.history && Math.max(walk.history.revision, compactRevisionOf(walk.marks)),

@@ -30,6 +30,7 @@ import type { WalScan } from '../member/wal-scan.ts';
 import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';
+import type { HistoryCheck } from './history.ts';
 import type { Facts } from './report.ts';
 import { olderVersionFinding } from './schema.ts';
 import { judgeStart, noStart, type StartOutcome } from './start.ts';
@@ -43,6 +44,8 @@ export interface WalCheckOptions {
   pacer: Pacer;
   /** The database, if its records are to be compared with the WAL. */
   source?: Source | undefined;
+  /** The finished check of its records. */
+  history?: HistoryCheck | undefined;
 }
 
 /** Checks the WAL and the raft snapshots. The outcome lists no starts if there is no WAL. */
@@ -190,7 +193,7 @@ interface Compared extends Pick<StartOutcome, 'alarms'> {
 }
 
 async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Promise<Compared> {
-  const { state: schema, source, facts, pacer } = options;
+  const { state: schema, source, history, facts, pacer } = options;
   if (schema && !source) checkPosition({ schema, wal, sink: options.sink });
   if (!schema || !source) return {};
   const compared: Compared = {};
@@ -202,7 +205,7 @@ async function compareDatabase(wal: EffectiveWal, options: WalCheckOptions): Pro
   // Loaded on demand: the check of a backup does not need the code that applies entries.
   const { checkAgreement, viewForComparison } = await import('./agreement.ts');
   const rows = viewForComparison(source);
-  const comparison = await checkAgreement({ file: source.name, rows, schema, wal, sink, pacer });
+  const comparison = await checkAgreement({ file: source.name, rows, history, schema, wal, sink, pacer });
   if (comparison) {
     facts.revisionsAboveCompaction = comparison.revisionCount;
     facts.revisionsCompared = comparison.comparedCount;

@@ -1,8 +1,8 @@
 /**
  * Runs etcdkit and the Go tools alternately from the command line, and prints medians and ratios.
  *
- *   npm run bench -- [--table core|others|growth] [--only NAME] [--shape compacted|live|many] [--size MB]
- *                    [--file BACKUP] [--runs N] [--cold]
+ *   npm run bench -- [--table core|others|growth] [--only NAME] [--size MB]
+ *                    [--shape compacted|live|many|many-compacted] [--file BACKUP] [--runs N] [--cold]
  *
  * `--only` takes a part of a job's name. Real etcd creates the databases, which are kept in the oracle's cache.
  */
@@ -12,6 +12,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { BenchShape } from '../oracle/bench-database.ts';
 import { startEtcd } from '../oracle/etcd.ts';
+import { freeMemberPorts } from '../oracle/server.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { type Job, jobs } from './jobs.ts';
@@ -40,7 +41,7 @@ const say = (text: string): boolean => process.stdout.write(`${text}\n`);
 
 /** The databases of each table, with their sizes in MB, and the number of runs. */
 const TABLES = {
-  core: { sizes: { compacted: 900, live: 900, many: 1070 }, runs: 5 },
+  core: { sizes: { compacted: 900, live: 900, many: 1070, 'many-compacted': 1070 }, runs: 5 },
   others: { sizes: { compacted: 900 }, runs: 5 },
   growth: { sizes: { many: 8000 }, runs: 1 },
 };
@@ -100,6 +101,7 @@ async function runTable(table: keyof typeof TABLES, shape: BenchShape, backup: s
       root: projectRoot(),
       backup,
       shape,
+      ports: await freeMemberPorts(),
       small: fixture('snap/snap-3.6.db'),
       scratch: join(scratch, 'run'),
       endpoint: server?.endpoint ?? '',

@@ -2,9 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, mkdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { argument } from '../../src/bytes/text/shell.ts';
 import type { BenchShape } from '../oracle/bench-database.ts';
 import { type Build, program, type Tool } from '../oracle/cache.ts';
-import { QUICK } from '../oracle/server.ts';
+import { peerUrlOf, type Ports, QUICK } from '../oracle/server.ts';
 import type { BenchCommand } from './measure.ts';
 import { copyWithZeroedLeaves, NO_SNAPSHOTS } from './recovery-inputs.ts';
 
@@ -25,6 +26,8 @@ export interface Places {
   /** A backup with its trailer. */
   backup: string;
   shape: BenchShape;
+  /** Free ports for an etcd. */
+  ports: Ports;
   /** A backup of a few pages. */
   small: string;
   /** Directory for output, emptied between runs. */
@@ -48,17 +51,20 @@ const UNTIL_READY = `mkfifo "$0"; "$@" 2>"$0" & pid=$!
 grep -q 'ready to serve client requests' "$0"; found=$?
 kill -KILL "$pid"; wait; exit "$found"`;
 
+const BUMP = ['--bump-revision=1000000000', '--mark-compacted'];
+
 /** The goals of the core commands for each database. */
 const TARGETS = {
-  compacted: { verify: 1.4, status: 0.9, defrag: 0.7, restore: 0.9, hashkv: 0.5 },
-  live: { verify: 1.4, status: 0.9, defrag: 0.7, restore: 0.8, hashkv: 0.5 },
-  many: { verify: 2.4, status: 0.6, defrag: 0.5, restore: 0.9, hashkv: 0.25 },
+  compacted: { verify: 1.4, status: 0.9, defrag: 0.7, restore: 0.9, hashkv: 0.5, firstRead: 0.7 },
+  live: { verify: 1.4, status: 0.9, defrag: 0.7, restore: 0.8, hashkv: 0.5, firstRead: 0.65 },
+  many: { verify: 2.4, status: 0.6, defrag: 0.5, restore: 0.9, hashkv: 0.25, firstRead: 0.5 },
+  'many-compacted': { verify: 2.4, status: 0.9, defrag: 0.7, restore: 0.9, hashkv: 0.5, firstRead: 0.7 },
 };
 const CORE_BYTES_MAX = 150 * MB;
 
 /** Returns the jobs by table. */
 export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]> {
-  const { root, backup, shape, small, scratch, endpoint, logged, smallEntries, unapplied } = places;
+  const { root, backup, shape, ports, small, scratch, endpoint, logged, smallEntries, unapplied } = places;
   const ours = (label: string, ...args: string[]): BenchCommand => ({
     label,
     file: process.execPath,
@@ -170,6 +176,36 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
   });
   const emptyNode = { label: 'node -e 0', file: process.execPath, args: ['-e', '0'] };
 
+  const [peerUrl, clientUrl] = [peerUrlOf(ports), `http://127.0.0.1:${ports.client}`];
+  const memberFlags = [
+    `--data-dir=${target}`,
+    `--initial-cluster=default=${peerUrl}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+  ];
+  const bumped = ['snapshot', 'restore', backup, ...memberFlags, ...BUMP];
+  /** Restores, starts etcd 3.6 on the result, and reads one key. */
+  const untilFirstRead = (restoring: BenchCommand): BenchCommand => {
+    const urls = [
+      `--listen-peer-urls=${peerUrl}`,
+      `--listen-client-urls=${clientUrl}`,
+      `--advertise-client-urls=${clientUrl}`,
+    ];
+    const start = theirs('3.6', 'etcd', ...memberFlags, ...urls, ...QUICK);
+    const read = theirs('3.6', 'etcdctl', `--endpoints=${clientUrl}`, 'get', 'key');
+    const [restoreLine, startLine, readLine] = [restoring, start, read].map(({ file, args }) =>
+      [file, ...args].map(argument).join(' '),
+    );
+    const script = `${restoreLine} && mkfifo "$0" || exit
+${startLine} 2>"$0" & pid=$!
+exec 3<"$0"; grep -q 'serving client traffic' <&3; cat <&3 >/dev/null &
+${readLine}; status=$?
+kill -KILL "$pid"; wait; exit "$status"`;
+    return fresh(
+      { label: `${restoring.label}, etcd, get`, file: 'sh', args: ['-c', script, join(scratch, 'log')] },
+      withScratch,
+    );
+  };
+
   const coreJob = (
     name: keyof typeof TARGETS.live,
     other: string,
@@ -197,6 +233,20 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
       ours: fresh(ours('restore', 'restore', backup, '--data-dir', target), withScratch),
       theirs: fresh(restore, withScratch),
     }),
+    {
+      name: 'restore with a bump (theirs: etcdutl 3.6)',
+      ours: fresh(ours('restore with a bump', ...bumped), withScratch),
+      theirs: fresh(theirs('3.6', 'etcdutl', ...bumped), withScratch),
+      target: TARGETS[shape].restore,
+      targetBytes: 160 * MB,
+    },
+    {
+      name: 'backup to first read (theirs: etcdutl 3.6; the peak includes etcd)',
+      ours: untilFirstRead(ours('first read', ...bumped)),
+      theirs: untilFirstRead(theirs('3.6', 'etcdutl', ...bumped)),
+      target: TARGETS[shape].firstRead,
+      targetBytes: undefined,
+    },
     coreJob('defrag', 'etcdutl 3.6', {
       ours: fresh(defrag, withDataDir, database),
       theirs: fresh(theirs('3.6', 'etcdutl', 'defrag', '--data-dir', dataDir), withDataDir, database),
@@ -211,7 +261,7 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
   const du = reading(ours('du', 'du', backup));
   const growth = [
     digest,
-    ...core.map((job) => job.ours).filter(({ label }) => !label.startsWith('status')),
+    ...core.map((job) => job.ours).filter(({ label }) => !/^(?:status|first read|restore with)/.test(label)),
     du,
     report,
     onDamaged(ours('recover with 100 zeroed leaves', 'recover', damaged, '-o', rescued), 100),

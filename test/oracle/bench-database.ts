@@ -8,22 +8,28 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { OracleError } from './cache.ts';
-import { compactPhysically, endpointStatus, runLoad, snapshotSave, startEtcd } from './etcd.ts';
-import type { EtcdServer } from './etcd.ts';
+import {
+  compactPhysically,
+  endpointStatus,
+  type EtcdServer,
+  runLoad,
+  snapshotSave,
+  startEtcd,
+} from './etcd.ts';
 import { writeSmallRecords } from './small-records.ts';
 
-// Measured values: file growth per revision, and the compaction point that frees half of the pages.
+// Measured values: file growth per revision, and the compaction points that free about half of the pages.
 const FILE_BYTES_PER_REVISION = 1520;
 const REVISIONS_PER_KEY = 5;
-const COMPACTED_SHARE = 0.73;
+const COMPACTED_SHARES = { compacted: 0.73, live: 0, many: 0, 'many-compacted': 0.97 };
 const FILE_BYTES_PER_SMALL_RECORD = 535;
 const SMALL_RECORDS_PER_KEY = 4.4;
 
 /**
  * `compacted` has values of 100 B to 2 KiB, and half of its pages are free. `live` has the same values, and was never
- * compacted. `many` has records of 300 to 600 bytes, and was never compacted.
+ * compacted. `many` has records of 300 to 600 bytes, and was never compacted. `many-compacted` has the same records, after a compaction.
  */
-export type BenchShape = 'compacted' | 'live' | 'many';
+export type BenchShape = 'compacted' | 'live' | 'many' | 'many-compacted';
 
 export interface BenchDatabaseOptions {
   /** Target file size, accurate to a few percent. Defaults to 900 MB. */
@@ -92,7 +98,7 @@ async function fill(
   targetPath: string,
   { sizeBytes, seed, shape }: Required<Omit<BenchDatabaseOptions, 'keepDataDir'>>,
 ): Promise<BenchDatabaseReport> {
-  const isMany = shape === 'many';
+  const isMany = shape.startsWith('many');
   const revisions = Math.max(
     100,
     Math.round(sizeBytes / (isMany ? FILE_BYTES_PER_SMALL_RECORD : FILE_BYTES_PER_REVISION)),
@@ -103,7 +109,7 @@ async function fill(
     ? { revision: await writeSmallRecords(server.endpoint, { recordCount: revisions, keyCount: keys, seed }) }
     : await runLoad(server, { kind: 'bench', revisions, keys, seed });
   const loaded = Date.now();
-  const compactRevision = shape === 'compacted' ? Math.round(load.revision * COMPACTED_SHARE) : 0;
+  const compactRevision = Math.round(load.revision * COMPACTED_SHARES[shape]);
   if (compactRevision > 0) await compactPhysically(server, compactRevision);
   const used = await settledUse(server);
   const compacted = Date.now();

@@ -17,8 +17,8 @@
  *
  * Memory is 32 bytes per key, besides that of `missing-keys.ts`, which runs in the same pass.
  */
-import { latin1, showBytes, fromLatin1 } from '../../bytes/memory/order.ts';
-import { type InternalRaftRequest, type PutRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
+import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
+import type { InternalRaftRequest, PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
@@ -39,11 +39,11 @@ import {
   fitsRecord,
   flatten,
   isDamagedCopy,
-  v3RequestOf,
-  writeOf,
   isInRange,
   isOnlyWrite,
   revisionBefore,
+  v3RequestOf,
+  writeOf,
 } from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
@@ -155,20 +155,29 @@ class LiveValues {
 
   /** Finds the live keys whose revision is at most `revisionMax`. */
   async load(revisionMax: number): Promise<void> {
-    const { rows, pacer } = this.#subject;
+    const { rows, history, pacer } = this.#subject;
     const keys = this.#keys;
-    await eachRecord(rows, { pacer }, (record, { value }) => {
-      const { main, sub, keyStart, keyEnd, isTombstone, isEmpty } = record;
-      if (!isEmpty) this.#missing.add(value, keyStart, keyEnd);
-      const isPending = main <= revisionMax && !isTombstone;
-      if (isEmpty || !keys.find(value, keyStart, keyEnd, isPending)) return;
-      keys.words[keys.at + FLAGS] = isPending ? PENDING : 0;
-      keys.words[keys.at + SUB] = sub;
-      keys.floats[(keys.at >>> 1) + MAIN] = main;
-      const lease = isPending && record.hasLease ? changeOf(record, value).lease : 0n;
-      if (lease === 0n || rows.get('lease', leaseKey(lease))) return;
+    const isPending = ({ main, isTombstone }: RecordView): boolean => main <= revisionMax && !isTombstone;
+    const store = (record: RecordView): void => {
+      keys.words[keys.at + FLAGS] = isPending(record) ? PENDING : 0;
+      keys.words[keys.at + SUB] = record.sub;
+      keys.floats[(keys.at >>> 1) + MAIN] = record.main;
+      if (!isPending(record) || !record.hasLease || rows.get('lease', leaseKey(record.lease))) return;
       this.#set(ORPHANED);
-      this.#missingLeases.set(lease, 0);
+      this.#missingLeases.set(record.lease, 0);
+    };
+    if (history)
+      return history.forEachKey((key, newest) => {
+        this.#missing.addSame(key);
+        if (!isPending(newest)) return;
+        keys.findSame(key);
+        store(newest);
+      });
+    await eachRecord(rows, { pacer }, (record, { value }) => {
+      const { keyStart, keyEnd, isEmpty } = record;
+      if (isEmpty) return;
+      this.#missing.add(value, keyStart, keyEnd);
+      if (keys.find(value, keyStart, keyEnd, isPending(record))) store(record);
     });
   }
 

@@ -20,7 +20,7 @@ import { KeyTable } from '../../store/mvcc/key-table.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import type { WriteAccess } from './restrictions.ts';
 import type { Subject } from './subject.ts';
-import { flatten, isInRange, mustWrite, v3RequestOf, writeOf, isOnlyWrite } from './writes.ts';
+import { flatten, isInRange, isOnlyWrite, mustWrite, v3RequestOf, writeOf } from './writes.ts';
 
 const RECORD_WORDS = 4;
 /** Number of different range deletions from which earlier entries are not checked. */
@@ -59,6 +59,11 @@ export class MissingKeys {
   /** Records a key of which the database has a record. */
   add(bytes: Uint8Array, start = 0, end = bytes.length): void {
     this.#explained.find(bytes, start, end, true);
+  }
+
+  /** Like `add`, for the current key of a table. */
+  addSame(key: KeyTable): void {
+    this.#explained.findSame(key);
   }
 
   /** Pass the entries from that of the compaction back to the oldest. Later deletions have left a tombstone. */

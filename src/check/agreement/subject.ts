@@ -4,12 +4,15 @@ import type { FindingSink } from '../../errors.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
+import type { HistoryCheck } from '../history.ts';
 
 /** A database and the WAL of the same directory. */
 export interface Subject {
   /** Path of the database, used as the location of findings. */
   file: string;
   rows: BackendView;
+  /** The finished check of `rows`, which saves a pass over them. */
+  history?: HistoryCheck | undefined;
   schema: SchemaState;
   wal: EffectiveWal;
   sink: FindingSink;

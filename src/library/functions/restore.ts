@@ -189,6 +189,7 @@ export function restoreJson(report: RestoreReport) {
     sizeBefore: report.sourceBytes,
     sizeAfter: report.databaseBytes,
     records: report.recordCount ?? null,
+    omittedRecords: report.omittedCount,
     hash: report.hash ?? null,
     digest: report.digest,
     verdict: report.verdict,

@@ -6,20 +6,20 @@ import { dirname, join } from 'node:path';
 import { isDirectory } from '../../bytes/disk/directory.ts';
 import { type Disk, type Owner, writeSynced } from '../../bytes/disk/disk.ts';
 import { isSameFile } from '../../bytes/disk/open-file-holders.ts';
-import { ownedDisk, ownerOf, inheritedOwner } from '../../bytes/disk/ownership.ts';
-import { commit, stagedList, type StagedDirectory, stageWithin } from '../../bytes/disk/staging.ts';
+import { inheritedOwner, ownedDisk, ownerOf } from '../../bytes/disk/ownership.ts';
+import { commit, type StagedDirectory, stagedList, stageWithin } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { findFileCause, withCause } from '../../input/file-cause.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
+import { findFileCause, withCause } from '../../input/file-cause.ts';
 import { type InputOptions, type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
-import { describePeers } from '../../member/membership.ts';
 import { memberAround } from '../../member/locate.ts';
+import { describePeers } from '../../member/membership.ts';
 import { recognise } from '../../member/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
@@ -50,21 +50,21 @@ import {
 } from './restore/database.ts';
 import {
   afterFailedRecovery,
-  withRecoveryHint,
   assertOptionsApply,
   type DirectoryOptions,
   isInputDamage,
   recoverTemporaryBackup,
+  withRecoveryHint,
 } from './restore/directory.ts';
 import { type EditPlan, planEdits } from './restore/edits.ts';
 import { writeMemberFiles } from './restore/member.ts';
 import { type HostService, servicesOf } from './restore/next-steps.ts';
 import {
   isBehind,
+  oldDirectoriesOf,
   type OldMembers,
   type OldPaths,
   readDirectoryCluster,
-  oldDirectoriesOf,
   readOldMembers,
 } from './restore/old-members.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
@@ -293,7 +293,8 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
     disablesAuth: options.disablesAuth,
   });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
-  const job: DatabaseJob = { database, facts, edits: edits.edits, layout, pacer };
+  const compactRevision = options.isCompatible ? undefined : bump?.newRevision;
+  const job: DatabaseJob = { database, facts, edits: edits.edits, compactRevision, layout, pacer };
   return { ...start, isRaised, targetVersion, bump, edits, job, pacer };
 }
 

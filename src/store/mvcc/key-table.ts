@@ -16,6 +16,9 @@ const CHUNK_RECORDS = 1 << CHUNK_SHIFT;
 const HASH_WORDS = 2;
 const LANE_1 = 0x9e3779b1;
 const LANE_2 = 0x85ebca77;
+/** All tables share the seeds, so that a key can move between them. A crafted file cannot know them. */
+const SEED_1 = randomBytes(4).readInt32LE();
+const SEED_2 = randomBytes(4).readInt32LE();
 
 /** Most keys of a leaf that are prepared. The batch has one more place, for any other key. */
 const BATCH_KEYS = 64;
@@ -53,17 +56,19 @@ export class KeyTable {
    * that a probe rarely has to load the record of another key.
    */
   #slots = new Int32Array(FIRST_SLOTS);
-  readonly #seed1: number;
-  readonly #seed2: number;
   readonly #batch = new Int32Array(UNPREPARED + BATCH_WORDS);
   readonly #views = new ViewCache();
 
   /** `recordWords` is the size of a record, including the two hash words. It must be even. */
   constructor(recordWords: number) {
     this.#stride = recordWords;
-    const seeds = randomBytes(8);
-    this.#seed1 = seeds.readInt32LE(0);
-    this.#seed2 = seeds.readInt32LE(4);
+  }
+
+  /** Like {@link find}, for the current key of another table. */
+  findSame({ words, at }: KeyTable): void {
+    this.#batch[UNPREPARED + HASH_1] = words[at]!;
+    this.#batch[UNPREPARED + HASH_2] = words[at + 1]!;
+    this.#findHashed(UNPREPARED, true);
   }
 
   /**
@@ -116,8 +121,8 @@ export class KeyTable {
   /** Stores the range and the hashes of a key at `#batch[at]`. */
   #hash(bytes: Uint8Array, start: number, end: number, at: number): void {
     const view = this.#views.of(bytes);
-    let hash1 = this.#seed1;
-    let hash2 = this.#seed2;
+    let hash1 = SEED_1;
+    let hash2 = SEED_2;
     let i = start;
     for (; i + 4 <= end; i += 4) {
       const word = view.getInt32(i, true);

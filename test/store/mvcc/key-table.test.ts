@@ -59,14 +59,17 @@ test('distinguishes similar keys, including the empty one', () => {
   assert.equal(table.size, keys.length);
 });
 
-test('seeds each table differently, so that a crafted file cannot force collisions', () => {
+test('seeds each process differently, so that a crafted file cannot force collisions', async () => {
   const key = Buffer.from('key');
-  const hashes = Array.from({ length: 4 }, () => {
-    const table = new KeyTable(4);
+  const hashes = new Set<number>();
+  for (let copy = 0; copy < 4; copy++) {
+    // A query makes Node load the module again.
+    const path = `../../../src/store/mvcc/key-table.js?${copy}`;
+    const table = new ((await import(path)) as { KeyTable: typeof KeyTable }).KeyTable(4);
     table.find(key, 0, key.length);
-    return table.words[table.at];
-  });
-  assert.ok(new Set(hashes).size > 1);
+    hashes.add(table.words[table.at]!);
+  }
+  assert.ok(hashes.size > 1);
 });
 
 test('finds the same record for a key whether or not it was prepared', () => {

@@ -1,11 +1,11 @@
 /** Formats the report of `snapshot restore`. */
 import { join } from 'node:path';
 import { escapeControls } from '../../../bytes/text/go-text.ts';
-import { humanizeBytes } from '../../../bytes/text/humanize.ts';
+import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
 import { formatId } from '../../../format/ids.ts';
+import type { ReportEntry } from '../../../library/report-entry.ts';
 import type { RestoreReport } from '../../../ops/snapshot/restore.ts';
 import { describeOrigin } from '../../../store/schema/origin.ts';
-import type { ReportEntry } from '../../../library/report-entry.ts';
 import { dataLine, labeledLine as line, tookLine, wrapped } from '../../print/text.ts';
 
 /** Returns the text report. */
@@ -34,6 +34,11 @@ export function restoreText(report: RestoreReport, { isVerbose }: { isVerbose: b
     text += line(
       'revision',
       `${report.bump.revision} + ${report.bump.amount} = ${report.bump.newRevision}, marked compacted`,
+    );
+  if (report.omittedCount > 0)
+    text += line(
+      'history',
+      `${plural(report.omittedCount, 'compacted record')} left out, so the database has ${humanizeBytes(report.databaseBytes)}`,
     );
   if (isVerbose) text += line('trimmed', describeTrimmed(report));
   for (const { path, neededBytes, freeBytes } of report.space) {

@@ -3,14 +3,18 @@
  * result is synced and verified in both cases.
  */
 import type { Disk } from '../../../bytes/disk/disk.ts';
-import { openFile } from '../../../bytes/disk/source.ts';
+import { openFile, type Source } from '../../../bytes/disk/source.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
+import { HistoryCheck } from '../../../check/history.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
+import { ignoreDamage } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
 import { truncatedFile } from '../../../input/file-cause.ts';
 import type { Database } from '../../../store/database.ts';
+import { estimateHistoryShare } from '../../../store/mvcc/history-share.ts';
+import { encodeMark, FINISHED_KEY, readMarks } from '../../../store/mvcc/marks.ts';
 import {
   boltTarget,
   createFile,
@@ -30,8 +34,10 @@ import {
   type PageObserver,
   rewrite,
   type RewriteTarget,
+  type RowSource,
 } from '../../../store/rewrite.ts';
 import { LeaseIdSet } from '../../../store/schema/lease-ids.ts';
+import { mergeEdits, setRow } from '../../../store/schema/migrate.ts';
 import type { SnapshotFacts } from './source.ts';
 
 /** Page layout of the result. `preserved` keeps the pages in place; `quick` does the same without checking them. */
@@ -41,6 +47,8 @@ export interface DatabaseJob {
   database: Database;
   facts: SnapshotFacts;
   edits: Edits;
+  /** The revision that the edits mark as compacted, if the history below it may be left out. */
+  compactRevision: number | undefined;
   layout: PageLayout;
   pacer: Pacer;
 }
@@ -50,14 +58,19 @@ export interface DatabaseResult {
   /** CRC-32C and row count of all buckets. Undefined for the `quick` layout. */
   hash: number | undefined;
   recordCount: number | undefined;
+  /** Number of records of the history that were left out. */
+  omittedCount?: number;
 }
+
+/** Share of obsolete records from which leaving them out makes up for the second pass over the input. */
+const HISTORY_SHARE_MIN = 0.5;
 
 /** Runs the checks of a restore without writing, and throws the same errors. */
 export async function rehearse(job: DatabaseJob): Promise<DatabaseResult> {
   if (job.layout === 'quick')
     return { sizeBytes: copiedSize(job.database), hash: undefined, recordCount: undefined };
-  const result = await rewriteChecked(job, BOLT_DRY_RUN);
-  return job.layout === 'packed' ? result : { ...result, sizeBytes: copiedSize(job.database) };
+  if (job.layout === 'packed') return await pack(job, BOLT_DRY_RUN);
+  return { ...(await rewriteChecked(job, NO_TARGET)), sizeBytes: copiedSize(job.database) };
 }
 
 /** Writes and verifies the database at `path`. The caller checks the SHA-256 of the input. */
@@ -66,7 +79,41 @@ export async function writeDatabase(disk: Disk, path: string, job: DatabaseJob):
 }
 
 async function writePacked(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
-  return createFile(disk, path, (file) => rewriteChecked(job, boltTarget(file)));
+  return createFile(disk, path, (file) => pack(job, boltTarget(file)));
+}
+
+/** Rewrites the input. If most records are history that etcd would index and then delete, writes only the live ones. */
+async function pack<Written>(
+  job: DatabaseJob,
+  target: RewriteTarget<Written>,
+): Promise<Written & CopiedRows & Pick<DatabaseResult, 'omittedCount'>> {
+  const {
+    database: { source },
+    compactRevision,
+    pacer,
+  } = job;
+  if (compactRevision === undefined || !hasMuchHistory(source)) return await rewriteChecked(job, target);
+  const bolt = new BoltFile(source);
+  const history = new HistoryCheck(bolt, readMarks(bolt), { findsCollisions: true });
+  const noRows: Edits = new Map(bolt.buckets().map(({ label }) => [label, { clear: true }]));
+  await rewrite(checkedSource(bolt, history), noRows, NO_TARGET, pacer);
+  const kept = history.liveRecords();
+  const edits = mergeEdits(job.edits);
+  if (kept) {
+    edits.set('key', { ...edits.get('key'), kept });
+    setRow(edits, 'meta', FINISHED_KEY, encodeMark(compactRevision));
+  }
+  const written = await rewrite(boltSource(new BoltFile(source)), edits, target, pacer.withoutProgress());
+  return { ...written, omittedCount: kept ? history.recordCount - history.liveKeyCount : 0 };
+}
+
+/** The rewrite reports the first damage, which may precede one that the estimate meets. */
+function hasMuchHistory(source: Source): boolean {
+  try {
+    return estimateHistoryShare(source) >= HISTORY_SHARE_MIN;
+  } catch (error) {
+    return ignoreDamage(error) ?? false;
+  }
 }
 
 async function writePreserved(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
@@ -115,16 +162,20 @@ function rewriteChecked<Written>(
   // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
   const unwalked = { ...database, bolt: new BoltFile(database.source) };
   return rewriteCheckingHistory(unwalked, target, async (bolt, history, output) => {
-    const leases = new LeaseIdSet();
-    const observers = new Map<string, PageObserver>([
-      ['key', history],
-      ['lease', { leaf: (page) => checkLeaseRows(page, leases, bolt), lost() {} }],
-    ]);
-    const result = await rewrite(boltSource(bolt, observers), edits, output, pacer);
+    const result = await rewrite(checkedSource(bolt, history), edits, output, pacer);
     // The `preserved` layout copies the freelist unchanged, so it has to be checked.
     if (layout === 'preserved') checkFreelist(bolt);
     return result;
   });
+}
+
+function checkedSource(bolt: BoltFile, history: PageObserver): RowSource {
+  const leases = new LeaseIdSet();
+  const observers = new Map<string, PageObserver>([
+    ['key', history],
+    ['lease', { leaf: (page) => checkLeaseRows(page, leases, bolt), lost() {} }],
+  ]);
+  return boltSource(bolt, observers);
 }
 
 /** Returns the size up to the high-water mark. Throws `backup.size` if the file is shorter. */

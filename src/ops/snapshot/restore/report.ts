@@ -1,13 +1,13 @@
 /** The report of a restore or of its dry run. */
-import { alarmName, type AlarmMember } from '../../../format/proto/rpcpb.ts';
+import { type AlarmMember, alarmName } from '../../../format/proto/rpcpb.ts';
 import type { RecoveryVerdict } from '../../../recovery/audit/audit.ts';
 import { type Origin, originOf } from '../../../store/schema/origin.ts';
 import type { SchemaState } from '../../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import { isUnnamed } from './cluster.ts';
-import { endsDowngrade } from './edits.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
+import { endsDowngrade } from './edits.ts';
 import {
   type HostService,
   neededFlags,
@@ -56,6 +56,8 @@ export interface RestoreReport {
   /** Records in the result, as counted by `snapshot status`. Undefined for the `quick` layout. */
   recordCount: number | undefined;
   hash: number | undefined;
+  /** Records below the raised revision that were left out, because etcd would delete them at its start. */
+  omittedCount: number;
   /** Outcome of the SHA-256 check, or `recovered` if the input was first recovered into a new backup. */
   digest: 'good' | 'skipped' | 'absent' | 'recovered';
   /** The verdict of the recovery, if the input needed one. */
@@ -83,6 +85,7 @@ type Facts = Omit<
   | 'origin'
   | 'databaseBytes'
   | 'recordCount'
+  | 'omittedCount'
   | 'hash'
   | 'alarms'
   | 'notes'
@@ -117,6 +120,7 @@ export function makeReport({
     databaseBytes: result.sizeBytes,
     recordCount: result.recordCount,
     hash: result.hash,
+    omittedCount: result.omittedCount ?? 0,
     alarms: state.alarms,
     notes: [],
     warnings: [

@@ -1,0 +1,47 @@
+/** Estimates how many records a compaction at the last revision would delete. It reads a few leaves, spread over the tree. */
+import type { Source } from '../../bytes/disk/source.ts';
+import { BoltFile, type Bucket } from '../../format/bolt/file.ts';
+import { TREE_DEPTH_MAX } from '../../format/bolt/layout.ts';
+import { Page } from '../../format/bolt/page.ts';
+import { readMarks } from './marks.ts';
+import { RecordView } from './record.ts';
+
+const SAMPLE_COUNT = 200;
+const WHOLE_TREE = { low: undefined, high: undefined };
+
+/**
+ * Returns a share from 0 to 1. Above the last compaction, each update and each deletion has made one record obsolete, and a
+ * tombstone is obsolete itself. Throws `CorruptError` for a damaged page.
+ */
+export function estimateHistoryShare(source: Source): number {
+  const bolt = new BoltFile(source, { isReread: true });
+  const { finished = -1 } = readMarks(bolt);
+  const bucket = bolt.bucket('key');
+  if (!bucket || bucket.inline) return 0;
+  const record = new RecordView();
+  let [count, obsoleteCount] = [0, 0];
+  for (let sample = 0; sample < SAMPLE_COUNT; sample++) {
+    const leaf = leafAt((sample + 0.5) / SAMPLE_COUNT, bucket, bolt);
+    for (let i = 0; leaf && i < leaf.count; i++) {
+      const [start, size] = [leaf.keyStart(i), leaf.keySize(i)];
+      record.decodeRevision(leaf.bytes, start, size);
+      record.decodeValue(leaf.bytes, start + size, start + size + leaf.valueSize(i));
+      count++;
+      if (record.main > finished) obsoleteCount += record.isTombstone ? 2 : Number(record.version > 1);
+    }
+  }
+  return Math.min(1, obsoleteCount / Math.max(1, count));
+}
+
+/** Returns the leaf at a position from 0 to 1, as if all subtrees of a branch had the same size. */
+function leafAt(position: number, { root }: Bucket, { pages, checker }: BoltFile): Page | undefined {
+  const page = new Page();
+  for (let [id, rest, depth] = [root, position, 0]; depth < TREE_DEPTH_MAX; depth++) {
+    pages.load(id, page);
+    checker.checkNode(page, WHOLE_TREE);
+    if (page.isLeaf) return page;
+    id = page.childId(Math.floor(rest * page.count));
+    rest = (rest * page.count) % 1;
+  }
+  return undefined;
+}
