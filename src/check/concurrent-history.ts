@@ -11,6 +11,7 @@ import { CorruptError, UnsupportedError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import type { Database } from '../store/database.ts';
 import { type CopiedRows, NO_TARGET, type PageObserver, type RewriteTarget } from '../store/rewrite.ts';
+import type { CheckedHistory } from './history-worker.ts';
 import { HistoryCheck } from './history.ts';
 
 /** Rewrites `bolt` into `target`, and passes the leaves of bucket `key` to `history`. */
@@ -24,23 +25,33 @@ const UNOBSERVED: PageObserver = { leaf() {}, lost() {} };
 
 /**
  * Runs `rewrite` and checks the history of `database`, whose `bolt` must not have been walked yet. Throws the first
- * damage in the order of the walk.
+ * damage in the order of the walk. Calls `onZeroSuspects` if a live Kubernetes value has suspicious zeros.
  */
 export async function rewriteCheckingHistory<Written>(
   { bolt, path, source }: Database,
   target: RewriteTarget<Written>,
   rewrite: ObservedRewrite,
+  onZeroSuspects?: () => void,
 ): Promise<Written & CopiedRows> {
-  if (!isWorthWorker(source.size)) return rewrite(bolt, new HistoryCheck(bolt), target);
+  const onMainThread = async <Result>(
+    file: BoltFile,
+    output: RewriteTarget<Result>,
+  ): Promise<Result & CopiedRows> => {
+    const history = new HistoryCheck(file);
+    const written = await rewrite(file, history, output);
+    if (!history.zeroSuspects.isEmpty) onZeroSuspects?.();
+    return written;
+  };
+  if (!isWorthWorker(source.size)) return onMainThread(bolt, target);
 
-  let job: PendingJob<string> | undefined;
+  let job: PendingJob<CheckedHistory> | undefined;
   let isOver = false;
-  const start = (): PendingJob<string> =>
+  const start = (): PendingJob<CheckedHistory> =>
     (job ??= startJob(spawnWorker(new URL('./history-worker.js', import.meta.url)), path));
   const confirm = async (): Promise<void> => {
-    if ((await start().result.catch(() => undefined)) === source.fingerprint) return;
-    const again = new BoltFile(source);
-    await rewrite(again, new HistoryCheck(again), NO_TARGET);
+    const checked = await start().result.catch(() => undefined);
+    if (checked?.fingerprint !== source.fingerprint) await onMainThread(new BoltFile(source), NO_TARGET);
+    else if (checked.hasZeroSuspects) onZeroSuspects?.();
   };
   // The SHA-256 of a backup gets a core first, because it can take longer than everything else.
   void nextTurn()

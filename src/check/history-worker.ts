@@ -4,13 +4,18 @@ import { serveJob } from '../bytes/work/worker-job.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { HistoryCheck } from './history.ts';
 
-// The result identifies the file that was checked.
-serveJob((path: string): string => {
+export interface CheckedHistory {
+  /** Identifies the file that was checked. */
+  fingerprint: string;
+  hasZeroSuspects: boolean;
+}
+
+serveJob((path: string): CheckedHistory => {
   using source = openFile(path);
   const bolt = new BoltFile(source);
   const bucket = bolt.bucket('key');
   const history = new HistoryCheck(bolt);
   const leaves = bucket && bolt.leaves(bucket);
   for (let leaf = leaves?.next(); leaf; leaf = leaves?.next()) history.leaf(leaf);
-  return source.fingerprint;
+  return { fingerprint: source.fingerprint, hasZeroSuspects: !history.zeroSuspects.isEmpty };
 });

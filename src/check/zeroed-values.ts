@@ -6,12 +6,10 @@ import { compareBytes, latin1 } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { knownPrefixOf } from '../format/kube/registry.ts';
 import type { RequestOp } from '../format/proto/rpcpb.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
-import { certainEntries } from '../member/effective-wal.ts';
+import { certainEntries, type EffectiveWal } from '../member/effective-wal.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
-import type { RecordView } from '../store/mvcc/record.ts';
-import { encodeRevision } from '../store/mvcc/record.ts';
+import { encodeRevision, type RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 
 /** A page of zeros is at least this long. */
@@ -32,6 +30,10 @@ export interface ZeroedValue {
 
 export class ZeroSuspects {
   readonly #byKey = new Map<string, ZeroedValue>();
+
+  get isEmpty(): boolean {
+    return this.#byKey.size === 0;
+  }
 
   /** Takes each record in the order of the revisions. The positions in `record` refer to `bytes`. */
   add(record: RecordView, bytes: Uint8Array): void {

@@ -13,8 +13,7 @@ import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { includesRevision } from '../../src/state/ranges.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
-import type { Random } from '../support/mutate.ts';
-import { randomFor } from '../support/mutate.ts';
+import { type Random, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath, UNSYNCED_DISK } from '../support/simulated-member.ts';
 import { skipReason } from './cache.ts';
@@ -43,9 +42,7 @@ function field(number: number, ...parts: Array<Buffer | string>): Buffer {
 /** Returns a ConfigMap as an API server stores it: in protobuf, in JSON or encrypted. */
 function objectOf(number: number, random: Random): Buffer {
   const name = `c${number}`;
-  const data = Array.from({ length: random.below(OBJECT_BYTES_MAX) }, () =>
-    random.pick([...'abcdefgh']),
-  ).join('');
+  const data = Array.from({ length: random.below(OBJECT_BYTES_MAX) }, () => random.below(8)).join('');
   if (number % 4 === 0) return Buffer.from(`k8s:enc:aescbc:v1:key:${data}`);
   if (number % 4 === 1)
     return Buffer.from(

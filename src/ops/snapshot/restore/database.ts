@@ -51,6 +51,8 @@ export interface DatabaseJob {
   compactRevision: number | undefined;
   layout: PageLayout;
   pacer: Pacer;
+  /** Called if the check meets a live Kubernetes value with suspicious zeros. */
+  onZeroSuspects: () => void;
 }
 
 export interface DatabaseResult {
@@ -97,6 +99,7 @@ async function pack<Written>(
   const history = new HistoryCheck(bolt, readMarks(bolt), { findsCollisions: true });
   const noRows: Edits = new Map(bolt.buckets().map(({ label }) => [label, { clear: true }]));
   await rewrite(checkedSource(bolt, history), noRows, NO_TARGET, pacer);
+  if (!history.zeroSuspects.isEmpty) job.onZeroSuspects();
   const kept = history.liveRecords();
   const edits = mergeEdits(job.edits);
   if (kept) {
@@ -156,17 +159,22 @@ export async function copyFile(disk: Disk, from: string, to: string, pacer: Pace
 
 /** Rewrites the input and checks every record and lease. */
 function rewriteChecked<Written>(
-  { database, edits, layout, pacer }: DatabaseJob,
+  { database, edits, layout, pacer, onZeroSuspects }: DatabaseJob,
   target: RewriteTarget<Written>,
 ): Promise<Written & CopiedRows> {
   // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
   const unwalked = { ...database, bolt: new BoltFile(database.source) };
-  return rewriteCheckingHistory(unwalked, target, async (bolt, history, output) => {
-    const result = await rewrite(checkedSource(bolt, history), edits, output, pacer);
-    // The `preserved` layout copies the freelist unchanged, so it has to be checked.
-    if (layout === 'preserved') checkFreelist(bolt);
-    return result;
-  });
+  return rewriteCheckingHistory(
+    unwalked,
+    target,
+    async (bolt, history, output) => {
+      const result = await rewrite(checkedSource(bolt, history), edits, output, pacer);
+      // The `preserved` layout copies the freelist unchanged, so it has to be checked.
+      if (layout === 'preserved') checkFreelist(bolt);
+      return result;
+    },
+    onZeroSuspects,
+  );
 }
 
 function checkedSource(bolt: BoltFile, history: PageObserver): RowSource {

@@ -77,3 +77,15 @@ test('loses no key if all hashes collide', async (t) => {
   t.mock.method(Math, 'imul', () => 0);
   for (const backup of backups) assert.equal(await omittedBy(t, backup), 0);
 });
+
+test('names an object that zeros have overwritten, with and without the history', async (t) => {
+  const backup = await backupOf(t, [...UPDATES, put('/registry/pods/a/b', `{${'\0'.repeat(16)}`)]);
+  for (const bump of [0, 1000]) {
+    const { warnings } = await restoreSnapshot(
+      backup,
+      { target: { dataDir: join(scratch(t), 'data') }, bump },
+      plainContext(),
+    );
+    assert.match(warnings.join(), /"\/registry\/pods\/a\/b" is partly overwritten with zeros/);
+  }
+});
