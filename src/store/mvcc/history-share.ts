@@ -22,7 +22,8 @@ export function estimateHistoryShare(source: Source): number {
   let [count, obsoleteCount] = [0, 0];
   for (let sample = 0; sample < SAMPLE_COUNT; sample++) {
     const leaf = leafAt((sample + 0.5) / SAMPLE_COUNT, bucket, bolt);
-    for (let i = 0; leaf && i < leaf.count; i++) {
+    if (!leaf) continue;
+    for (let i = 0; i < leaf.count; i++) {
       const [start, size] = [leaf.keyStart(i), leaf.keySize(i)];
       record.decodeRevision(leaf.bytes, start, size);
       record.decodeValue(leaf.bytes, start + size, start + size + leaf.valueSize(i));
