@@ -8,10 +8,9 @@ import { type Disk, type Owner, writeSynced } from '../../bytes/disk/disk.ts';
 import { isSameFile } from '../../bytes/disk/open-file-holders.ts';
 import { inheritedOwner, ownedDisk, ownerOf } from '../../bytes/disk/ownership.ts';
 import { commit, type StagedDirectory, stagedList, stageWithin } from '../../bytes/disk/staging.ts';
-import { fromLatin1, showBytes } from '../../bytes/memory/order.ts';
+import { showBytes } from '../../bytes/memory/order.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -108,7 +107,7 @@ interface BackupFile {
   isAudited?: boolean;
 }
 
-interface Start extends BackupFile, NewCluster, Pick<DatabaseJob, 'onZeroSuspects'> {
+interface Start extends BackupFile, NewCluster {
   database: Database;
   digest: DigestCheck;
   facts: SnapshotFacts;
@@ -243,30 +242,23 @@ async function restoreBackup(
         { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
         context,
       ));
-    let hasZeroSuspects = false;
-    const onZeroSuspects = (): void => void (hasZeroSuspects = true);
     const plan = await makePlan(
-      { ...backup, ...planned, database, digest, facts, oldMembers, onZeroSuspects },
+      { ...backup, ...planned, database, digest, facts, oldMembers },
       options,
       context,
     );
     const result = options.isDryRun ? await rehearsePlan(plan, context) : await build(plan, options, context);
     if (!options.isDryRun) logPaths('restored', path, plan.locals, options, context);
     const report = reportOf(plan, result, options, began);
-    if (hasZeroSuspects && !backup.isAudited) report.warnings.push(...(await describeZeroedObjects(plan)));
+    // A recovery has named these keys itself.
+    for (const key of backup.isAudited ? [] : result.zeroedKeys)
+      report.warnings.push(
+        `key ${showBytes(key)} is partly overwritten with zeros; delete it, or take it from an older backup`,
+      );
     return report;
   } catch (error) {
     throw await explain(error, { digest, signal: context.signal });
   }
-}
-
-/** A SHA-256 does not show the zeros that the member already had when the backup was taken. */
-async function describeZeroedObjects({ database, pacer }: Plan): Promise<string[]> {
-  const zeroed = await findZeroedValues(new BoltView(database.source), [], pacer.withoutProgress());
-  return zeroed.map(
-    ({ key }) =>
-      `key ${showBytes(fromLatin1(key))} is partly overwritten with zeros; delete it, or take it from an older backup`,
-  );
 }
 
 function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {
@@ -309,15 +301,7 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
   });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const compactRevision = options.isCompatible ? undefined : bump?.newRevision;
-  const job: DatabaseJob = {
-    database,
-    facts,
-    edits: edits.edits,
-    compactRevision,
-    layout,
-    pacer,
-    onZeroSuspects: start.onZeroSuspects,
-  };
+  const job: DatabaseJob = { database, facts, edits: edits.edits, compactRevision, layout, pacer };
   return { ...start, isRaised, targetVersion, bump, edits, job, pacer };
 }
 

@@ -4,14 +4,17 @@
  */
 import type { Disk } from '../../../bytes/disk/disk.ts';
 import { openFile, type Source } from '../../../bytes/disk/source.ts';
+import { fromLatin1 } from '../../../bytes/memory/order.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../../check/concurrent-history.ts';
 import { HistoryCheck } from '../../../check/history.ts';
 import { checkLeaseRows } from '../../../check/leases.ts';
+import { findZeroedValues } from '../../../check/zeroed-values.ts';
 import { ignoreDamage } from '../../../errors.ts';
 import { BoltFile } from '../../../format/bolt/file.ts';
 import { checkFreelist } from '../../../format/bolt/freelist.ts';
 import { truncatedFile } from '../../../input/file-cause.ts';
+import { BoltView } from '../../../store/backend/bolt-view.ts';
 import type { Database } from '../../../store/database.ts';
 import { estimateHistoryShare } from '../../../store/mvcc/history-share.ts';
 import { encodeMark, FINISHED_KEY, readMarks } from '../../../store/mvcc/marks.ts';
@@ -51,6 +54,9 @@ export interface DatabaseJob {
   compactRevision: number | undefined;
   layout: PageLayout;
   pacer: Pacer;
+}
+
+interface RunningJob extends DatabaseJob {
   /** Called if the check meets a live Kubernetes value with suspicious zeros. */
   onZeroSuspects: () => void;
 }
@@ -62,31 +68,48 @@ export interface DatabaseResult {
   recordCount: number | undefined;
   /** Number of records of the history that were left out. */
   omittedCount?: number;
+  /** The objects that zeros had overwritten before the backup was taken, which its SHA-256 cannot show. */
+  zeroedKeys: Uint8Array[];
 }
+
+type WrittenDatabase = Omit<DatabaseResult, 'zeroedKeys'>;
 
 /** Share of obsolete records from which leaving them out makes up for the second pass over the input. */
 const HISTORY_SHARE_MIN = 0.5;
 
 /** Runs the checks of a restore without writing, and throws the same errors. */
-export async function rehearse(job: DatabaseJob): Promise<DatabaseResult> {
-  if (job.layout === 'quick')
-    return { sizeBytes: copiedSize(job.database), hash: undefined, recordCount: undefined };
-  if (job.layout === 'packed') return await pack(job, BOLT_DRY_RUN);
-  return { ...(await rewriteChecked(job, NO_TARGET)), sizeBytes: copiedSize(job.database) };
+export function rehearse(job: DatabaseJob): Promise<DatabaseResult> {
+  return withZeroedKeys(job, async (running) => {
+    if (job.layout === 'packed') return await pack(running, BOLT_DRY_RUN);
+    const rows = job.layout === 'quick' ? undefined : await rewriteChecked(running, NO_TARGET);
+    return { sizeBytes: copiedSize(job.database), hash: rows?.hash, recordCount: rows?.recordCount };
+  });
 }
 
 /** Writes and verifies the database at `path`. The caller checks the SHA-256 of the input. */
-export async function writeDatabase(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
-  return job.layout === 'packed' ? writePacked(disk, path, job) : writePreserved(disk, path, job);
+export function writeDatabase(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
+  const write = job.layout === 'packed' ? writePacked : writePreserved;
+  return withZeroedKeys(job, (running) => write(disk, path, running));
 }
 
-async function writePacked(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
+/** Reads the records once more, but only if the check has met a suspect. */
+async function withZeroedKeys(
+  job: DatabaseJob,
+  run: (job: RunningJob) => Promise<WrittenDatabase>,
+): Promise<DatabaseResult> {
+  let hasSuspects = false;
+  const written = await run({ ...job, onZeroSuspects: () => void (hasSuspects = true) });
+  const zeroed = hasSuspects ? await findZeroedValues(new BoltView(job.database.source), [], job.pacer) : [];
+  return { ...written, zeroedKeys: zeroed.map(({ key }) => fromLatin1(key)) };
+}
+
+async function writePacked(disk: Disk, path: string, job: RunningJob): Promise<WrittenDatabase> {
   return createFile(disk, path, (file) => pack(job, boltTarget(file)));
 }
 
 /** Rewrites the input. If most records are history that etcd would index and then delete, writes only the live ones. */
 async function pack<Written>(
-  job: DatabaseJob,
+  job: RunningJob,
   target: RewriteTarget<Written>,
 ): Promise<Written & CopiedRows & Pick<DatabaseResult, 'omittedCount'>> {
   const {
@@ -106,7 +129,7 @@ async function pack<Written>(
     edits.set('key', { ...edits.get('key'), kept });
     setRow(edits, 'meta', FINISHED_KEY, encodeMark(compactRevision));
   }
-  const written = await rewrite(boltSource(new BoltFile(source)), edits, target, pacer.withoutProgress());
+  const written = await rewrite(boltSource(new BoltFile(source)), edits, target, pacer);
   return { ...written, omittedCount: kept ? history.recordCount - history.liveKeyCount : 0 };
 }
 
@@ -119,7 +142,7 @@ function hasMuchHistory(source: Source): boolean {
   }
 }
 
-async function writePreserved(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
+async function writePreserved(disk: Disk, path: string, job: RunningJob): Promise<WrittenDatabase> {
   const { database, edits, facts, layout, pacer } = job;
   const size = copiedSize(database);
   return createFile(disk, path, async (file) => {
@@ -136,7 +159,7 @@ async function writePreserved(disk: Disk, path: string, job: DatabaseJob): Promi
 }
 
 /** Runs the checks while the copy waits for the disk. Returns the hash that the copy must have after the edits. */
-async function copyWhileChecking(file: NewFile, sizeBytes: number, job: DatabaseJob): Promise<CopiedRows> {
+async function copyWhileChecking(file: NewFile, sizeBytes: number, job: RunningJob): Promise<CopiedRows> {
   const copy = async (): Promise<void> => {
     await fillWithCopy(file, job.database.source, sizeBytes, job.pacer.withoutProgress());
     await file.disk.startDataSync(file.fd);
@@ -159,7 +182,7 @@ export async function copyFile(disk: Disk, from: string, to: string, pacer: Pace
 
 /** Rewrites the input and checks every record and lease. */
 function rewriteChecked<Written>(
-  { database, edits, layout, pacer, onZeroSuspects }: DatabaseJob,
+  { database, edits, layout, pacer, onZeroSuspects }: RunningJob,
   target: RewriteTarget<Written>,
 ): Promise<Written & CopiedRows> {
   // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
