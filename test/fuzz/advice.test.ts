@@ -97,7 +97,7 @@ const NOT_DAMAGE = new Set([
 
 /** Draws that are tried first, because each reached a new code. The test prints the current list. */
 const USEFUL_DRAWS = [
-  0, 1, 2, 6, 10, 15, 17, 19, 21, 26, 28, 30, 33, 35, 38, 52, 73, 87, 93, 95, 111, 131, 158, 167, 196, 198,
+  0, 1, 2, 6, 10, 15, 17, 19, 21, 26, 28, 30, 33, 35, 52, 73, 87, 93, 95, 100, 111, 131, 158, 167, 196, 198,
   514, 772, 1134,
 ];
 

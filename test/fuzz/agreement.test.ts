@@ -115,7 +115,9 @@ test(`neither passes nor restores a wrong state in ${10 * MIXED_COUNT} mixtures 
         plainContext({ disk: UNSYNCED_DISK }),
       );
       assert.deepEqual(contentOf(readFileSync(saved.output)), expected, `round ${round}, mixture ${i}`);
-      if (damageCount === 0) assert.equal(saved.base, 'database');
+      // The search of recover can find a later commit in a file that verify accepts.
+      if (damageCount === 0 && saved.base !== 'database')
+        assert.match(saved.warnings.join(), /its previous commit has applied later entries/);
       const isDisagreeing = findings.some(({ code }) => code.startsWith('agreement.'));
       counts[damageCount === 0 ? 'good' : isDisagreeing ? 'disagreeing' : 'malformed']++;
       for (const path of [dataDir, saved.output]) rmSync(path, { recursive: true });

@@ -92,6 +92,12 @@ const row = (bucket: string, key: string, value: string | Uint8Array) => (member
 
 /** Changes to a member with ten keys at revisions 2 to 11, written by entries 3 to 12, and lease 7 of entry 13. */
 const MEMBER_DAMAGE: Record<string, (member: SimulatedMember) => void> = {
+  'an object that ends in zeros'(member) {
+    member.apply(put('/registry/pods/a/b', `{"kind":"${'x'.repeat(40)}"}`));
+    const position = encodeRevision(member.revision, 0);
+    const record = Buffer.from(member.backend.get('key', position)!);
+    member.backend.put('key', position, record.fill(0, record.length - 20));
+  },
   'an edited backup as the database'({ applier, backend, revision }) {
     const state = { consistentIndex: applier.consistentIndex, members: applier.cluster.members(), revision };
     backend.put('meta', text(ORIGIN_KEY), encodeOrigin({ command: 'edit', changes: [] }, state));
