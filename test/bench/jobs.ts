@@ -2,7 +2,6 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, mkdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { argument } from '../../src/bytes/text/shell.ts';
 import type { BenchShape } from '../oracle/bench-database.ts';
 import { type Build, program, type Tool } from '../oracle/cache.ts';
 import { peerUrlOf, type Ports, QUICK } from '../oracle/server.ts';
@@ -193,7 +192,7 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
     const start = theirs('3.6', 'etcd', ...memberFlags, ...urls, ...QUICK);
     const read = theirs('3.6', 'etcdctl', `--endpoints=${clientUrl}`, 'get', 'key');
     const [restoreLine, startLine, readLine] = [restoring, start, read].map(({ file, args }) =>
-      [file, ...args].map(argument).join(' '),
+      [file, ...args].map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' '),
     );
     const script = `${restoreLine} && mkfifo "$0" || exit
 ${startLine} 2>"$0" & pid=$!
