@@ -1,4 +1,5 @@
 /** Formats the report of `recover`. */
+import { isDeepStrictEqual } from 'node:util';
 import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts';
@@ -33,7 +34,12 @@ export function recoverText(
   report: RecoverReport,
   { lost, command, inputFlags = sh``, isVerbose }: RecoverTextOptions,
 ): string {
-  const { paths, backup, replay, revision, losses } = report;
+  const { paths, backup, replay, revision } = report;
+  // The line on the damaged pages says more about the same revisions.
+  const inPages = report.losses.find(({ kind }) => kind === 'lost-pages')?.revisions;
+  const losses = report.losses.filter(
+    ({ kind, revisions }) => kind !== 'revisions' || !isDeepStrictEqual(revisions, inPages),
+  );
   let text = wrapped('', describeVerdict(report), 2) + line('inputs', paths.join(', '));
   for (const warning of report.warnings) text += line('warning', warning);
   if (report.until !== undefined) text += line('until', report.until);

@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { verify } from '../../../../src/check/verify.ts';
-import { plainContext } from '../../../../src/input/context.ts';
-import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
-import { grant, put, remove, type Request } from '../../../store/apply/state-machine.ts';
-import { sealed } from '../../../store/database-builder.ts';
-import { identityOf, liveAt, versionsIn } from '../../../support/recovery-truth.ts';
-import { scratch } from '../../../support/scratch.ts';
-import { databasePath, SimulatedMember } from '../../../support/simulated-member.ts';
-import { compact } from '../../../support/workloads.ts';
+import { verify } from '../../../src/check/verify.ts';
+import { plainContext } from '../../../src/input/context.ts';
+import { type RestoreOptions, restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
+import { grant, put, remove, type Request } from '../apply/state-machine.ts';
+import { sealed } from '../database-builder.ts';
+import { identityOf, liveAt, versionsIn } from '../../support/recovery-truth.ts';
+import { scratch } from '../../support/scratch.ts';
+import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
+import { compact } from '../../support/workloads.ts';
 
 const round = (value: string, count = 40): Request[] =>
   Array.from({ length: count }, (_, i) => put(`key${i}`, value.padEnd(100, '.')));
