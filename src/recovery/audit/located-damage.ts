@@ -42,7 +42,6 @@ const UNREADABLE: ReadonlySet<ErrorCode> = new Set([
   'bolt.page.flags',
   'bolt.page.overflow',
   'bolt.page.element',
-  'bolt.page.bounds',
   'mvcc.revision-key',
   'mvcc.value',
 ]);
@@ -59,10 +58,15 @@ export async function locateDamage(source: Source, pacer: Pacer): Promise<Locate
 async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | undefined> {
   const findings: Finding[] = [];
   const report = (finding: Finding): void => {
-    if (finding.severity !== 'note' && !['freelist', 'meta'].includes(affectedBy(finding)))
-      findings.push(finding);
+    const isHarmless = finding.severity === 'note' || ['freelist', 'meta'].includes(affectedBy(finding));
+    // The walk counts the pages that a cut has taken as lost.
+    const isCutOff =
+      finding.code === 'bolt.page.bounds' &&
+      source.size < bolt.sizeBytes &&
+      finding.where.offset! < bolt.sizeBytes;
+    if (!isHarmless && !isCutOff) findings.push(finding);
   };
-  const bolt = new BoltFile(source, { report });
+  const bolt: BoltFile = new BoltFile(source, { report });
   /** The leaves of bucket `key` with a zeroed overflow page. */
   const zeroed = new Set<number>();
   const leaf = ({ label }: Bucket, page: Page): unknown =>
@@ -89,7 +93,9 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
     bolt.isRootLost || pages.has(bolt.live.root) || findings.some(({ where }) => !where.bucket);
   if (isRootDamaged) return { intactRows: undefined, holes: [], buckets: [] };
   const holes = await findHoles(source, pages, { compactRevision: compactRevisionOf(walk.marks), pacer });
-  const buckets = [...new Set(findings.map(({ where }) => where.bucket!))].filter((name) => name !== 'key');
+  const buckets = [...new Set([...findings.map(({ where }) => where.bucket!), ...walk.lostBuckets])].filter(
+    (name) => name !== 'key',
+  );
   if (!holes || holes.length + buckets.length + invalidMetas.length === 0) return undefined;
   return { intactRows: new IntactRows(source, holes), holes, buckets };
 }

@@ -1,6 +1,6 @@
 /** Zeroes one leaf of a member whose WAL lacks its first writes. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/input/context.ts';
@@ -9,6 +9,7 @@ import type { RevisionRange } from '../../../src/state/ranges.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { put, type Request } from '../../store/apply/state-machine.ts';
+import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
 import { contentOf, SimulatedMember } from '../../support/simulated-member.ts';
 import { compact } from '../../support/workloads.ts';
@@ -68,4 +69,11 @@ test('doubts any key if the tree has other damage, which cannot be located', asy
   };
   const { losses } = await recovered(t, 'new-20-', swapRevisions);
   assert.ok(losses.some(({ message }) => message.startsWith('any key')));
+});
+
+test('bounds the loss of a truncated backup', async (t) => {
+  const path = join(scratch(t), 'cut.db');
+  writeFileSync(path, readFileSync(kubernetesDatabase('k8s-small')).subarray(0, 300_000));
+  const kinds = (await recover([path], {}, plainContext())).losses.map(({ kind }) => kind);
+  assert.ok(kinds.includes('lost-pages') && !kinds.includes('unproven'), kinds.join());
 });
