@@ -32,7 +32,7 @@ export async function withNewestBackup(
   return new ToolError(error.code, message, {
     hint: doubt
       ? `${doubt}; to list them: ${sh`etcdkit verify ${argument(directory)} --summary`}`
-      : `unless the cluster had lost data by then, use the newest: ${command}`,
+      : `to use the newest backup: ${command}`,
     cause: error,
   });
 }

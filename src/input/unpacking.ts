@@ -272,7 +272,7 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
       `${path} holds ${choices.length} databases: say which one is meant`,
       {
         where,
-        hint: `give one of them: ${names.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}${other}`,
+        hint: `pass one of them: ${names.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}${other}`,
       },
     );
   }

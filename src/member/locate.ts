@@ -45,7 +45,7 @@ export function databaseOf(path: string): string {
     mistakenDirectory(path) ??
     new ToolError('kind.unknown', `${path} is a directory without a database at ${PLACES[0]}`, {
       where: { file: path },
-      hint: 'give the data directory that etcd runs with, the one that holds member/',
+      hint: 'pass the data directory of etcd, which contains member/',
     })
   );
 }

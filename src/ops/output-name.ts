@@ -34,7 +34,7 @@ export function assertOutputName(name: string, kind: OutputKind, label: string):
     throw new UsageError('usage.arguments', `${label} cannot write ${what}`, { hint });
   };
   if (/^[a-z][a-z0-9]+:\//i.test(name))
-    refuse('to this URL', 'give a local path, or for backup s3://BUCKET/PREFIX');
+    refuse('to this URL', 'pass a local path; only the command backup writes to s3://BUCKET/PREFIX');
   const form = formOf(name);
   if (form === 'stdout') {
     if (!ACCEPTED[kind].includes(form)) refuse('to standard output', 'give a path');

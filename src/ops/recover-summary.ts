@@ -137,6 +137,7 @@ export function describeVerdict({
 }
 
 function describeWalEnds({ endedCount, voterCount }: WalEnds): string {
+  if (endedCount === 0) return 'no WAL of a voter is known to end here';
   const voters = `${endedCount} of ${plural(voterCount, 'voter')}`;
   if (endedCount !== 1) return `the WALs of ${voters} end here`;
   return `the WAL of ${voterCount === 1 ? 'the only voter' : voters} ends here`;

@@ -84,7 +84,7 @@ export async function resolveInMember(
   const wanted = searched ?? String(point.revision);
   const source = isFromStart
     ? 'the WAL still holds it'
-    : 'to rebuild it from a WAL or an older backup, add those to';
+    : 'to rebuild it, add a WAL or an older backup to this command';
   throw new ToolError(
     'mvcc.compacted',
     `${searched ? 'the state of' : 'revision'} ${wanted} was compacted: the oldest available is ${state.compactRevision}`,

@@ -32,3 +32,8 @@ export function plural(count: number, noun: string, nouns = `${noun}s`): string 
 
 /** Returns a list for a sentence: `a`, `a and b`, `a, b and c`. */
 export const joinWithAnd = (items: readonly string[]): string => new Intl.ListFormat('en-GB').format(items);
+
+/** Returns the end of a message that names only the first item, such as ` (and 2 more findings)`. Empty for 0. */
+export function andMore(count: number, noun: string): string {
+  return count > 0 ? ` (and ${plural(count, `more ${noun}`)})` : '';
+}

@@ -1,5 +1,6 @@
 /** Formats the report of `compare`: the member to keep, the comparison of the data, and each member. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
+import { andMore } from '../../bytes/text/humanize.ts';
 import { rankedMembers } from '../../library/functions/compare.ts';
 import type { CompareReport, MemberDivergence } from '../../ops/inspect/compare.ts';
 import type { Agreement } from '../../ops/inspect/compare/agreement.ts';
@@ -36,7 +37,7 @@ export function compareText(report: CompareReport): string {
     if (i === 0 && completeness) text += line('', completenessText(completeness));
   }
   if (agreement) text += agreementText(agreement);
-  else if (members.length > 1) text += 'No two members share a revision, so their data cannot be compared\n';
+  else if (members.length > 1) text += 'The data was not compared: no two inputs are readable at the same revision\n';
   return (
     text + report.conflicts.map(conflictText).join('') + divergences.map(divergenceText).join('') + details
   );
@@ -61,8 +62,7 @@ function memberText(member: ComparedMember): string {
   const { path, kind, verdict, damage, damageCount, revision, compactRevision } = member;
   const { memberId, name, applied, last, commit = 0, schemaVersion } = member;
   let text = `${escapeControls(path)}: ${verdict === 'GOOD with notes' ? 'GOOD' : verdict}\n`;
-  if (damage)
-    text += line('damage', `${damage.message}${damageCount > 1 ? `, and ${damageCount - 1} more` : ''}`);
+  if (damage) text += line('damage', damage.message + andMore(damageCount - 1, 'finding'));
   if (!member.isRead) return text;
   const whose = memberId === undefined ? kind : `${memberId.toString(16)}${name && `, ${name}`}`;
   text += line('member', `${whose}, of ${clusterText(member)}`);
@@ -79,7 +79,7 @@ function clusterText({ clusterId, knownIds }: ComparedMember): string {
   if (clusterId !== undefined) return `cluster ${clusterId.toString(16)}`;
   return knownIds.length === 0
     ? 'an unknown cluster'
-    : `the cluster of ${knownIds.map((id) => id.toString(16)).join(', ')}`;
+    : `the cluster with member ${knownIds.map((id) => id.toString(16)).join(', ')}`;
 }
 
 function agreementText({ revision, compactRevision, isAsServed, groups, leftOut }: Agreement): string {
@@ -88,7 +88,7 @@ function agreementText({ revision, compactRevision, isAsServed, groups, leftOut 
   if (first) text += line('same', `${listed(first.members)}: hash ${first.hash}`);
   for (const { hash, members } of others) text += line('other', `${listed(members)}: hash ${hash}`);
   if (leftOut.length > 0)
-    text += line('unknown', `${listed(leftOut)}: not compared, for lack of this revision`);
+    text += line('unknown', `${listed(leftOut)}: not compared, because this revision is missing`);
   return text;
 }
 
@@ -113,7 +113,7 @@ function divergenceText({ from, member, divergence }: MemberDivergence): string 
     : `at revision ${revision}`;
   let text = wrapped(
     '',
-    `${member.path} parts from ${from.path} ${since}; ${recordCount === 1 ? 'one record differs' : `${recordCount} records differ`}`,
+    `${member.path} diverges from ${from.path} ${since}; ${recordCount === 1 ? 'one record differs' : `${recordCount} records differ`}`,
     2,
   );
   for (const { key, ours, theirs } of keys.slice(0, SHOWN_KEYS)) {

@@ -89,10 +89,10 @@ function listingOf({ flags, given }: DiffCall): Listing {
   const refuse = (name: string, why: string): never => {
     throw new UsageError('usage', `${flagText(name)} ${why}`);
   };
-  if (keys && counting[0]) refuse(counting[0], `counts keys, and ${flagText(keys)} lists them`);
-  if (flags.by !== 'prefix' && given.has('depth')) refuse('depth', `goes with ${flagText('by')} prefix`);
+  if (keys && counting[0]) refuse(counting[0], `cannot be combined with ${flagText(keys)}`);
+  if (flags.by !== 'prefix' && given.has('depth')) refuse('depth', `needs ${flagText('by')} prefix`);
   if (flags.by === 'prefix' && given.has('registry-prefix'))
-    refuse('registry-prefix', `goes with ${flagText('by')} kind or namespace`);
+    refuse('registry-prefix', `needs ${flagText('by')} kind or namespace`);
   if (keys) return 'keys';
   return counting.length > 0 ? 'groups' : 'short';
 }

@@ -3,7 +3,7 @@ import { escapeControls } from '../../bytes/text/go-text.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
 import type { Cause, MemberRow, RemedyStep } from '../../host/doctor/report.ts';
-import { wrapped } from '../print/text.ts';
+import { wrapped, memberText } from '../print/text.ts';
 
 const LABEL_WIDTH = 14;
 const COMMAND_INDENT = '     ';
@@ -27,7 +27,7 @@ function headlineOf({ verdict, cause, warnings, facts }: Diagnosis): string {
 function hostLines({ facts, cause, members: [own], memberCount }: Diagnosis): string {
   const { host, settings } = facts;
   const member = [
-    `${settings.name}${memberCount > 0 ? ` of ${memberCount}` : ''}`,
+    memberText(settings.name, memberCount),
     settings.minor ? `etcd 3.${settings.minor}` : 'version unknown',
     ...(own!.clusterId ? [`cluster ${own!.clusterId}`] : []),
     ...(facts.peers.length > 0 ? [] : [own!.state, own!.problem ?? []].flat()),

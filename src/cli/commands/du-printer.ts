@@ -47,7 +47,7 @@ function forecastText({ forecast, levelBytes }: SpaceReport): string {
   if (!forecast) return line('defrag', 'refuses this file');
   const { defragmented, compacted, compactRevision } = forecast;
   const sizes = ({ ours, etcds }: typeof compacted): string =>
-    `${humanizeBytes(ours)}, etcd's own ${humanizeBytes(etcds)}`;
+    `${humanizeBytes(ours)} (with etcd's defrag: ${humanizeBytes(etcds)})`;
   return (
     line('defrag', `would leave ${sizes(defragmented)}`) +
     line('', `after a compaction to revision ${compactRevision}: ${sizes(compacted)}`)

@@ -1,5 +1,4 @@
 /** Formats the report of `recover`. */
-import { isDeepStrictEqual } from 'node:util';
 import { showBytes } from '../../bytes/memory/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../bytes/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts';
@@ -15,7 +14,8 @@ import {
   type RecoverReport,
 } from '../../ops/recover-summary.ts';
 import { freeName } from '../../ops/verdict.ts';
-import { type AffectedGroup, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
+import { type AffectedGroup, type Loss, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
+import { appendRange, describeRanges, type RevisionRange } from '../../state/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
 import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../print/text.ts';
 
@@ -35,11 +35,7 @@ export function recoverText(
   { lost, command, inputFlags = sh``, isVerbose }: RecoverTextOptions,
 ): string {
   const { paths, backup, replay, revision } = report;
-  // The line on the damaged pages says more about the same revisions.
-  const inPages = report.losses.find(({ kind }) => kind === 'lost-pages')?.revisions;
-  const losses = report.losses.filter(
-    ({ kind, revisions }) => kind !== 'revisions' || !isDeepStrictEqual(revisions, inPages),
-  );
+  const losses = joinPageLosses(report.losses);
   let text = wrapped('', describeVerdict(report), 2) + line('inputs', paths.join(', '));
   for (const warning of report.warnings) text += line('warning', warning);
   if (report.until !== undefined) text += line('until', report.until);
@@ -66,13 +62,25 @@ export function recoverText(
     text += line('unknown', report.until === undefined ? `more writes may be missing: ${limit}` : limit);
   for (const group of report.affected) text += groupLines(group, lost);
   if (backup) {
-    text += line(
-      'written',
-      `${backup.path}, revision ${revision}, ${humanizeBytes(backup.sizeBytes)}, verified in full`,
-    );
+    text += line('written', `${backup.path}, revision ${revision}, ${humanizeBytes(backup.sizeBytes)}`);
     if (isVerbose) text += line('SHA-256', Buffer.from(backup.sha256).toString('hex'));
   }
   return text + (isVerbose ? tookLine(report.tookMs) : '') + nextStep(report, { command, inputFlags });
+}
+
+/** Kinds of loss under which the planner and the audit name the revisions of the same damaged pages. */
+const PAGE_LOSSES: ReadonlyArray<Loss['kind']> = ['revisions', 'compacted-keys', 'lost-pages'];
+
+/** Replaces the overlapping ranges of damaged pages with one loss. The JSON keeps them apart. */
+function joinPageLosses(losses: readonly Loss[]): readonly Loss[] {
+  if (!losses.some(({ kind, revisions }) => kind === 'lost-pages' && revisions)) return losses;
+  const parts = losses.filter(({ kind, revisions }) => PAGE_LOSSES.includes(kind) && revisions);
+  if (parts.length === 1) return losses;
+  const sorted = parts.flatMap(({ revisions }) => revisions!).sort((a, b) => a.first - b.first);
+  const revisions: RevisionRange[] = [];
+  for (const { first, last } of sorted) appendRange(revisions, first, last);
+  const message = `keys may be missing, outdated or back after a deletion if they were written in ${describeRanges(revisions)}`;
+  return [{ kind: 'lost-pages', message, revisions }, ...losses.filter((loss) => !parts.includes(loss))];
 }
 
 function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | undefined): string {

@@ -76,6 +76,12 @@ export const labeledLine = (label: string, message: string): string => messageLi
 /** Formats an indented line of a report that holds data, such as a key. */
 export const dataLine = (label: string, data: string): string => `${labelOf(label)}${escapeControls(data)}\n`;
 
+/** Names a member with the size of its cluster, which is 0 if it is unknown. */
+export function memberText(name: string, memberCount = 0): string {
+  if (memberCount === 1) return `${name} (only member)`;
+  return memberCount > 0 ? `${name} of ${memberCount}` : name;
+}
+
 export const tookLine = (tookMs: number): string => labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`);
 
 /** Formats a next step as a sentence, with its command below it. */

@@ -10,7 +10,7 @@ import { VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../library/flags.ts';
 import { findingLines, groupFindings } from './findings.ts';
 import type { ReportEntry } from '../../library/report-entry.ts';
-import { headLine, hintStepLines, labeledLine, stepLines } from './text.ts';
+import { headLine, hintStepLines, labeledLine, memberText, stepLines } from './text.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
@@ -53,12 +53,12 @@ function summaryLine({ kind, facts, totalBytes, findings }: VerifyReport): strin
     revision === undefined ? 0 : (facts.logLastIndex ?? 0) - (facts.consistentIndex ?? Infinity);
   const isFile = kind === 'backup' || kind === 'database';
   const parts = [
-    memberId !== undefined && `${facts.memberName ?? memberId}${members ? ` of ${members}` : ''}`,
+    memberId !== undefined && memberText(facts.memberName ?? memberId, members),
     version && `etcd ${version.replace(/^(\d+\.\d+)\.\d+$/, '$1')}`,
     memberId === undefined && members && plural(members, 'member'),
     keys !== undefined && plural(keys, 'key'),
     kind !== 'log directory' &&
-      `revision ${revision ?? 'unknown'}${laterCount > 0 ? ` before ${plural(laterCount, 'WAL entry', 'WAL entries')}` : ''}`,
+      `revision ${revision ?? 'unknown'}${laterCount > 0 ? ` (${plural(laterCount, 'later entry', 'later entries')} in the WAL)` : ''}`,
     humanizeBytes(totalBytes),
   ];
   // A backup that was cut off looks like a database.

@@ -86,10 +86,10 @@ function checkTogether({ flags, given }: FlagCall<typeof DU_FLAGS>): void {
     if (name) throw new UsageError('usage', `${flagText(name)} ${why}`);
   };
   if (flags.top === undefined) refuse(['top-by'], `needs ${flagText('top')}`);
-  else refuse(['by', 'depth', 'registry-prefix'], `goes without ${flagText('top')}`);
+  else refuse(['by', 'depth', 'registry-prefix'], `cannot be combined with ${flagText('top')}`);
   if (flags['top-by'] !== 'churn') refuse(['from-rev', 'to-rev'], `needs ${flagText('top-by')} churn`);
-  if (flags.by !== 'prefix') refuse(['depth'], `goes with ${flagText('by')} prefix`);
-  else refuse(['registry-prefix'], `goes with ${flagText('by')} kind or namespace`);
+  if (flags.by !== 'prefix') refuse(['depth'], `needs ${flagText('by')} prefix`);
+  else refuse(['registry-prefix'], `needs ${flagText('by')} kind or namespace`);
 }
 
 /** The report of {@link du}, as `--json` prints it. */

@@ -133,7 +133,7 @@ function readLayout({ flags }: FlagCall<typeof RESTORE_FLAGS>): 'quick' | 'prese
   if (!flags.quick) return undefined;
   throw new UsageError(
     'usage',
-    `${flagText('quick')} goes with ${flagText('preserve-layout')}: packing pages means reading them`,
+    `${flagText('quick')} needs ${flagText('preserve-layout')}`,
   );
 }
 

@@ -236,7 +236,7 @@ function damageOf(
     const all = canVerify ? `to see all damage: ${sh`etcdkit verify ${argument(name)}`}\n` : '';
     throw new CorruptError(first.code, first.message, {
       where: first.where,
-      hint: `${all}with --accept-loss it is bundled as it is`,
+      hint: `${all}to bundle it with its damage, add --accept-loss`,
     });
   }
   // Uses the names within the bundle, so that the output does not depend on the input's location.

@@ -183,7 +183,7 @@ async function copyFrom(
   const input = local === undefined ? undefined : recognise(local, { walDir });
   if (input?.memberDir === undefined || input.walDir === undefined) {
     throw new UsageError('usage.arguments', `${path} is a file, but --endpoints requires a data directory`, {
-      hint: 'give the data directory of the server, or no path for its backup alone',
+      hint: 'pass the data directory of the server, or omit the path to bundle only a backup',
     });
   }
   const member = { server, snapDir: join(input.memberDir, 'snap'), walDir: input.walDir };

@@ -2,6 +2,7 @@
  * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
+import { andMore } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { ToolError } from '../../errors.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
@@ -137,7 +138,7 @@ async function findDamage(
 
 function lossError(judged: RecoverReport, dataDir: string): RefusedError {
   const [first, ...more] = describeLosses(judged);
-  const rest = more.length > 0 ? ` (and ${more.length} more)` : '';
+  const rest = andMore(more.length, 'problem');
   const isGuessed = judged.base.kind === 'database' && judged.losses.some(({ kind }) => kind === 'entries');
   const remedy = isGuessed ? `${DISPUTED_REMEDY}, or pass --accept-loss` : '--accept-loss saves what is left';
   return new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${first}${rest}`, {

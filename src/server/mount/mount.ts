@@ -120,7 +120,7 @@ function assertStopped(input: OpenedInput): void {
   const path = input.files.database;
   throw new RefusedError('lock.held', `${path} is locked: an etcd is running on it`, {
     where: { file: path },
-    hint: 'take a snapshot of it first, and serve that: etcdkit snapshot save --endpoints URL -o FILE',
+    hint: 'save a backup, and serve that: etcdkit snapshot save --endpoints URL -o FILE',
   });
 }
 

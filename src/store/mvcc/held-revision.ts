@@ -28,7 +28,7 @@ export function assertHeldRevision(
       `revision ${revision} was compacted: the oldest available is ${compactRevision}`,
       {
         upstream: 'mvcc: required revision has been compacted',
-        hint: `${flag} ${compactRevision} or higher\nto rebuild it from a WAL or an older backup, add those to: ${sh`etcdkit recover ${argument(input)}${inputFlags} --until ${revision} -o earlier.db`}`,
+        hint: `${flag} ${compactRevision} or higher\nto rebuild it, add a WAL or an older backup to this command: ${sh`etcdkit recover ${argument(input)}${inputFlags} --until ${revision} -o earlier.db`}`,
       },
     );
   }

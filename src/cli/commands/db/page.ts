@@ -48,7 +48,7 @@ async function run(call: PageCall): Promise<ExitStatus> {
   const { all, explain } = call.flags;
   if (all === pageIds.length > 0) throw new UsageError('usage', `give pages, or ${flagText('all')}`);
   if (all && explain)
-    throw new UsageError('usage', `${flagText('explain')} goes with pages, not with ${flagText('all')}`);
+    throw new UsageError('usage', `${flagText('explain')} cannot be combined with ${flagText('all')}`);
   const damage = new DamageReport();
   await (explain ? explained : shown)(call, pageIds, damage);
   return damage.finish(path);

@@ -78,7 +78,7 @@ async function run(call: GetCall): Promise<ExitStatus> {
   const format = formatOf(call);
   const request = requestOf(call);
   if (flags['print-value-only'] && format !== 'simple')
-    throw new UsageError('usage', `${flagText('print-value-only')} goes with the output format simple`);
+    throw new UsageError('usage', `${flagText('print-value-only')} needs the output format simple`);
   const options = {
     isHex: flags.hex,
     isValueOnly: flags['print-value-only'],

@@ -69,8 +69,8 @@ async function run(call: HistoryCall): Promise<ExitStatus> {
   printer.end();
   if (eventCount === 0) {
     const lost =
-      compactRevision > 0 ? `; what was deleted before revision ${compactRevision} was compacted` : '';
-    writeError(`nothing is held of that${lost}\n`);
+      compactRevision > 0 ? `; keys that were deleted before revision ${compactRevision} are compacted` : '';
+    writeError(`the input has no such key${lost}\n`);
   }
   return damage.finish(path);
 }

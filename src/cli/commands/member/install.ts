@@ -36,7 +36,7 @@ export const install = defineCommand({
     if (unused)
       throw new UsageError(
         'usage',
-        `${flagText('data-dir')} manages no service, and excludes ${flagText(unused)}`,
+        `${flagText('data-dir')} cannot be combined with ${flagText(unused)}`,
       );
     if (dataDir === undefined && call.flags['no-lock'])
       throw new UsageError('usage', `${flagText('no-lock')} needs ${flagText('data-dir')}`);

@@ -23,7 +23,7 @@ export function saveText(report: SaveReport, { isVerbose }: { isVerbose: boolean
       : 'nothing to add',
   );
   for (const { index, what, reason } of rejected.slice(0, SHOWN_REJECTIONS))
-    text += line('no effect', `entry ${index}, ${what}, as on every member: ${reason}`);
+    text += line('no effect', `entry ${index} (${what}) failed in the cluster too: ${reason}`);
   if (rejected.length > SHOWN_REJECTIONS) text += line('', `and ${rejected.length - SHOWN_REJECTIONS} more`);
   if (lastIndex > to) {
     const why = 'the WAL does not show that they were committed';
@@ -31,7 +31,7 @@ export function saveText(report: SaveReport, { isVerbose }: { isVerbose: boolean
   }
   for (const sentence of describeAssumption(report)) text += line('assumed', sentence);
   const digest = Buffer.from(report.sha256).toString('hex');
-  text += line('backup', `revision ${report.revision}, ${humanizeBytes(report.sizeBytes)}, verified in full`);
+  text += line('backup', `revision ${report.revision}, ${humanizeBytes(report.sizeBytes)}`);
   text += line('SHA-256', digest);
   return text + tookLine(report.tookMs);
 }

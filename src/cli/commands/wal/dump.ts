@@ -82,7 +82,7 @@ async function run(call: DumpCall): Promise<ExitStatus> {
   for (const [name, others] of CONTRADICTIONS) {
     const other = others.find((one) => given.has(one));
     if (!given.has(name) || other === undefined) continue;
-    throw new UsageError('usage.arguments', `${flagText(name)} does not go with ${flagText(other)}`);
+    throw new UsageError('usage.arguments', `${flagText(name)} cannot be combined with ${flagText(other)}`);
   }
   const damage = new DamageReport();
   const options: WalDumpOptions = {

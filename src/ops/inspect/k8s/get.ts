@@ -78,7 +78,7 @@ function notFound(
     });
   const hint =
     lastRevision === undefined
-      ? `its earlier versions were compacted; to rebuild them from a WAL or an older backup, add those to: ${sh`etcdkit recover ${argument(path)}${inputFlags} --until ${deletions.revision - 1} -o earlier.db`}`
+      ? `its earlier versions were compacted; to rebuild them, add a WAL or an older backup to this command: ${sh`etcdkit recover ${argument(path)}${inputFlags} --until ${deletions.revision - 1} -o earlier.db`}`
       : `--rev ${lastRevision} shows it as it was`;
   return new ToolError('kube.not-found', `${message}: it was deleted at revision ${deletions.revision}`, {
     hint,
@@ -90,7 +90,7 @@ function ambiguous(found: readonly StoredObject[], { kind, name }: GetObjectOpti
     .slice(0, 5)
     .map(({ place }) => `${place.resource} in ${place.namespace ?? 'no namespace'}`);
   if (found.length > places.length) places.push('…');
-  return new ToolError('kube.not-found', `there are ${found.length} ${kind} ${name}: ${places.join(', ')}`, {
+  return new ToolError('kube.not-found', `${found.length} objects match ${kind} ${name}: ${places.join(', ')}`, {
     hint: 'select one with --namespace',
   });
 }

@@ -1,4 +1,5 @@
 /** Verifies the data before an upgrade. With damaged pages, a server of any version crashes or serves wrong data. */
+import { andMore } from '../../../bytes/text/humanize.ts';
 import { assertAccessible } from '../../../check/outcome.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { verify } from '../../../check/verify.ts';
@@ -41,6 +42,6 @@ export async function judgeData(
   const alarms = report.alarms.map(({ memberId, alarm }) => ({ memberId: parseId(memberId)!, alarm }));
   if (!first) return { isChecked: verdict !== 'CHANGED WHILE READ', findings: [], starts, alarms };
   const { code, severity, where, message } = first;
-  const others = rest.length > 0 ? `, and ${rest.length} more` : '';
+  const others = andMore(rest.length, 'finding');
   return { isChecked: true, findings: [{ code, severity, where, message: `${message}${others}` }] };
 }

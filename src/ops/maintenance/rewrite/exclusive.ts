@@ -18,7 +18,7 @@ export function assertDatabase(path: string): void {
   if (!isThere(path))
     throw new ToolError('io.not-found', `stat ${path}: no such file or directory`, {
       where: { file: path },
-      hint: 'give the directory that etcd runs with, the one that holds member/',
+      hint: 'pass the data directory of etcd, which contains member/',
     });
   if (!entryAt(path)?.isFile() && engineAt(path) !== 'level')
     throw new UsageError('io.not-a-file', `${path} is not a regular file`);

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, resolve } from 'node:path';
+import { andMore } from '../../../bytes/text/humanize.ts';
 import { listNames, nearestExisting } from '../../../bytes/disk/directory.ts';
 import { temporaryPath } from '../../../bytes/disk/temporary-name.ts';
 import { argument, sh } from '../../../bytes/text/shell.ts';
@@ -75,7 +76,7 @@ export function isInputDamage(error: unknown, path: string): error is ToolError 
 /** Adds the ways to restore a damaged file to the hint. */
 export function withRecoveryHint(error: ToolError, name: string): ToolError {
   if (!(error instanceof CorruptError)) return error;
-  const next = `to see the damage: ${sh`etcdkit verify ${argument(name)}`}\nif any key is left, recover saves it, and --accept-loss restores it`;
+  const next = `to see the damage: ${sh`etcdkit verify ${argument(name)}`}\nto restore the keys that are left, add --accept-loss`;
   const { code, message, where = {}, hint, upstream = message } = error;
   return new CorruptError(code, message, {
     where,
@@ -99,7 +100,7 @@ export function afterFailedRecovery(damage: unknown, failure: unknown): unknown 
 
 function lossError(plan: RecoverReport, input: OpenedInput, walDir: string | undefined): RefusedError {
   const [first, ...more] = describeLosses(lacksOnlyTail(plan) ? { ...plan, affected: [] } : plan);
-  const rest = more.length > 0 ? ` (and ${more.length} more)` : '';
+  const rest = andMore(more.length, 'problem');
   const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'

@@ -160,7 +160,7 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
   const notes: string[] = [];
   for (const { memberId, alarm } of report.alarms) {
     notes.push(
-      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; to clear it after the start, follow: etcdkit doctor`,
+      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; after the start, this prints the commands that clear it: etcdkit doctor`,
     );
   }
   if (hasDowngrade)
@@ -170,8 +170,8 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
   for (const { flag, value, reason } of neededFlags(report))
     notes.push(`etcd needs --${flag} ${value}: ${reason}`);
   if (report.digest === 'absent')
-    notes.push('the snapshot has no SHA-256, so its content could not be checked against one');
-  if (report.digest === 'skipped') notes.push('the SHA-256 of the snapshot was not checked');
+    notes.push('the input has no SHA-256, so a changed value can go unnoticed');
+  if (report.digest === 'skipped') notes.push('the SHA-256 of the backup was not checked');
   if (report.layout === 'quick') notes.push('pages and records were not checked');
   if (report.members.some(isUnnamed))
     notes.push('the backup wrongly lists voters as learners without a name; each takes the name of its host');

@@ -36,6 +36,6 @@ export function targetOf(flags: TargetFlags): RestoreTarget {
   if (flag === undefined) return { allMembers };
   throw new UsageError(
     'usage',
-    `--all-members goes without --${flag}: it restores every member to a directory of its own`,
+    `--all-members cannot be combined with --${flag}: it restores every member to a directory of its own`,
   );
 }
