@@ -8,7 +8,7 @@
     'Error: etcdkit needs Node.js 20.19 or later, but this is Node.js ' +
       version +
       '\n' +
-      '  hint: use the etcdkit binary, which needs no Node.js (docs/install.md)\n',
+      '  hint: use the etcdkit binary, which needs no Node.js\n',
   );
   process.exit(5);
 })(process.versions.node);

@@ -22,6 +22,7 @@ const POSTJECT = fileURLToPath(import.meta.resolve('postject/dist/cli.js'));
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 const CRC_ADDON = 'node_modules/@node-rs/crc32-linux-x64-gnu/crc32.linux-x64-gnu.node';
 const COMPLETIONS = { bash: 'etcdkit.bash', zsh: '_etcdkit', fish: 'etcdkit.fish' };
+const DOCUMENTS = ['README.md', 'SECURITY.md', 'docs', 'packaging/nightly'];
 const { operands, gzipLevel } = readArguments();
 
 function writeExecutable(arch, path) {
@@ -52,8 +53,8 @@ function writeArchive(arch) {
   for (const [shell, file] of Object.entries(COMPLETIONS))
     writeFileSync(join(folder, 'completions', file), run(process.execPath, [PROGRAM, 'completion', shell]));
   copyFileSync('packaging/etcdkit.1', join(folder, 'etcdkit.1'));
-  // Hints name the runbooks by these paths.
-  cpSync('docs', join(folder, 'docs'), { recursive: true });
+  // The paths are those of the repository, so that the links between the pages work.
+  for (const path of DOCUMENTS) cpSync(path, join(folder, path), { recursive: true });
   copyFileSync('LICENSE', join(folder, 'LICENSE'));
   const notices = join(folder, 'THIRD-PARTY.txt');
   copyFileSync('dist/package/THIRD-PARTY.txt', notices);

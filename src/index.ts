@@ -1,4 +1,4 @@
-/** The library API. docs/library.md has the conventions and an example for each main operation. */
+/** The library API. docs/reference/library.md has the conventions and an example for each main operation. */
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export type { DamageOptions, RunOptions } from './library/options.ts';

@@ -4,7 +4,7 @@ import { proseWidth, wrapped } from './print/text.ts';
 /** At most 30 lines of 100 columns. A test checks that it names every command word, and that the examples are valid. */
 export const OVERVIEW = `etcdkit <command> [flags]
 
-Recover      doctor            Explain why etcd is down on this host, and what to type next
+Recover      doctor, runbook   Explain why etcd is down and what to type next, or print a runbook
              member            Stop, start or replace this host's member, or install a restore
              restore           Restore a backup to the data directories of a new cluster
              recover           Write a sound backup from damaged files, WALs and older backups

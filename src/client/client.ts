@@ -1,4 +1,4 @@
-/** A client of an etcd cluster, with failover, deadlines and retries. See docs/client.md. */
+/** A client of an etcd cluster, with failover, deadlines and retries. See docs/reference/library.md. */
 import { onDispose } from '../bytes/closing.ts';
 import type { Message, MessageInit } from '../format/proto/field.ts';
 import type { WatchCreateRequest } from '../format/proto/watchpb.ts';

@@ -93,7 +93,7 @@ export async function assertHealthy(client: Client): Promise<void> {
     throw new ToolError(
       'rpc.status',
       `the alarm CORRUPT is active for member ${formatId(corrupt.memberId)}, ${STOPPED}`,
-      { hint: 'follow docs/recovery/corrupt-member.md' },
+      { hint: 'to find the damaged member, run on each host: etcdkit doctor' },
     );
   for (const member of await listMembers(client)) {
     if (member.isLearner) continue;

@@ -1,4 +1,4 @@
-/** The names under which Kubernetes distributions keep their backups. docs/layouts.md shows each layout. */
+/** The names under which Kubernetes distributions keep their backups. docs/reference/inputs.md shows each layout. */
 import { basename, resolve } from 'node:path';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 

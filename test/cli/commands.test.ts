@@ -92,6 +92,7 @@ const WITHOUT_INPUT = [
   'backup',
   'version',
   'completion',
+  'runbook',
 ];
 const WRITERS = ['snapshot restore', 'serve'];
 

@@ -166,6 +166,7 @@ test('leaves out only the commands that need a host or a server, or read no inpu
     commands.filter((command) => !lineOf(command)).map(({ name }) => name),
     [
       'doctor',
+      'runbook',
       'backup',
       'kv restore',
       'member replace',

@@ -49,6 +49,7 @@ const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args:
 /** Commands that need a host or a server, or print no report. */
 const EXEMPT = [
   'doctor',
+  'runbook',
   'backup',
   'kv restore',
   'member replace',

@@ -37,7 +37,8 @@ export function compareText(report: CompareReport): string {
     if (i === 0 && completeness) text += line('', completenessText(completeness));
   }
   if (agreement) text += agreementText(agreement);
-  else if (members.length > 1) text += 'The data was not compared: no two inputs are readable at the same revision\n';
+  else if (members.length > 1)
+    text += 'The data was not compared: no two inputs are readable at the same revision\n';
   return (
     text + report.conflicts.map(conflictText).join('') + divergences.map(divergenceText).join('') + details
   );

@@ -12,7 +12,7 @@ export const doctor = defineCommand({
   name: 'doctor',
   summary: 'Explain why etcd is down on this host, and what to type next',
   detail:
-    'Finds the etcd of kubeadm, systemd, k3s or RKE2, or a running process. Checks its settings, certificates, ports, disk and data, and asks the other members. Prints the first cause, its proof, a table of the members, and the commands that are safe now. Changes nothing. Run it as root. Exits with 0 if etcd is healthy, with 3 if a cause was found, and with 1 if it is undecided or there is no etcd. docs/doctor.md lists the causes.',
+    'Finds the etcd of kubeadm, systemd, Docker, k3s or RKE2, or a running process. Checks its settings, certificates, ports, disk and data, and asks the other members. Prints the first cause, its proof, a table of the members, and the commands that are safe now. Changes nothing. Run it as root. Exits with 0 if etcd is healthy, with 3 if a cause was found, and with 1 if it is undecided or there is no etcd.',
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: DOCTOR_FLAGS,
   examples: [

@@ -1,4 +1,4 @@
-/** The text format of Prometheus, and the flags that select it. docs/nightly.md lists the metrics. */
+/** The text format of Prometheus, and the flags that select it. docs/reference/metrics.md lists the metrics. */
 import { escapeControls } from '../../bytes/text/go-text.ts';
 import { UsageError } from '../../errors.ts';
 import type { CommandCall } from '../command.ts';

@@ -157,8 +157,7 @@ function targetOf(settings: Settings, notes: SettingNote[]): Target {
   const isAuthSkipped = settings.boolean('insecure-skip-auth');
   if (path === undefined) {
     for (const name of ['rev', 'until', 'scratch', 'insecure-skip-auth'] as const)
-      if (settings.isGiven(name))
-        throw wrong(settings, name, `needs ${flagText('snapshot')}`);
+      if (settings.isGiven(name)) throw wrong(settings, name, `needs ${flagText('snapshot')}`);
     for (const name of ['data-dir', 'wal-dir'] as const)
       assertOutputName(settings.text(name) ?? '', 'plain', settings.origin(name));
     const given = settings.text('data-dir');
@@ -173,7 +172,11 @@ function targetOf(settings: Settings, notes: SettingNote[]): Target {
   }
   for (const name of ['data-dir', 'force-new-cluster', 'no-lock'] as const)
     if (settings.isGiven(name) && (name === 'data-dir' || settings.boolean(name)))
-      throw wrong(settings, name, `cannot be combined with ${flagText('snapshot')}, which selects the data to serve`);
+      throw wrong(
+        settings,
+        name,
+        `cannot be combined with ${flagText('snapshot')}, which selects the data to serve`,
+      );
   return {
     kind: 'mount',
     path,

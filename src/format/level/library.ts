@@ -39,7 +39,7 @@ const SYSTEM_ERRORS: ReadonlyArray<[text: RegExp, code: string]> = [
 export async function levelMaker(): Promise<(path: string) => Level> {
   const { ClassicLevel }: LevelPackage = await import('classic-level' as string).catch((error: unknown) => {
     const [reason, hint] = isSea()
-      ? ['the etcdkit binary does not contain', 'use the npm package of etcdkit (docs/install.md)']
+      ? ['the etcdkit binary does not contain', 'use the npm package of etcdkit']
       : ['is not installed', 'install it beside etcdkit: npm install classic-level'];
     const message = `the level engine needs the package classic-level, which ${reason}`;
     throw new UnsupportedError('level.unavailable', message, { hint, cause: error });

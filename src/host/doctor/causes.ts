@@ -9,7 +9,7 @@ export interface CauseText {
   avoid?: string;
 }
 
-const REPLACE = 'Follow docs/recovery/corrupt-member.md.';
+const REPLACE = 'Replace this member with a copy from the others, as in "etcdkit runbook corrupt-member".';
 const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
 const KEEP_DATA = 'Do not delete the data or restore a backup: the data is not the cause.';
 const KEEP_CA = 'Do not create a new CA: the peers and the clients trust only the old one.';
@@ -47,7 +47,8 @@ const SETTINGS = {
   },
   'binary-too-old': {
     summary: 'this version of etcd is too old for its data',
-    advice: 'Go back to the newer version. For a downgrade, follow docs/recovery/failed-upgrade.md.',
+    advice:
+      'Go back to the newer version. To downgrade the data instead, see "etcdkit runbook failed-upgrade".',
     avoid: 'Do not delete the data: the old version cannot join a newer cluster.',
   },
   'client-url': {
@@ -185,7 +186,7 @@ const STORAGE = {
   'unused-restore': {
     summary: 'a restored directory has never been started',
     advice: (place) =>
-      `If etcd is to use it, follow docs/recovery/all-members-gone.md, and check the data path in ${place}. Otherwise remove it.`,
+      `If etcd is to use it, check the data path in ${place}, and install it as in "etcdkit runbook all-members-gone". Otherwise remove it.`,
   },
   'data-elsewhere': {
     summary: 'etcd does not use its current data',
@@ -214,7 +215,7 @@ const DATA = {
   'data-wiped': {
     summary: 'the data of this member is missing',
     advice:
-      'If the data lies elsewhere, correct the path. If the member has peers, name one with --peer. If all data is lost, follow docs/recovery/all-members-gone.md.',
+      'If the data lies elsewhere, correct the path. If the member has peers, name one with --peer. If all data is lost, restore a backup as in "etcdkit runbook all-members-gone".',
     avoid: 'Do not just start it: etcd panics, or founds an empty cluster.',
   },
   'data-incompatible': {
@@ -230,10 +231,15 @@ const DATA = {
   'corrupt-alarm': { summary: 'the alarm CORRUPT is active', advice: REPLACE },
   nospace: {
     summary: 'the database has reached its quota (NOSPACE), so the cluster rejects writes',
-    advice: 'Follow docs/recovery/nospace.md.',
+    advice:
+      'Compact the history, defragment each member, and clear the alarm, as in "etcdkit runbook nospace".',
     avoid: 'Do not only clear the alarm: the next write raises it again.',
   },
-  'near-quota': { summary: 'the database is near its quota', advice: 'Follow docs/recovery/nospace.md.' },
+  'near-quota': {
+    summary: 'the database is near its quota',
+    advice:
+      'Compact the history and defragment each member, as in "etcdkit runbook nospace", or raise quota-backend-bytes.',
+  },
 } satisfies Record<string, CauseText>;
 
 const CLUSTER = {
@@ -266,7 +272,7 @@ const CLUSTER = {
   diverged: { summary: 'this member has other data than its cluster', advice: REPLACE, avoid: ONE_CLUSTER },
   'split-cluster': {
     summary: 'the hosts of this cluster do not all have the same data',
-    advice: `${ASK_OTHERS} If that does not show which data is right, follow docs/recovery/corrupt-member.md.`,
+    advice: `${ASK_OTHERS} If that does not show which data is right, compare the members as in "etcdkit runbook corrupt-member".`,
     avoid: ONE_CLUSTER,
   },
   'peer-url-changed': {
@@ -286,7 +292,7 @@ const CLUSTER = {
   },
   'no-quorum': {
     summary: 'this member has no quorum, because too few voters answer',
-    advice: `${ASK_OTHERS} If their data is lost for good, follow docs/recovery/quorum-lost.md.`,
+    advice: `${ASK_OTHERS} If their data is lost for good, build a new cluster from this member, as in "etcdkit runbook quorum-lost".`,
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
   },
   'peer-down': {

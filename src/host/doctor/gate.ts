@@ -200,34 +200,35 @@ const GATE: Record<GatedAction | 'resume' | 'finish-join', readonly NeedName[]> 
 };
 
 const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
-const CHOOSE = 'Decide which data is right, as in docs/recovery/corrupt-member.md.';
+const CHOOSE = 'Decide which data is right, as in "etcdkit runbook corrupt-member".';
 const CHECK_AGAIN = 'Correct that, and run etcdkit doctor again.';
 
 /** The way forward after each refusal. */
 export const NEED_ADVICE: Record<NeedName, string> = {
-  observed: 'docs/recovery/README.md has the steps by hand.',
+  observed: 'Run this as root on the host of the member. For the steps by hand, see "etcdkit runbook".',
   saved: 'Save its data first, as etcdkit doctor shows.',
   oneHistory: `${ASK_OTHERS} ${CHOOSE}`,
   onlyCopy: 'Find out which copy is the current one, and keep the other one stopped.',
-  ownData: 'Start it by hand only if a new cluster is intended, as in docs/recovery/all-members-gone.md.',
+  ownData: 'Start it by hand only if a new cluster is intended, as in "etcdkit runbook all-members-gone".',
   compared: `${ASK_OTHERS} Compare their certificates and their CA with those here.`,
   spare: `${ASK_OTHERS} Repair those members first.`,
-  version: 'Install the version of the other members here, and upgrade as in docs/upgrade.md.',
-  othersServe: `${ASK_OTHERS} If a quorum serves and two members are damaged, first remove one, as in docs/recovery/corrupt-member.md. If most members are lost for good, follow docs/recovery/quorum-lost.md.`,
+  version:
+    'Install the version of the other members here, and upgrade one member at a time once all are healthy.',
+  othersServe: `${ASK_OTHERS} If a quorum serves and two members are damaged, first remove one, as in "etcdkit runbook corrupt-member". If most members are lost for good, build a new cluster as in "etcdkit runbook quorum-lost".`,
   othersAgree: `${ASK_OTHERS} ${CHOOSE}`,
-  supported: 'Replace it by hand, as in docs/recovery/corrupt-member.md.',
+  supported: 'Replace it by hand, as in "etcdkit runbook corrupt-member".',
   hostIsReady: CHECK_AGAIN,
   canJoin: CHECK_AGAIN,
   joins:
     'Set that in its Compose file, in place of any flag of that name. Recreate it with "docker compose up --no-start SERVICE", and try again.',
   othersUnblamed: `${CHOOSE} Then name a member that has it in etcdkit member replace --copy-from NAME.`,
   nothingLost:
-    'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, follow docs/recovery/quorum-lost.md.',
-  hasKeys: 'Restore a backup, as in docs/recovery/all-members-gone.md.',
-  leader: `${ASK_OTHERS} If most members have new addresses, follow docs/recovery/quorum-lost.md.`,
+    'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, build a new cluster from it, as in "etcdkit runbook quorum-lost".',
+  hasKeys: 'Restore a backup, as in "etcdkit runbook all-members-gone".',
+  leader: `${ASK_OTHERS} If most members have new addresses, build a new cluster as in "etcdkit runbook quorum-lost".`,
   hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
   canShrink:
-    'Delete keys or raise quota-backend-bytes, as in docs/recovery/nospace.md. etcdkit du shows the largest.',
+    'Delete keys or raise quota-backend-bytes, as in "etcdkit runbook nospace". etcdkit du shows the largest.',
   allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
 };
 

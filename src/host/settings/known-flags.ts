@@ -142,7 +142,7 @@ export function gatesOf(version: Version): readonly string[] {
 }
 
 /** Returns the flags that `from` has and `to` lacks. */
-export function flagsLost(from: Version, to: Version): ServeFlag[] {
+function flagsLost(from: Version, to: Version): ServeFlag[] {
   return SERVE_FLAG_NAMES.filter((name) => isKnownTo(from, name) && !isKnownTo(to, name));
 }
 

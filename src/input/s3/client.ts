@@ -222,7 +222,12 @@ const FAILURES: ReadonlyArray<readonly [when: RegExp, code: ErrorCode, problem: 
     'set AWS_REGION to that of the bucket',
   ],
   [/^RequestTimeTooSkewed$/, 's3.failed', 'the clocks differ', 'correct the clock of this host'],
-  [/^AccessDenied/, 'io.permission', 'access is denied', 'check the policy of the bucket; see docs/s3.md'],
+  [
+    /^AccessDenied/,
+    'io.permission',
+    'access is denied',
+    'allow s3:GetObject and s3:ListBucket; backup also needs s3:PutObject, s3:DeleteObject and s3:AbortMultipartUpload',
+  ],
   [
     /^ProxyAuthenticationRequired$/,
     'io.permission',

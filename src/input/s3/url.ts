@@ -10,6 +10,6 @@ export function parseS3Url(url: string): { Bucket: string; Key: string } {
   const [Bucket = '', ...names] = url.slice(SCHEME.length).split('/');
   if (/^[\w.-]+$/.test(Bucket)) return { Bucket, Key: names.join('/') };
   throw new UsageError('usage', 'a URL of S3 must have the form s3://BUCKET/KEY', {
-    hint: 'credentials and the endpoint come from AWS_* variables or a profile; see docs/s3.md',
+    hint: 'credentials and the endpoint come from AWS_* variables or a profile',
   });
 }

@@ -131,10 +131,7 @@ export async function runRestore(
 function readLayout({ flags }: FlagCall<typeof RESTORE_FLAGS>): 'quick' | 'preserved' | undefined {
   if (flags['preserve-layout']) return flags.quick ? 'quick' : 'preserved';
   if (!flags.quick) return undefined;
-  throw new UsageError(
-    'usage',
-    `${flagText('quick')} needs ${flagText('preserve-layout')}`,
-  );
+  throw new UsageError('usage', `${flagText('quick')} needs ${flagText('preserve-layout')}`);
 }
 
 /** A computed bump is always marked compacted. A number needs the flag for that, as in etcdutl. */

@@ -152,7 +152,7 @@ export function assertRoom(
   if (mountPoint !== undefined)
     throw refuse(
       `${mountPoint} is on a file system of its own, and cannot be renamed`,
-      'Follow docs/recovery/all-members-gone.md.',
+      'Exchange the data by hand, as in "etcdkit runbook all-members-gone".',
     );
   const neededBytes = sizeBytes + 3 * SEGMENT_SIZE;
   const usableBytes = freeBytes + sizeOfEarlierCopy(place);

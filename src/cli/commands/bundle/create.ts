@@ -26,10 +26,7 @@ export const create = defineCommand({
       'bundle a running member',
     ],
     ['bundle create backup.db -o backup.tar.gz', 'compress a backup and add a manifest'],
-    [
-      'bundle create /var/lib/etcd --to-command ./seal-and-send',
-      'encrypt while writing (see docs/bundles.md)',
-    ],
+    ['bundle create /var/lib/etcd --to-command ./seal-and-send', 'encrypt while writing'],
   ],
   run,
 });

@@ -34,10 +34,7 @@ export const install = defineCommand({
     const { gone, 'data-dir': dataDir, 'allow-lower-revision': allowsLowerRevision } = call.flags;
     const unused = dataDir === undefined ? undefined : SERVICE_FLAGS.find((name) => call.given.has(name));
     if (unused)
-      throw new UsageError(
-        'usage',
-        `${flagText('data-dir')} cannot be combined with ${flagText(unused)}`,
-      );
+      throw new UsageError('usage', `${flagText('data-dir')} cannot be combined with ${flagText(unused)}`);
     if (dataDir === undefined && call.flags['no-lock'])
       throw new UsageError('usage', `${flagText('no-lock')} needs ${flagText('data-dir')}`);
     const choices = { gone, dataDir, allowsLowerRevision, noLock: call.flags['no-lock'] };

@@ -1,4 +1,4 @@
-/** The metrics of a summary of backups. docs/nightly.md lists them. */
+/** The metrics of a summary of backups. docs/reference/metrics.md lists them. */
 import type { BackupSummary, CheckedBackup } from '../../../ops/snapshot/backup-summary.ts';
 import type { Gauge } from '../../print/metrics.ts';
 

@@ -90,9 +90,13 @@ function ambiguous(found: readonly StoredObject[], { kind, name }: GetObjectOpti
     .slice(0, 5)
     .map(({ place }) => `${place.resource} in ${place.namespace ?? 'no namespace'}`);
   if (found.length > places.length) places.push('…');
-  return new ToolError('kube.not-found', `${found.length} objects match ${kind} ${name}: ${places.join(', ')}`, {
-    hint: 'select one with --namespace',
-  });
+  return new ToolError(
+    'kube.not-found',
+    `${found.length} objects match ${kind} ${name}: ${places.join(', ')}`,
+    {
+      hint: 'select one with --namespace',
+    },
+  );
 }
 
 function encrypted({ key }: StoredObject, { provider = '', keyName = '' }: KubeValue): ToolError {

@@ -82,7 +82,10 @@ export function hasOwnDefaults(options: NewClusterOptions): boolean {
 export function requestedBump(options: NewClusterOptions): NewClusterOptions['bump'] {
   const { oldDataDirs = [], bump = oldDataDirs.length > 0 ? 'auto' : undefined } = options;
   if (bump !== 'auto' && bump !== 0 && oldDataDirs.length > 0)
-    throw new UsageError('usage', '--old-data-dir computes the bump, so --bump-revision must not be a number');
+    throw new UsageError(
+      'usage',
+      '--old-data-dir computes the bump, so --bump-revision must not be a number',
+    );
   if (bump !== 'auto' || isWholeCluster(options)) return bump;
   throw new RefusedError(
     'restore.bump',

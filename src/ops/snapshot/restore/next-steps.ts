@@ -131,7 +131,9 @@ export function nextStepsOf(restored: Restored): NextStep[] {
       ),
     ];
   if (members.some(({ peerUrls }) => POD_HOST.test(hostOf(peerUrls[0]!))))
-    return [step('these members are pods of a StatefulSet; follow docs/recovery/statefulset.md')];
+    return [
+      step('these members are pods of a StatefulSet; install them as in "etcdkit runbook statefulset"'),
+    ];
   const matches = members.map((member) => servicesOf(member, restored));
   const own = matches.flat();
   if (!isAllMembers || !isTokenRandom || own.length === 0 || own.some(({ isManaged }) => !isManaged))
@@ -198,7 +200,7 @@ function manualSteps(restored: Restored): NextStep[] {
     isAllMembers && isTokenRandom
       ? [
           'if systemd, kubeadm or Docker runs etcd, run etcdkit member stop on every host, and then etcdkit member install NAME.etcd',
-          'if a StatefulSet runs etcd, follow docs/recovery/statefulset.md',
+          'if a StatefulSet runs etcd, install the members as in "etcdkit runbook statefulset"',
         ]
       : [
           `if a service runs etcd, restore again ${isAllMembers ? 'without --initial-cluster-token' : 'with --all-members'}, so that etcdkit member install accepts the result`,

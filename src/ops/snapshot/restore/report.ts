@@ -169,8 +169,7 @@ function notesOn(report: RestoreReport, hasDowngrade: boolean): string[] {
     );
   for (const { flag, value, reason } of neededFlags(report))
     notes.push(`etcd needs --${flag} ${value}: ${reason}`);
-  if (report.digest === 'absent')
-    notes.push('the input has no SHA-256, so a changed value can go unnoticed');
+  if (report.digest === 'absent') notes.push('the input has no SHA-256, so a changed value can go unnoticed');
   if (report.digest === 'skipped') notes.push('the SHA-256 of the backup was not checked');
   if (report.layout === 'quick') notes.push('pages and records were not checked');
   if (report.members.some(isUnnamed))
