@@ -4,7 +4,6 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { doctorText } from '../../src/cli/commands/doctor-printer.ts';
-import { CAUSE_IDS } from '../../src/host/doctor/causes.ts';
 import { findHost } from '../../src/host/find.ts';
 import { doctor } from '../../src/index.ts';
 import { Authority } from '../support/authority.ts';
@@ -12,7 +11,6 @@ import { runCommand } from '../support/command.ts';
 import { diagnoseRoot, examine, MANIFEST, pod, unit } from '../support/doctor-facts.ts';
 import { fixture } from '../support/fixtures.ts';
 import { hostTree, podManifest } from '../support/host-trees.ts';
-import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 
 const SECRET = 'hunter2';
@@ -189,14 +187,6 @@ for (const kind of ['k3s', 'rke2'])
     );
     assert.match(doctorText(await examine(t, await filesWith(-1))), /has expired[^]*certificate\s+rotate/);
   });
-
-test('the documentation lists every id', () => {
-  const page = readFileSync(join(projectRoot(), 'docs/doctor.md'), 'utf8');
-  assert.deepEqual(
-    CAUSE_IDS.filter((id) => !page.includes(`\`${id}\``)),
-    [],
-  );
-});
 
 for (const kind of ['k3s', 'rke2'])
   for (const [state, name] of [

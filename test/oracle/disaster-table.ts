@@ -1,5 +1,5 @@
 /**
- * Rewrites the table in `docs/recovery/README.md`, and its rows in `README.md`: the keys that each tool saves from each
+ * Rewrites the table in `docs/design/disasters.md`: the keys that each tool saves from each
  * disaster. Run it with `node dist/test/oracle/disaster-table.js`.
  */
 import {
@@ -23,8 +23,7 @@ import { databaseIn, serve } from './healthy.ts';
 
 const START_TIMEOUT_MS = 10_000;
 const LEAF_FLAG = 2;
-const DOCUMENT = join(projectRoot(), 'docs', 'recovery', 'README.md');
-const README = join(projectRoot(), 'README.md');
+const DOCUMENT = join(projectRoot(), 'docs/design/disasters.md');
 const TABLE = /^\| disaster \|.*\n(?:\|.*\n)*/m;
 
 /** The table counts values. Behind a gap in the WAL, a key has its value at another revision. */
@@ -112,10 +111,8 @@ try {
     rows.push([...row, await bestOf([() => keysAfterRestore(site, path)], truth)]);
     rmSync(site.folder, { recursive: true });
   }
-  const tableOf = (chosen: string[][]): string => chosen.map((row) => `| ${row.join(' | ')} |\n`).join('');
-  writeFileSync(DOCUMENT, readFileSync(DOCUMENT, 'utf8').replace(TABLE, tableOf(rows)));
-  const selection = (old: string): string => tableOf(rows.filter(([name]) => old.includes(`| ${name} |`)));
-  writeFileSync(README, readFileSync(README, 'utf8').replace(TABLE, selection));
+  const table = rows.map((row) => `| ${row.join(' | ')} |\n`).join('');
+  writeFileSync(DOCUMENT, readFileSync(DOCUMENT, 'utf8').replace(TABLE, table));
 } finally {
   rmSync(folder, { recursive: true });
 }

@@ -1,4 +1,4 @@
-// A real kube-apiserver keeps running through the restore of the README, and its watchers see no revision twice.
+// A real kube-apiserver keeps running through the restore of the runbook, and its watchers see no revision twice.
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
-import { USAGE_BLOCKS } from '../support/readme.ts';
+import { commandsIn } from '../support/pages.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
 import { cacheFolder } from './cache.ts';
@@ -97,7 +97,7 @@ class Informer {
 
 const skip = skipReason('3.6') || (!canInstall && 'needs micromamba');
 
-test('kube-apiserver and its watchers survive the restore of the README', { skip }, async (t) => {
+test('kube-apiserver and its watchers survive the restore of the runbook', { skip }, async (t) => {
   const hosts = await newHosts(scratch(t), ['a', 'b', 'c']);
   const first = hosts[0]!;
   t.after(() => Promise.all(hosts.map(async (host) => await host.server?.kill())));
@@ -122,8 +122,7 @@ test('kube-apiserver and its watchers survive the restore of the README', { skip
   await until(() => informer.names.size === 21);
 
   await Promise.all(hosts.map((host) => host.etcd.kill()));
-  const recipe = USAGE_BLOCKS.find((lines) => lines[0] === 'etcdkit verify backup.db')!;
-  const { code, output } = await first.shell(recipe.join('\n'));
+  const { code, output } = await first.shell(commandsIn('allMembersGone').join('\n'));
   assert.equal(code, 0, output);
   for (const host of hosts) host.options.dataDir = join(first.home, 'out', `${host.options.name}.etcd`);
   await Promise.all(hosts.map((host) => host.start()));

@@ -41,7 +41,7 @@ async function assertSafe(cluster: BusyCluster): Promise<void> {
 const defrag = (target: DefragTarget): Promise<unknown> =>
   defragment(target, { timeoutMs: 1000 }, plainContext());
 
-/** Defragments as in docs/recovery/disk-full.md. */
+/** Defragments as in the runbook disk-full. */
 async function defragElsewhere(dataDir: string): Promise<void> {
   const output = `${dataDir}.small.db`;
   await defrag({ file: databaseOf(dataDir), output });

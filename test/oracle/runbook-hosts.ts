@@ -18,7 +18,7 @@ import type { EtcdServer, Ports, StartOptions, Version } from './etcd.ts';
 import { QUICK, STEADY } from './server.ts';
 import { toolEnvironment } from './tools.ts';
 
-export const RUNBOOKS = join(projectRoot(), 'docs', 'recovery');
+export const RUNBOOKS = join(projectRoot(), 'docs/guides/runbooks');
 const UNITS = 'etc/systemd/system';
 const LIMIT_MS = 180_000;
 
@@ -223,7 +223,7 @@ export class Runbook {
 
   constructor(name: string) {
     const text = readFileSync(join(RUNBOOKS, `${name}.md`), 'utf8');
-    for (const section of text.split(/^## /m)) {
+    for (const section of text.split(/^#+ /m).filter((each) => /^\d/.test(each))) {
       for (const [i, [, script]] of [...section.matchAll(/^```sh\n(.*?)^```$/gms)].entries())
         this.#blocks.set(`${Number.parseInt(section)}${String.fromCharCode(97 + i)}`, script!);
     }

@@ -1,4 +1,4 @@
-// Produces each disaster of docs/recovery with real etcd, checks the quoted symptoms, and runs the runbook as written.
+// Produces each disaster of the runbooks with real etcd, checks the quoted symptoms, and runs the numbered steps as written.
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -352,7 +352,7 @@ const SCENARIOS: Record<string, Scenario> = {
 test('every runbook has a scenario', () => {
   const pages = readdirSync(RUNBOOKS).filter((name) => name.endsWith('.md'));
   // The runbook for StatefulSets needs a cluster, so test/hosts follows it.
-  const runbooks = pages.filter((name) => !['README.md', 'hosts.md', 'statefulset.md'].includes(name));
+  const runbooks = pages.filter((name) => !['hosts.md', 'statefulset.md'].includes(name));
   assert.deepEqual(runbooks.map((name) => name.slice(0, -3)).sort(), Object.keys(SCENARIOS).sort());
 });
 

@@ -1,4 +1,4 @@
-/** Runs the example of docs/client.md, and compares the page with the retry rules. */
+/** Runs the example of docs/reference/library.md, and compares the page with the retry rules. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { serveAt } from '../support/served.ts';
 
-const PAGE = readFileSync(join(projectRoot(), 'docs/client.md'), 'utf8');
+const PAGE = readFileSync(join(projectRoot(), 'docs/reference/library.md'), 'utf8');
 
 test('the example prints the keys of a prefix and their changes', async (t) => {
   const { server, endpoint } = await serveAt(join(scratch(t), 'data'));

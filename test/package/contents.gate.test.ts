@@ -17,7 +17,7 @@ test('the package has few files, includes the docs, and provides the program and
   });
   const [{ files }] = JSON.parse(listing.toString()) as [{ files: Array<{ path: string }> }];
   const paths = files.map(({ path }) => path);
-  assert.ok(paths.includes('docs/install.md'));
+  assert.ok(paths.includes('docs/guides/install.md'));
   assert.ok(paths.filter((path) => !path.startsWith('docs/')).length <= 17, paths.join('\n'));
 
   const cwd = scratch(t);

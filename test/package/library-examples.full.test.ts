@@ -1,4 +1,4 @@
-/** Compiles the examples of docs/library.md against the packed package, and runs them. A comment is the expected line. */
+/** Compiles the examples of docs/reference/library.md against the packed package, and runs them. A comment is the expected line. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 
 const ROOT = projectRoot();
-const PAGE = readFileSync(join(ROOT, 'docs/library.md'), 'utf8');
+const PAGE = readFileSync(join(ROOT, 'docs/reference/library.md'), 'utf8');
 
 test('every example compiles, and prints what its comments say', (t) => {
   const cwd = scratch(t);

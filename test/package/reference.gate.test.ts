@@ -1,15 +1,13 @@
-/**
- * Generates `docs/commands.md` and the man page from the definitions of the commands, and fails if they are out of
- * date. `ETCDKIT_GOLDEN=write node test/run.mjs unit package/reference` rewrites them.
- */
+/** Generates the man page and the tables of `docs/reference`, and fails if they are out of date. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
 import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
 import { type ExitStatus, EXIT_CODES } from '../../src/cli/exit.ts';
+import { CAUSES } from '../../src/host/doctor/causes.ts';
 import { CODES } from '../../src/errors.ts';
 import { type Flags, flagText } from '../../src/library/flags.ts';
 import { type DescribedCommand, helpParagraphs } from '../../src/cli/help.ts';
@@ -18,8 +16,9 @@ import { VERSION } from '../../src/ops/version.ts';
 import { GOLDEN_VARIABLE } from '../support/golden.ts';
 import { projectRoot } from '../support/project.ts';
 
-const REWRITE = `${GOLDEN_VARIABLE}=write node test/run.mjs unit package/reference`;
+const REWRITE = `${GOLDEN_VARIABLE}=write .ci/run package/reference`;
 const NOTICE = `Generated from the definitions of the commands. To update: ${REWRITE}`;
+const MARK = `<!-- The rest of this page is generated. To update: ${REWRITE} -->\n`;
 const INTRODUCTION =
   'etcdkit works directly on the files of etcd 3.4 to 3.7. Commands that inspect an input never modify it. Command names can be abbreviated, as in snap stat. Data goes to stdout, everything else to stderr.';
 
@@ -103,14 +102,32 @@ function markdownPage(commands: readonly DescribedCommand[]): string {
     ...markdownTable('flag', flagRows(GLOBAL_FLAGS)),
     CTL_NOTE,
     ...markdownTable('flag', flagRows(CTL_FLAGS)),
-    '## Exit codes',
-    ...markdownTable('code', EXIT_ROWS),
     ...commands.flatMap(markdownSection),
-    '## Error codes',
-    ERROR_NOTE,
-    ...markdownTable('code', CODE_ROWS),
   ];
   return `${blocks.join('\n\n')}\n`;
+}
+
+const CODE_BLOCKS = [
+  '## Exit codes',
+  ...markdownTable('code', EXIT_ROWS),
+  '## Error codes',
+  ERROR_NOTE,
+  ...markdownTable('code', CODE_ROWS),
+];
+
+const CAUSE_BLOCKS = [
+  '## Causes and warnings',
+  '`doctor --json` has these ids. Scripts can rely on an id, but not on the wording of a text.',
+  ...markdownTable(
+    'id',
+    Object.entries(CAUSES).map(([id, { summary }]): Row => [id, summary]),
+  ),
+];
+
+/** Returns a page with these blocks in place of its generated part. */
+function withGenerated(page: string, blocks: readonly string[]): string {
+  assert.ok(page.includes(MARK));
+  return `${page.split(MARK)[0]}${MARK}\n${blocks.join('\n\n')}\n`;
 }
 
 /** Escapes text for roff. Dashes and quotes stay ASCII, so that commands can be copied from the page. */
@@ -169,17 +186,18 @@ function manPage(commands: readonly DescribedCommand[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-for (const [name, generate] of [
-  ['docs/commands.md', markdownPage],
-  ['packaging/etcdkit.1', manPage],
-] as const) {
+const GENERATORS: Record<string, (commands: readonly DescribedCommand[], page: string) => string> = {
+  'docs/reference/commands.md': markdownPage,
+  'docs/reference/verdicts.md': (_, page) => withGenerated(page, CODE_BLOCKS),
+  'docs/reference/doctor.md': (_, page) => withGenerated(page, CAUSE_BLOCKS),
+  'packaging/etcdkit.1': manPage,
+};
+
+for (const [name, generate] of Object.entries(GENERATORS)) {
   test(`${name} is up to date`, async () => {
     const path = join(projectRoot(), name);
-    const text = generate([...(await loadCommands()), ...CTL_ROWS]);
-    if (process.env[GOLDEN_VARIABLE] === 'write') {
-      mkdirSync(dirname(path), { recursive: true });
-      writeFileSync(path, text);
-    }
+    const text = generate([...(await loadCommands()), ...CTL_ROWS], readFileSync(path, 'utf8'));
+    if (process.env[GOLDEN_VARIABLE] === 'write') writeFileSync(path, text);
     assert.ok(readFileSync(path, 'utf8') === text, `${name} is out of date; run ${REWRITE}`);
   });
 }

@@ -25,6 +25,11 @@ test('verifies a backup without any writable directory', async () => {
   assert.match(stdout, /GOOD/);
 });
 
+test('prints the runbook that a hint names', async () => {
+  const { stdout } = await runInImage(['runbook', 'statefulset'], { mounts: [] });
+  assert.match(stdout, /^# etcd in a StatefulSet[^]*kind: Pod/);
+});
+
 test('restores into a volume, then locks and defragments the member', async (t) => {
   const volume = scratch(t);
   chownSync(volume, IMAGE_USER, IMAGE_USER);

@@ -250,8 +250,8 @@ test('the manifests require no path of the host but the backups and three TLS fi
     assert.doesNotMatch(manifest(name), /^(?:EnvironmentFile|ReadWritePaths)=(?:.* )?\//m);
 });
 
-test('docs/nightly.md links to every manifest', () => {
-  const page = readFileSync(join(projectRoot(), 'docs', 'nightly.md'), 'utf8');
-  const linked = page.match(/(?<=\]\(\.\.\/packaging\/nightly\/)[^)]+/g)!;
+test('the guide links to every manifest', () => {
+  const page = readFileSync(join(projectRoot(), 'docs/guides/backups.md'), 'utf8');
+  const linked = page.match(/(?<=\]\(\.\.\/\.\.\/packaging\/nightly\/)[^)]+/g)!;
   assert.deepEqual(linked.sort(), readdirSync(MANIFESTS).sort());
 });

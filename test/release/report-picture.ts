@@ -1,4 +1,4 @@
-/** Writes docs/report.png: the report on a Kubernetes fixture in which one page is overwritten with zeros. */
+/** Writes docs/guides/report.png: the report on a Kubernetes fixture in which one page is overwritten with zeros. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +12,7 @@ import { launchChromium } from './browser.ts';
 const PAGE_SIZE = 4096;
 const LEAF = 101;
 
-const picture = join(projectRoot(), 'docs', 'report.png');
+const picture = join(projectRoot(), 'docs/guides/report.png');
 const folder = mkdtempSync(join(tmpdir(), 'etcdkit-picture-'));
 const browser = await launchChromium();
 try {

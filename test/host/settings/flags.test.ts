@@ -36,11 +36,11 @@ test('derives the variable name from the flag', () => {
   assert.equal(variableOf('listen-client-urls'), 'ETCD_LISTEN_CLIENT_URLS');
 });
 
-const PAGE = join(projectRoot(), 'docs', 'serve-flags.md');
+const PAGE = join(projectRoot(), 'docs/reference/serve-flags.md');
 
 const cell = (text: string): string => text.replaceAll('|', String.raw`\|`);
 
-/** Returns the contents of `docs/serve-flags.md`. */
+/** Returns the contents of `docs/reference/serve-flags.md`. */
 function page(): string {
   const rows = (
     kind: string,
@@ -114,7 +114,7 @@ ${rows('gate', reason)}
 `;
 }
 
-test('docs/serve-flags.md is up to date', () => {
+test('docs/reference/serve-flags.md is up to date', () => {
   if (process.env[GOLDEN_VARIABLE] === 'write') writeFileSync(PAGE, page());
   assert.equal(readFileSync(PAGE, 'utf8'), page());
 });

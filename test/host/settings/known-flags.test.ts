@@ -1,32 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import test from 'node:test';
-import { describeLostFlags, flagsLost, settingIn } from '../../../src/host/settings/known-flags.ts';
-import { CODES } from '../../../src/errors.ts';
-import { projectRoot } from '../../support/project.ts';
-
-const PAGE = readFileSync(join(projectRoot(), 'docs', 'upgrade.md'), 'utf8');
-
-test('the documentation lists every removed flag', () => {
-  for (const [from, to] of [
-    ['3.5', '3.6'],
-    ['3.6', '3.7'],
-    ['3.6', '3.5'],
-  ] as const) {
-    const names = flagsLost(from, to).map((name) => `\`--${name}\``);
-    assert.ok(PAGE.includes(`| ${from} → ${to} | ${names.join(', ')} |`), `${from} → ${to}`);
-  }
-  assert.deepEqual(flagsLost('3.7', '3.6'), []);
-});
-
-test('the documentation explains every finding', () => {
-  const codes = Object.keys(CODES).filter((code) => code.startsWith('upgrade.'));
-  assert.deepEqual(
-    codes.filter((code) => !PAGE.includes(`| \`${code}\` |`)),
-    [],
-  );
-});
+import { describeLostFlags, settingIn } from '../../../src/host/settings/known-flags.ts';
 
 test('summarizes removed flags by family', () => {
   assert.equal(describeLostFlags('3.6', '3.7'), '--discovery, --discovery-proxy and every --experimental…');

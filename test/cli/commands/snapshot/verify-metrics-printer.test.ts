@@ -22,8 +22,8 @@ test('escapes a file name, and prints its series once', () => {
   ]);
 });
 
-test('docs/nightly.md lists exactly the metrics that exist', () => {
+test('the reference lists exactly the metrics that exist', () => {
   const text = metricsOf(backup('a', 'good', 2), backup('b', 'good', 3), backup('c', 'damaged', 4));
-  const page = readFileSync(join(projectRoot(), 'docs', 'nightly.md'), 'utf8');
+  const page = readFileSync(join(projectRoot(), 'docs/reference/metrics.md'), 'utf8');
   assert.deepEqual(page.match(/(?<=^\| `)etcdkit_(?!backup_job_)\w+/gm), text.match(/(?<=^# TYPE )\w+/gm));
 });

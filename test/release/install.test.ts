@@ -1,4 +1,4 @@
-/** Runs the installation commands in the README, with a scratch directory in place of /usr/local. */
+/** Runs the installation commands of the README and the guide, with a scratch directory in place of /usr/local. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { VERSION } from '../../src/ops/version.ts';
 import { fixture } from '../support/fixtures.ts';
+import { commandsIn } from '../support/pages.ts';
 import { projectRoot } from '../support/project.ts';
-import { INSTALL_BLOCKS } from '../support/readme.ts';
 import { scratch } from '../support/scratch.ts';
 import { RELEASE_NAME, releaseFile } from './image.ts';
 
@@ -20,9 +20,8 @@ const BUILT: Record<string, string> = {
   'npm run build:image': `${RELEASE_NAME}.oci.tar`,
 };
 
-test('the README shows three ways to install', () => assert.equal(INSTALL_BLOCKS.length, 3));
-
-for (const lines of INSTALL_BLOCKS) {
+for (const section of ['buildBinary', 'buildImage', 'installPackage'] as const) {
+  const lines = commandsIn(section);
   test(`runs ${lines.join('; ')}`, (t) => {
     const { scripts } = JSON.parse(readFileSync(join(projectRoot(), 'package.json'), 'utf8'));
     const folder = scratch(t);
@@ -55,6 +54,7 @@ for (const lines of INSTALL_BLOCKS) {
     const etcdkit = (...args: string[]): string =>
       execFileSync(join(folder, 'bin/etcdkit'), args, { encoding: 'utf8' });
     assert.ok(etcdkit('version').startsWith(`etcdkit version: ${VERSION}\n`));
+    assert.match(etcdkit('runbook', 'quorum-lost'), /^# Quorum lost/);
     assert.match(etcdkit('verify', fixture('snap/snap-3.6.db')), /:\s+GOOD/);
   });
 }

@@ -1,18 +1,21 @@
-/** Runs the commands in the README. `test/release/readme.test.ts` runs those of the installation. */
+/**
+ * Runs the commands of the README and the guides that need no host. `test/release/install.test.ts` runs those of the
+ * installation, and `test/hosts` the others.
+ */
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text as readText } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
-import { shellQuote } from '../../src/bytes/text/shell.ts';
 import { freePorts } from '../oracle/server.ts';
 import { openChannel } from '../support/channel.ts';
 import { readFixture } from '../support/fixtures.ts';
 import { runGolden } from '../support/golden.ts';
 import { hostTree, podManifest } from '../support/host-trees.ts';
+import { blocksIn, commandsIn, readPage, SECTIONS, sectionsOf, shownCommandsIn } from '../support/pages.ts';
 import { projectRoot } from '../support/project.ts';
-import { README, TRANSCRIPT, USAGE_BLOCKS } from '../support/readme.ts';
 import { scratch } from '../support/scratch.ts';
 import { readAll, serveAt, serveInChild } from '../support/served.ts';
 
@@ -20,19 +23,29 @@ import { readAll, serveAt, serveInChild } from '../support/served.ts';
 const home = scratch({ after });
 const ENDPOINT = '127.0.0.1:2379';
 const DEMO = join(projectRoot(), 'demo.mjs');
-const [, [ENTER_DEMO] = [], ...EXAMPLES] = USAGE_BLOCKS;
+const GUIDES = readdirSync(join(projectRoot(), 'docs/guides')).filter((name) => name.endsWith('.md'));
+const PAGES = ['README.md', ...GUIDES.map((name) => `docs/guides/${name}`)];
+/** The section of the README whose commands need a damaged host. */
+const HOST_SECTION = sectionsOf('README.md').get('When etcd is down')!;
 
-/** Runs a block among the files of `npm start`, and those that the blocks before it have written. */
-async function runBlock(t: TestContext, lines: readonly string[]): Promise<void> {
-  let script = lines.join('\n');
-  if (script.includes(ENDPOINT)) {
-    const { server, endpoint } = await serveAt(join(home, 'member'));
-    t.after(() => server.stop(1000));
-    script = script.replaceAll(ENDPOINT, new URL(endpoint).host);
+/** Asserts that the output has these lines in this order. `…` stands for any text, and line breaks for any space. */
+function assertShows(output: string, shown: readonly string[]): void {
+  const words = (text: string): string => text.replaceAll(/\s+/g, ' ').trim();
+  let at = 0;
+  for (const part of shown.flatMap((line) => line.split('…'))) {
+    at = words(output).indexOf(words(part), at);
+    assert.ok(at >= 0, `${part}\nis not in\n${output}`);
   }
-  const output = await runGolden(['set -e', `cd ${shellQuote(home)}`, ENTER_DEMO, script].join('\n'));
-  // The backups differ, and the host of the tests has no etcd.
-  assert.ok(output.endsWith(`[exit ${/^etcdkit (?:diff|doctor|member)/.test(script) ? 1 : 0}]`), output);
+}
+
+/** Runs a command among the files of `npm start` in `cwd`, and returns its output. */
+async function runInDemo(cwd: string, command: string): Promise<string> {
+  const script = `exec 2>&1; ${commandsIn('start').at(-1)} && ${command}`;
+  const env = { PATH: process.env['PATH'], ETCDKIT_ROOT: '.' };
+  const child = spawn('sh', ['-c', script], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const [output] = await Promise.all([readText(child.stdout), once(child, 'close')]);
+  assert.equal(child.exitCode, command.startsWith('etcdkit diff') ? 1 : 0, `${command}\n${output}`);
+  return output;
 }
 
 async function runServer(t: TestContext, line: string): Promise<void> {
@@ -111,15 +124,25 @@ test('npm start keeps a folder that it has not made', (t) => {
   assert.equal(readFileSync(join(cwd, 'demo/notes'), 'utf8'), 'mine');
 });
 
-for (const lines of EXAMPLES) {
-  const [first = ''] = lines;
-  test(`runs ${lines.join('; ')}`, (t) => {
-    if (!first.startsWith('etcdkit serve')) return runBlock(t, lines);
-    return lines.length > 1 ? runClients(t, lines) : runServer(t, first);
+for (const path of PAGES) {
+  const commands = shownCommandsIn(readPage(path).replace(HOST_SECTION, ''));
+  if (commands.length === 0) continue;
+  test(`the examples of ${path} print what they show`, async (t) => {
+    const cwd = scratch(t);
+    execFileSync('cp', ['-a', join(home, 'demo'), cwd]);
+    const { server, endpoint } = await serveAt(join(home, 'member'));
+    t.after(() => server.stop(1000));
+    const address = `${new URL(endpoint).host} --dial-timeout 24h`;
+    for (const { command, shown } of commands)
+      assertShows(await runInDemo(cwd, command.replace(ENDPOINT, address)), shown);
   });
 }
 
-test('the transcript is what the commands print on a host with a zeroed page', async (t) => {
+test('serves a backup as in the guide', (t) => runServer(t, commandsIn('serveBackup')[0]!));
+
+test('serves a directory to the clients of the guide', (t) => runClients(t, commandsIn('serveDirectory')));
+
+test('the README shows what doctor and recover print on a host with a zeroed page', async (t) => {
   const args = [
     '--data-dir=/var/lib/etcd',
     '--listen-peer-urls=http://127.0.0.1:0',
@@ -131,40 +154,43 @@ test('the transcript is what the commands print on a host with a zeroed page', a
     '/etc/machine-id': 'another',
     '/etc/kubernetes/manifests/etcd.yaml': podManifest({ args }),
   });
-  const steps = TRANSCRIPT.split(/^\$ /m)
-    .slice(1)
-    .map((step) => step.split('\n'));
+  const commands = shownCommandsIn(HOST_SECTION);
   const output = await runGolden(
     [
       'mkdir -p var/lib/etcd',
       'tar xzf kubernetes/k8s-small-datadir-3.6.tar.gz -C var/lib/etcd --strip-components=1',
       `mv var ${root}; export ETCDKIT_ROOT=${root}`,
       `dd if=/dev/zero of=${root}/var/lib/etcd/member/snap/db bs=4096 seek=40 count=1 conv=notrunc status=none`,
-      ...steps.map(([command]) => command!.replace(' /var', ` ${root}/var`)),
+      ...commands.map(({ command }) => command.replace(' /var', ` ${root}/var`)),
     ].join('\n'),
   );
-  const words = (text: string): string => text.replaceAll(root, '').replaceAll(/\s+/g, ' ');
-  let at = 0;
-  for (const line of steps.flatMap((step) => step.slice(1)).filter((one) => one !== '…' && one !== '```')) {
-    at = words(output).indexOf(words(line), at);
-    assert.ok(at >= 0, `${line}\nis not in\n${output}`);
-  }
-  assert.ok(steps.length === 3 && output.endsWith('[exit 0]'), output);
+  assertShows(
+    output.replaceAll(root, ''),
+    commands.flatMap(({ shown }) => shown),
+  );
+  assert.ok(commands.length === 2 && output.endsWith('[exit 0]'), output);
 });
 
-test('has at most 200 lines, and commands in blocks and in the table', () => {
-  assert.ok(README.trimEnd().split('\n').length <= 200);
-  assert.deepEqual(USAGE_BLOCKS[0], ['npm start', 'npm test']);
-  assert.ok(USAGE_BLOCKS.length > 15);
+test('the README begins with the two commands, and has at most 150 lines', () => {
+  assert.deepEqual(commandsIn('start').slice(0, 2), ['npm start', 'npm test']);
+  assert.ok(readPage('README.md').trimEnd().split('\n').length <= 150);
 });
 
-test('the disaster table is a selection from the full table', () => {
-  const rowsOf = (text: string): string[] => /^\| disaster \|.*(?:\n\|.*)*/m.exec(text)![0].split('\n');
-  const all = rowsOf(readFileSync(join(projectRoot(), 'docs/recovery/README.md'), 'utf8'));
-  const chosen = rowsOf(README);
-  assert.ok(chosen.length > 5);
+test('the README has the saved keys of the table of disasters', () => {
+  const row = /^\| the root page zeroed; database alone .*/m.exec(readPage('docs/design/disasters.md'))![0];
+  const [keys, etcdutl, _bbolt, etcdkit] = row.match(/\d+/g)!;
+  assert.ok(readPage('README.md').includes(`| ${etcdutl} of ${keys} | ${etcdkit} of ${keys} |`));
+});
+
+test('every section with a sh block is known to the tests', () => {
+  const known = Object.values(SECTIONS).map((section) => section.join(': '));
+  const found = PAGES.flatMap((path) =>
+    [...sectionsOf(path)]
+      .filter(([, text]) => blocksIn(text, 'sh').length > 0)
+      .map(([heading]) => `${path}: ${heading}`),
+  );
   assert.deepEqual(
-    chosen,
-    all.filter((row) => chosen.includes(row)),
+    found.filter((section) => !known.includes(section)),
+    [],
   );
 });

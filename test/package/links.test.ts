@@ -1,0 +1,77 @@
+/** Checks the links between the documents, and the references to them in the program. */
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test } from 'node:test';
+import { readPage } from '../support/pages.ts';
+import { projectRoot } from '../support/project.ts';
+
+function filesIn(folder: string, suffix: string): string[] {
+  const names = readdirSync(join(projectRoot(), folder), { recursive: true, encoding: 'utf8' });
+  return names.filter((name) => name.endsWith(suffix)).map((name) => join(folder, name));
+}
+
+const exists = (path: string): boolean => existsSync(join(projectRoot(), path));
+
+/** Returns the anchors of a page's headings, as GitHub forms them. */
+function anchorsOf(path: string): string[] {
+  const headings = readPage(path).match(/(?<=^#+ ).*/gm) ?? [];
+  return headings.map((heading) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+const DOCUMENTS = filesIn('docs', '.md');
+const SOURCES = filesIn('src', '.ts');
+const OTHER_PAGES = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md', 'test/oracle/README.md'];
+const LINKS = [...DOCUMENTS, ...OTHER_PAGES, ...filesIn('src', '.md')].flatMap((page) =>
+  Array.from(readPage(page).matchAll(/\]\(([\w./-]*)(?:#([\w-]+))?\)/g), ([, file, anchor]) => ({
+    page,
+    target: file ? join(dirname(page), file) : page,
+    anchor,
+  })),
+);
+
+test('every relative link leads to a file and a heading that exist', () => {
+  assert.deepEqual(
+    LINKS.filter(({ target, anchor }) => !exists(target) || (anchor && !anchorsOf(target).includes(anchor))),
+    [],
+  );
+});
+
+test('the index links to every page, and the guide for an outage to every runbook', () => {
+  const indexOf = (path: string): string =>
+    path.includes('/runbooks/') ? 'docs/guides/etcd-is-down.md' : 'docs/README.md';
+  assert.deepEqual(
+    DOCUMENTS.filter((path) => !LINKS.some(({ page, target }) => page === indexOf(path) && target === path)),
+    ['docs/README.md'],
+  );
+});
+
+test('a runbook links only to runbooks, because the program has no other pages', () => {
+  assert.deepEqual(
+    LINKS.filter(({ page, target }) => page.includes('/runbooks/') && !target.includes('/runbooks/')),
+    [],
+  );
+});
+
+test('every runbook and page that the source names exists', () => {
+  const text = SOURCES.map(readPage).join('');
+  const runbooks = text
+    .match(/(?<="etcdkit runbook )[\w-]+/g)!
+    .map((name) => `docs/guides/runbooks/${name}.md`);
+  assert.deepEqual(
+    [...runbooks, ...text.match(/\bdocs\/[\w/-]+\.md/g)!].filter((path) => !exists(path)),
+    [],
+  );
+});
+
+test('only comments name a page, because a host may have only the binary', () => {
+  assert.deepEqual(
+    SOURCES.filter((path) => /^(?! *(?:\/\/|\/?\*)).*\bdocs\/[\w/-]+\.md/m.test(readPage(path))),
+    [],
+  );
+});
