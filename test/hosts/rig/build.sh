@@ -5,8 +5,7 @@ set -euo pipefail
 source "$(dirname "$0")/settings.sh"
 
 CHECKOUT=${ETCDKIT_HOSTS_CHECKOUT:-$PROJECT}
-# Major version of Node in the release binary.
-NODE_MAJOR=24
+ORACLES=${ETCDKIT_ORACLE_CACHE:-$PROJECT/test/oracle/.cache}
 
 log() {
   echo "[hosts] $*" >&2
@@ -91,36 +90,38 @@ write_image() {
   rm -r "$staging"
 }
 
-# Shares etcd and etcdctl 3.6, and an image of etcd.
+# Writes an image of etcd: write_etcd_image FOLDER VERSION
+write_etcd_image() {
+  local program=$ORACLES/$2/oracle release
+  node "$PROJECT/dist/test/oracle/build.js" "$2"
+  release=$("$program" etcd --version | sed -n 's/^etcd Version: //p')
+  write_image "$1" etcd "$release-0" "$program"
+}
+
+# Shares etcd and etcdctl 3.6, and an image of etcd. That of 3.7 lies apart, because the nodes import all other images.
 share_etcd() {
-  local oracle=${ETCDKIT_ORACLE_CACHE:-$PROJECT/test/oracle/.cache}/3.6/oracle version
-  node "$PROJECT/dist/test/oracle/build.js" 3.6
-  install "$oracle" "$SHARE/bin/etcd"
+  write_etcd_image "$SHARE/images" 3.6
+  write_etcd_image "$SHARE/upgrade" 3.7
+  install "$ORACLES/3.6/oracle" "$SHARE/bin/etcd"
   ln -f "$SHARE/bin/etcd" "$SHARE/bin/etcdctl"
-  version=$("$SHARE/bin/etcd" --version | sed -n 's/^etcd Version: //p')
-  write_image "$SHARE/images" etcd "$version-0" "$SHARE/bin/etcd"
 }
 
-# Shares etcdkit's bundle and the pinned release of Node. The machine's own Node may need libraries that the hosts lack.
+# Shares the release archive, and the binary in it.
 share_etcdkit() {
-  local runtime
-  runtime=$(cd "$PROJECT" && node --input-type=module --eval "
-    import { resolve } from 'node:path';
-    import { runtimeOf } from './packaging/runtime.mjs';
-    console.log(resolve(runtimeOf($NODE_MAJOR, process.arch)));
-  ")
-  install --compare "$runtime/bin/node" "$SHARE/bin/node"
-  install "$CHECKOUT/dist/package/etcdkit.cjs" "$SHARE/bin/etcdkit"
+  local name
+  name=etcdkit-$(jq -r .version "$CHECKOUT/package.json")-linux-$(node -p process.arch)
+  (cd "$CHECKOUT" && node packaging/binary.mjs "${name##*-}" --fast)
+  install -D -m 644 -t "$SHARE/release" "$CHECKOUT/release/"{"$name.tar.gz",SHA256SUMS}
+  install "$CHECKOUT/release/$name/etcdkit" "$SHARE/bin/etcdkit"
 }
 
-# Shares an image with the programs of the released one. It lies apart, because the nodes import all other images.
+# Shares an image with the programs of the released one. It lies apart too.
 share_etcdkit_image() {
   local root=$SHARE/etcdkit.new/root applet
-  install -D -t "$root/usr/local/bin" "$SHARE/bin/node" "$DEBIAN"/root/usr/bin/{busybox,flock}
+  install -D -t "$root/usr/local/bin" "$DEBIAN"/root/usr/bin/{busybox,flock}
   for applet in sleep tar gzip; do
     ln -sf busybox "$root/usr/local/bin/$applet"
   done
-  install -D "$DEBIAN/root/usr/bin/env" "$root/usr/bin/env"
   write_image "$SHARE" etcdkit "$(jq -r .version "$PROJECT/package.json")" "$SHARE/bin/etcdkit"
 }
 

@@ -38,7 +38,7 @@ create() {
   for number in {1..9}; do
     echo "$SUBNET.$number h$number" >>"$home/upper/etc/hosts"
   done
-  ln -s /rig/bin/{etcdkit,node} "$home/upper/usr/local/bin/"
+  ln -s /rig/bin/etcdkit "$home/upper/usr/local/bin/"
 }
 
 # Creates the network namespace of a host, and connects it to the bridge.

@@ -1,6 +1,7 @@
 /** Scenarios with `member stop`, `member start` and `member install`. */
 import assert from 'node:assert/strict';
 import { shellQuote } from '../../../src/bytes/text/shell.ts';
+import { commandsIn } from '../../support/pages.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';
@@ -32,23 +33,30 @@ async function install(operator: Operator, host: Host, folder: string): Promise<
   await expectSuccess(operator, host, `etcdkit member ${installOf(host, folder)} --yes`);
 }
 
-/** Runs a restore on h1, and then each printed command on a terminal. Returns these commands. */
-async function restoreAsPrinted({ h1 }: Cluster, operator: Operator, words: string): Promise<string[]> {
-  const { status, stdout } = await operator.enter(
-    h1,
-    `rm -rf out; etcdkit restore ${words} --all-members out`,
+const restoreOf = (words: string): string => `etcdkit restore ${words} --all-members out`;
+
+/** Runs a command on a terminal, and confirms its question. */
+function confirm(operator: Operator, host: Host, command: string): Promise<void> {
+  return expectSuccess(
+    operator,
+    host,
+    `script --quiet --return --command ${shellQuote(command)} /dev/null`,
+    'y\n',
   );
+}
+
+/** Runs a restore on h1, and then each printed command on a terminal. Returns these commands. */
+async function restoreAsPrinted(
+  { h1 }: Cluster,
+  operator: Operator,
+  restoreCommand: string,
+): Promise<string[]> {
+  const { status, stdout } = await operator.enter(h1, `rm -rf out; ${restoreCommand}`);
   assert.equal(status, 0);
   const commands = stdout.match(/(?<=^ {7})\S.*/gm) ?? [];
   // The restore is a command too.
   assert.ok(commands.length > 0 && commands.length + 1 <= COMMANDS_MAX);
-  for (const command of commands)
-    await expectSuccess(
-      operator,
-      h1,
-      `script --quiet --return --command ${shellQuote(command)} /dev/null`,
-      'y\n',
-    );
+  for (const command of commands) await confirm(operator, h1, command);
   return commands;
 }
 
@@ -81,7 +89,7 @@ export const restoreTwice: Scenario = {
       await h1.run('ctl put /rig/later x');
       if (isKubernetes) await h1.waitUntil('kube create configmap rig-later');
       const before = await revisionOf(h1);
-      await restoreAsPrinted(cluster, operator, 'backup.db');
+      await restoreAsPrinted(cluster, operator, restoreOf('backup.db'));
       await cluster.assertIntact();
       assert.ok((await revisionOf(h1)) > before);
       if (isKubernetes) await h1.run(`deploy after-${round}`);
@@ -99,10 +107,14 @@ export const restoreAlone: Scenario = {
     await saveBackup(cluster);
     const url = await h1.run(`ctl member list -w simple | awk -F ', ' '$3 == "h1" { printf $4 }'`);
     await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
-    const commands = await restoreAsPrinted(cluster, operator, `backup.db --initial-cluster h1=${url}`);
+    const commands = await restoreAsPrinted(
+      cluster,
+      operator,
+      restoreOf(`backup.db --initial-cluster h1=${url}`),
+    );
     assert.equal(commands.length, 1);
     await h1.run('is_serving');
-    await restoreAsPrinted(cluster, operator, 'backup.db');
+    await restoreAsPrinted(cluster, operator, restoreOf('backup.db'));
   },
 };
 
@@ -113,8 +125,9 @@ export const lostQuorum: Scenario = {
     const { h1, h2, h3 } = cluster;
     await cluster.writeKeys(h1);
     for (const host of [h2, h3]) await host.run(`${STOP}; wipe_member`);
-    await expectSuccess(operator, h1, STOP);
-    await restoreAsPrinted(cluster, operator, '"$DATA_DIR" --keep-tail');
+    const [stop, restoreCommand] = commandsIn('quorumLost');
+    await confirm(operator, h1, stop!);
+    await restoreAsPrinted(cluster, operator, restoreCommand!.replace('/var/lib/etcd', '"$DATA_DIR"'));
   },
 };
 

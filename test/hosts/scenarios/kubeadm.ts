@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { commandsOf } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
+import { deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
 import { killedAfter, replaceWithoutQuorum, wipedFirstNode, wipedMember, zeroedPage } from './replace.ts';
 import { statefulSet } from './statefulset.ts';
@@ -82,6 +83,8 @@ const missingImage: Scenario = {
 
 export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   healthy,
+  nightlyBackup,
+  deletedNamespace,
   stoppedService,
   badFlag,
   fullDisk,
@@ -101,6 +104,7 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   restoreAlone,
   lostQuorum,
   statefulSet,
-  // This one is last, because a new member would replay its writes and raise the alarm again.
+  // These are last. A new member would replay the writes and raise the alarm again, and the others expect etcd 3.6.
   nospace,
+  upgrade,
 ];

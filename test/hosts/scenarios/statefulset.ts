@@ -1,14 +1,10 @@
 /** The scenario that runs the runbook for a StatefulSet. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { projectRoot } from '../../support/project.ts';
+import { blocksIn } from '../../support/pages.ts';
 import type { Scenario } from '../scenario.ts';
 import { expectSuccess } from './replace.ts';
 
 const NUMBERS = [0, 1, 2];
-
-const readProjectFile = (path: string): string => readFileSync(join(projectRoot(), path), 'utf8');
 
 export const statefulSet: Scenario = {
   name: 'statefulset',
@@ -17,16 +13,11 @@ export const statefulSet: Scenario = {
     await h1.run('install_statefulset');
     await h1.waitUntil('pod_ctl 0 put kept value');
     for (const number of NUMBERS) await h1.waitUntil(`pod_ctl ${number} get kept`);
-    const blocks = readProjectFile('docs/recovery/statefulset.md').matchAll(/^```sh\n([^]*?)^```/gm);
-    const script = Array.from(blocks, ([, block]) => block).join('');
-    await h1.run(
-      'mkdir runbook; cat >runbook/volume-pod.yaml',
-      readProjectFile('packaging/statefulset/volume-pod.yaml'),
-    );
+    const script = blocksIn(await h1.run('etcdkit runbook statefulset'), 'sh').join('');
     await expectSuccess(
       operator,
       h1,
-      'cd runbook; cat >steps.sh; bash -e -o pipefail steps.sh </dev/null',
+      'mkdir runbook; cd runbook; cat >steps.sh; bash -e -o pipefail steps.sh </dev/null',
       script,
     );
     for (const number of NUMBERS) {

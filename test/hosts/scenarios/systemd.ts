@@ -11,6 +11,7 @@ import {
   stoppedService,
   wrongOwner,
 } from './cluster-faults.ts';
+import { defragCluster, nightlyBackup } from './guides.ts';
 import {
   installKilled,
   installRefused,
@@ -79,6 +80,7 @@ const stoppedCluster: Scenario = {
 
 export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   healthy,
+  nightlyBackup,
   stoppedService,
   stoppedCluster,
   wrongOwner,
@@ -100,6 +102,7 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   lostQuorum,
   installRefused,
   installKilled,
+  defragCluster,
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,
 ];

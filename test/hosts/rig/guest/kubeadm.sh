@@ -120,6 +120,21 @@ remove_etcd_image() {
   grep -F "$digest" <<<"$images" | cut -d' ' -f1 | xargs ctr -n k8s.io images rm
 }
 
+# Switches the static pod to etcd 3.7, and waits until that serves.
+upgrade_etcd() {
+  local tag
+  import_images /rig/upgrade/etcd.tar
+  tag=$(tag_of etcd | grep '^3\.7')
+  sed "s|localhost/etcd:.*|localhost/etcd:$tag|" "$SETTINGS" >~/etcd.yaml
+  mv ~/etcd.yaml "$SETTINGS"
+  wait_until runs_version 3.7
+  wait_until is_serving
+}
+
+runs_version() {
+  ctl endpoint status -w json | jq -e --arg version "$1" '.[0].Status.version | startswith($version)'
+}
+
 # Lets all certificates of kubeadm expire, as on the first birthday of a cluster.
 expire_certificates() {
   sed 's/^kind: ClusterConfiguration/&\ncertificateValidityPeriod: 1s/' ~/kubeadm.yaml >~/short.yaml

@@ -123,6 +123,12 @@ restore_disk() {
   mv -T /var/lib/etcd.moved /var/lib/etcd
 }
 
+# Succeeds if more than half of the database is free pages. etcd releases them only at a later commit.
+is_mostly_free() {
+  ctl put /probe x
+  ctl endpoint status -w json | jq -e '.[0].Status | .dbSizeInUse * 2 < .dbSize'
+}
+
 # Overwrites one key until its history has filled the quota.
 fill_quota() {
   until ctl alarm list | grep -q NOSPACE; do
