@@ -127,7 +127,7 @@ describe('an input', () => {
     const path = given('folder.tar', Buffer.concat([...files, latest, TAR_END]));
     await assert.rejects(hashKV(path, newest, context), {
       code: 'kind.several',
-      hint: `give one of them: ${path}/a.db, ${path}/b.db`,
+      hint: `pass one of them: ${path}/a.db, ${path}/b.db`,
     });
     const { hash } = await hashKV(join(path, 'b.db'), newest, context);
     assert.equal(hash, (await hashKV(given('b.db', backup), newest, context)).hash);
@@ -139,7 +139,7 @@ describe('an input', () => {
     const inner = tarOf({ 'a.db': backup, 'b.db': readFixture('snap/snap-3.5.db') });
     const path = given('outer.tar', tarOf({ 'x/inner.tar.gz': gzipSync(inner), notes: Buffer.from('a') }));
     await assert.rejects(hashKV(path, newest, context), {
-      hint: `give one of them: ${path}/x/inner.tar/a.db, ${path}/x/inner.tar/b.db`,
+      hint: `pass one of them: ${path}/x/inner.tar/a.db, ${path}/x/inner.tar/b.db`,
     });
     for (const name of ['x/inner.tar/a.db', 'x/inner.tar.gz/a.db']) {
       using input = await openInput(join(path, name), {}, context);
@@ -217,7 +217,7 @@ describe('an input', () => {
   test('offers only paths that select one database of an archive', async () => {
     const path = given('two.tar', tarOf({ 'member/snap/db': backup, 'old.db': backup }));
     await assert.rejects(openInput(path, {}, context), {
-      hint: `give one of them: ${path}/member, ${path}/old.db`,
+      hint: `pass one of them: ${path}/member, ${path}/old.db`,
     });
   });
 

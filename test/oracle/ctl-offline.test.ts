@@ -30,7 +30,7 @@ const LINES = [
   'snapshot restore b.db --data-dir none --all-members out',
   'snapshot restore',
   'defrag --data-dir first',
-  'defrag --data-dir first --cluster other',
+  'defrag --data-dir first other',
 ];
 const RESTORED = ['default.etcd', 'first', 'a.etcd', 'second', 'third'];
 

@@ -148,14 +148,14 @@ test('rejects conflicting and invalid settings with the messages of etcd', () =>
     [{ 'max-concurrent-streams': '4294967296' }, '--max-concurrent-streams: does not fit into 32 bits'],
     [{ 'handshake-timeout': '0' }, '--handshake-timeout: must be greater than zero'],
     [{ 'max-connections': '0' }, /--max-connections/],
-    [{ rev: '5' }, '--rev: goes with --snapshot: it does not apply to a member'],
+    [{ rev: '5' }, '--rev: needs --snapshot'],
     [
       { snapshot: 'x', 'no-lock': 'true' },
-      '--no-lock: goes without --snapshot, which selects the data to serve',
+      '--no-lock: cannot be combined with --snapshot, which selects the data to serve',
     ],
     [
       { snapshot: 'x', 'data-dir': 'y' },
-      '--data-dir: goes without --snapshot, which selects the data to serve',
+      '--data-dir: cannot be combined with --snapshot, which selects the data to serve',
     ],
     [{ 'heartbeat-interval': '500' }, /^--election-timeout\[1000ms\] should be at least as 5 times/],
     [{ 'feature-gates': 'Nonsense=true' }, 'unrecognized feature gate: Nonsense'],

@@ -230,7 +230,7 @@ test('creates the same bundle from loose files as from their directory', async (
   const problem = 'there is no segment in member/wal: a server would start a new cluster on this database';
   await assert.rejects(bundle('', output, { paths: others }), {
     message: problem,
-    hint: 'with --accept-loss it is bundled as it is',
+    hint: 'to bundle it with its damage, add --accept-loss',
   });
   const accepted = join(folder, 'four.tar.gz');
   const { manifest } = await bundle('', accepted, { paths: others, acceptsLoss: true });
