@@ -2,7 +2,6 @@
 import { CorruptError, type Where } from '../../errors.ts';
 
 const MAX_VARINT_BYTES = 10;
-const TWO_32 = 2 ** 32;
 
 /** Reads little-endian and protobuf values from `bytes[start, end)`. Throws `CorruptError`. */
 export class Cursor {
@@ -121,18 +120,6 @@ export class Cursor {
     }
     throw new CorruptError('bytes.range', 'a varint is larger than 2^53', { where: this.where(from) });
   }
-}
-
-/** Joins the halves of a u64 without using a bigint. Throws `CorruptError` above 2^53−1. */
-export function joinU64(low: number, high: number, where?: Where): number {
-  if (high > 0x1fffff) {
-    throw new CorruptError(
-      'bytes.range',
-      `the 64-bit value 0x${high.toString(16)}${low.toString(16).padStart(8, '0')} is larger than 2^53`,
-      where ? { where } : {},
-    );
-  }
-  return high * TWO_32 + low;
 }
 
 /** Converts `value` to a number. Throws `CorruptError` if it is negative or above 2^53−1. */

@@ -49,20 +49,6 @@ export function decodeV2Store(bytes: Uint8Array, where: Where = {}): DecodedV2St
   }
 }
 
-/**
- * Returns whether a store holds content that prevents 3.6 and later from starting. Returns false if the store is absent
- * or malformed.
- */
-export function hasCustomContent(bytes: Uint8Array | undefined): boolean {
-  if (bytes === undefined) return false;
-  try {
-    return decodeV2Store(bytes).customPaths.length > 0;
-  } catch (error) {
-    if (error instanceof CorruptError) return false;
-    throw error;
-  }
-}
-
 function storeOf(value: JsonValue, where: Where): DecodedV2Store {
   const root = isObject(value) ? value['Root'] : undefined;
   if (!isObject(value) || !isObject(root)) throw malformed('there is no Root', where);

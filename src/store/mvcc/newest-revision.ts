@@ -68,10 +68,3 @@ export function hasHugeRevision(rows: BackendView): boolean {
   }
   return false;
 }
-
-/** Returns whether a client has written a record after a revision. The empty record of a bump does not count. */
-export function hasWriteAfter(rows: BackendView, revision: number): boolean {
-  for (const { value } of rows.scan('key', { from: encodeRevision(revision + 1, 0) }))
-    if (value.length > 0) return true;
-  return false;
-}

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Cursor, joinU64, safeNumber } from '../../../src/bytes/memory/cursor.ts';
+import { Cursor, safeNumber } from '../../../src/bytes/memory/cursor.ts';
 import { Writer } from '../../../src/bytes/memory/writer.ts';
 import * as fc from '../../support/fast-check.ts';
 
@@ -94,9 +94,6 @@ test('rejects overlong and truncated varints', () => {
 });
 
 test('rejects a 64-bit number above 2^53', () => {
-  assert.equal(joinU64(5, 0), 5);
-  assert.equal(joinU64(0xffffffff, 0x1fffff), Number.MAX_SAFE_INTEGER);
-  assert.throws(() => joinU64(0, 0x200000, { file: 'f' }), { code: 'bytes.range', where: { file: 'f' } });
   assert.equal(safeNumber(2n ** 53n - 1n, 'x'), Number.MAX_SAFE_INTEGER);
   assert.throws(() => safeNumber(2n ** 53n, 'the page'), {
     code: 'bytes.range',

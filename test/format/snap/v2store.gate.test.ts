@@ -8,7 +8,6 @@ import {
   type DecodedV2Store,
   decodeV2Store,
   encodeV2Store,
-  hasCustomContent,
   type V2StoreStyle,
 } from '../../../src/format/snap/v2store.ts';
 import { readFixture, RESTORED, restoredMemberDir, unpacked, VERSIONS } from '../../support/fixtures.ts';
@@ -124,9 +123,7 @@ test('detects custom content like 3.6', () => {
   const leaf = { Value: 'x', Children: null };
   const pathsOf = (root: object): string[] => {
     const bytes = bytesOf({ Root: dir(root), CurrentIndex: 9 });
-    const { customPaths } = decodeV2Store(bytes);
-    assert.equal(hasCustomContent(bytes), customPaths.length > 0);
-    return customPaths;
+    return decodeV2Store(bytes).customPaths;
   };
   assert.deepEqual(pathsOf({ 0: dir({}), 1: dir({}) }), []);
   assert.deepEqual(pathsOf({ 1: dir({ key: leaf }) }), ['/1/key']);
@@ -164,8 +161,6 @@ test('rejects a malformed store', () => {
       },
       JSON.stringify(bad),
     );
-    assert.equal(hasCustomContent(bytes), false);
   }
   assert.throws(() => decodeV2Store(Buffer.from('{')), CorruptError);
-  assert.equal(hasCustomContent(undefined), false);
 });
