@@ -1,3 +1,4 @@
+# Lets cronjob.yaml read the backups of k3s: kubectl -n kube-system patch cronjob etcdkit-verify --patch-file k3s-patch.yaml
 spec:
   jobTemplate:
     spec:
