@@ -65,7 +65,8 @@ function memberText(member: ComparedMember): string {
   let text = `${escapeControls(path)}: ${verdict === 'GOOD with notes' ? 'GOOD' : verdict}\n`;
   if (damage) text += line('damage', damage.message + andMore(damageCount - 1, 'finding'));
   if (!member.isRead) return text;
-  const whose = memberId === undefined ? kind : `${memberId.toString(16)}${name && `, ${name}`}`;
+  const whose =
+    memberId === undefined ? `none (a ${kind})` : `${memberId.toString(16)}${name && `, ${name}`}`;
   text += line('member', `${whose}, of ${clusterText(member)}`);
   if (revision > 0) {
     const at = applied ? `, to ${placeText(applied)}` : '';

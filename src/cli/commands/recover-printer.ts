@@ -74,12 +74,15 @@ const PAGE_LOSSES: ReadonlyArray<Loss['kind']> = ['revisions', 'compacted-keys',
 /** Replaces the overlapping ranges of damaged pages with one loss. The JSON keeps them apart. */
 function joinPageLosses(losses: readonly Loss[]): readonly Loss[] {
   if (!losses.some(({ kind, revisions }) => kind === 'lost-pages' && revisions)) return losses;
-  const parts = losses.filter(({ kind, revisions }) => PAGE_LOSSES.includes(kind) && revisions);
-  if (parts.length === 1) return losses;
+  // No page holds revision 1. A range that begins there stands for any key, and has a cause of its own.
+  const parts = losses.filter(
+    ({ kind, revisions }) => PAGE_LOSSES.includes(kind) && (revisions?.[0]?.first ?? 1) > 1,
+  );
+  if (parts.length < 2) return losses;
   const sorted = parts.flatMap(({ revisions }) => revisions!).sort((a, b) => a.first - b.first);
   const revisions: RevisionRange[] = [];
   for (const { first, last } of sorted) appendRange(revisions, first, last);
-  const message = `keys may be missing, outdated or back after a deletion if they were written in ${describeRanges(revisions)}`;
+  const message = `${describeRanges(revisions)}: keys written there may be missing or outdated, and deleted keys may be back`;
   return [{ kind: 'lost-pages', message, revisions }, ...losses.filter((loss) => !parts.includes(loss))];
 }
 

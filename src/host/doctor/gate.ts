@@ -205,7 +205,7 @@ const CHECK_AGAIN = 'Correct that, and run etcdkit doctor again.';
 
 /** The way forward after each refusal. */
 export const NEED_ADVICE: Record<NeedName, string> = {
-  observed: 'For the steps by hand, see "etcdkit runbook".',
+  observed: 'Correct that and try again, or take the steps by hand in "etcdkit runbook".',
   saved: 'Save its data first, as etcdkit doctor shows.',
   oneHistory: `${ASK_OTHERS} ${CHOOSE}`,
   onlyCopy: 'Find out which copy is the current one, and keep the other one stopped.',

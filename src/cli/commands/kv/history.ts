@@ -69,7 +69,9 @@ async function run(call: HistoryCall): Promise<ExitStatus> {
   printer.end();
   if (eventCount === 0) {
     const lost =
-      compactRevision > 0 ? `; keys that were deleted before revision ${compactRevision} are compacted` : '';
+      compactRevision > 0
+        ? `; a key that was deleted before revision ${compactRevision} is no longer in the history`
+        : '';
     writeError(`the input has no such key${lost}\n`);
   }
   return damage.finish(path);

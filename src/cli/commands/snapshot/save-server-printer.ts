@@ -12,7 +12,7 @@ export function fetchText(report: FetchReport): string {
     'server',
     serverVersion === undefined ? 'version not reported' : `storage version ${serverVersion}`,
   );
-  text += line('backup', `revision ${revision}, ${keys}, ${humanizeBytes(sizeBytes)}, verified in full`);
+  text += line('backup', `revision ${revision}, ${keys}, ${humanizeBytes(sizeBytes)}, verified`);
   text += line('SHA-256', Buffer.from(sha256).toString('hex'));
   return text + tookLine(tookMs);
 }

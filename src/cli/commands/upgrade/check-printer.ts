@@ -41,5 +41,5 @@ function nextStep(report: UpgradeReport): string {
   if (report.kind === 'backup' || report.kind === 'database')
     return 'restore it, then start etcd on the result';
   if (report.facts['members'] === 1) return 'save a backup, then start the new version on these files';
-  return 'save a backup, check the other members too, then replace them one by one';
+  return 'save a backup, check the other members too, then upgrade them one by one';
 }

@@ -58,7 +58,7 @@ export interface UpgradeReport {
 }
 
 const IN_DATABASE = ['storage version', 'cluster version', 'downgrade', 'alarms', 'size'];
-const DATA = 'data';
+const DATA = 'integrity';
 const IN_FILES = ['start', 'v2 data', 'v2 requests', 'members'];
 
 /** Returns a report of the upgrade obstacles. Throws only if the input is unreadable. */

@@ -19,7 +19,7 @@ test('prints the source and contents of the backup', () => {
     fetchText(REPORT),
     `saved http://127.0.0.1:2379 as backup.db
   server     storage version 3.6.0
-  backup     revision 25, 12 keys, 12 kB, verified in full
+  backup     revision 25, 12 keys, 12 kB, verified
   SHA-256    ${'ab'.repeat(32)}
   took       1.2s
 `,
