@@ -64,7 +64,9 @@ export const deletedNamespace: Scenario = {
       'kube create namespace shop; kube -n shop create secret generic db --from-literal user=shop',
     );
     await h1.run('kubectl delete namespace shop');
-    const extract = await nextCommand(operator, h1, commandsIn('deletedNamespace')[0]!);
+    const [save, list] = commandsIn('deletedNamespace');
+    await expectSuccess(operator, h1, save!);
+    const extract = await nextCommand(operator, h1, list!);
     await expectSuccess(operator, h1, await nextCommand(operator, h1, extract));
     assert.equal(await h1.run('kube -n shop get secret db -o jsonpath={.data.user} | base64 -d'), 'shop');
   },

@@ -4,6 +4,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,10 @@ import (
 )
 
 func main() {
+	// The hosts of test/hosts need a program with this name.
+	if filepath.Base(os.Args[0]) == "etcd" {
+		os.Args = append([]string{os.Args[0], "etcd"}, os.Args[1:]...)
+	}
 	if len(os.Args) < 2 {
 		fmt.Fprintln(os.Stderr, "usage: oracle etcd|etcdctl|etcdutl|bbolt [arguments]")
 		os.Exit(2)
