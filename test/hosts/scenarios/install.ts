@@ -126,7 +126,7 @@ export const lostQuorum: Scenario = {
     await cluster.writeKeys(h1);
     for (const host of [h2, h3]) await host.run(`${STOP}; wipe_member`);
     const [stop, restoreCommand] = commandsIn('quorumLost');
-    await confirm(operator, h1, stop!);
+    await expectSuccess(operator, h1, `${stop} --yes`);
     await restoreAsPrinted(cluster, operator, restoreCommand!.replace('/var/lib/etcd', '"$DATA_DIR"'));
   },
 };
