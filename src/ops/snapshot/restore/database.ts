@@ -180,8 +180,8 @@ export async function copyFile(disk: Disk, from: string, to: string, pacer: Pace
   });
 }
 
-/** Rewrites the input and checks every record and lease. */
-function rewriteChecked<Written>(
+/** Rewrites the input and checks every record and lease. It is async, so that a failure cannot abandon a running copy. */
+async function rewriteChecked<Written>(
   { database, edits, layout, pacer, onZeroSuspects }: RunningJob,
   target: RewriteTarget<Written>,
 ): Promise<Written & CopiedRows> {
