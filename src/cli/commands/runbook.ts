@@ -9,6 +9,9 @@ import { wrapped } from '../print/text.ts';
 declare const EMBEDDED_RUNBOOKS: string | undefined;
 
 const LINK = /\[([^\]]+)\]\(([^)#]*)[^)]*\)/g;
+/** A block of code, or a heading, a paragraph or a list item. */
+const BLOCK = /^```[^]*?^```\n|^.+\n(?:(?!- ).+\n)*/gm;
+const NO_BREAK_SPACE = '\u00a0';
 const NAME_WIDTH = 20;
 
 function readPages(): Array<[file: string, markdown: string]> {
@@ -54,12 +57,19 @@ async function run({ operands: [name], flags }: CommandCall): Promise<void> {
     throw new UsageError('usage', `there is no runbook ${JSON.stringify(name)}`, {
       hint: 'to list them: etcdkit runbook',
     });
-  const text = withoutLinks(markdown);
+  const text = markdown.replaceAll(BLOCK, (block) => (/^(?:#|```)/.test(block) ? block : proseLines(block)));
   writeOut(isJson ? `${JSON.stringify({ name, title: titleOf(markdown), text })}\n` : text);
 }
 
 function titleOf(markdown: string): string {
   return /^# (.*)/.exec(markdown)![1]!;
+}
+
+/** Wraps a paragraph or a list item for the terminal. Inline code stays on one line, so that it can be copied. */
+function proseLines(block: string): string {
+  const sentences = withoutLinks(block.trimEnd().replaceAll(/\n */g, ' '));
+  const unbroken = sentences.replaceAll(/`[^`]*`/g, (code) => code.replaceAll(' ', NO_BREAK_SPACE));
+  return wrapped('', unbroken, block.startsWith('- ') ? 2 : 0).replaceAll(NO_BREAK_SPACE, ' ');
 }
 
 /** Replaces each link with its text. A link to another runbook also gets the command that prints it. */
