@@ -117,7 +117,10 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
   const end = `the result ends at entry ${newest.index} of history ${newest.history}, revision ${state.revision}`;
   const reached = newestOf(matches.filter((entry) => committed.has(entry)));
   if (!reached && !hasLimits) return { kind: 'unstated-tail', detail: `${end}, which is not committed` };
-  if (reached && reached.serial < acknowledged.serial && hasCurrentMajority(inputs, moment)) {
+  // A recreated cluster can look like an old copy of the one before it. The report must then state that doubt.
+  const isStatedDoubt = hasLimits && looksLikeAncestor(acknowledged, newest, compactRevisionOf(result));
+  const lacksWrite = reached !== undefined && reached.serial < acknowledged.serial;
+  if (lacksWrite && !isStatedDoubt && hasCurrentMajority(inputs, moment)) {
     const detail = `${end}, but entry ${acknowledged.index} of history ${acknowledged.history} was acknowledged`;
     return { kind: 'majority-lacks-write', detail };
   }
