@@ -126,9 +126,10 @@ export async function hasSilentDamage(
   const isHidden = (code: string): boolean =>
     hasHoles === true && ['mvcc.history', 'mvcc.tombstone'].includes(code);
   for (const file of inputs.flatMap(({ files }) => files)) {
-    // A backup that is cut has lost its SHA-256. Zeros make it fail, so that it cannot show further damage.
-    const isUnprotected =
-      file.kind === 'backup' ? hasDamage(file, 'cut', 'zeroed') : file.kind === 'database';
+    // A backup that is cut has lost its SHA-256. Zeros make it fail, and only a PARTIAL result may then use the file.
+    const hasNoDigest =
+      hasDamage(file, 'cut') || (hasDamage(file, 'zeroed') && result?.verdict === 'PARTIAL');
+    const isUnprotected = file.kind === 'backup' ? hasNoDigest : file.kind === 'database';
     if (!isUnprotected || hasDamage(file, 'missing')) continue;
     // A stale meta page selects an older tree, in which other bytes matter.
     const staleMetas = (file.damage ?? []).filter(
