@@ -72,7 +72,7 @@ export const CODES = {
   'bolt.meta.none': ['meta', 'neither meta page is valid'],
   'bolt.big-endian': ['format', 'the file was written on a big-endian machine'],
   'bolt.page-size': ['tree', 'the page size is not one that bbolt uses'],
-  'bolt.page.bounds': ['tree', 'a page lies outside the file or the high-water mark'],
+  'bolt.page.bounds': ['tree', 'a page lies beyond the end of the database'],
   'bolt.page.id': ['tree', 'a page is zeroed or overwritten'],
   'bolt.page.flags': ['tree', 'a page is of an unexpected type'],
   'bolt.page.overflow': ['tree', 'a page owns more or fewer pages than its content needs'],
