@@ -25,13 +25,17 @@ type Edit = readonly [path: string, text: string] | undefined;
 const PLAIN_VALUE = /^[\w=,:/.[\]-]+$/;
 const DROP_IN = 'zz-etcdkit.conf';
 
-/** Returns the new texts of the files that change, or undefined if the operator must edit them. */
-export function editSettings(host: Host, changes: SettingChanges): FileTexts | undefined {
-  const { service, root, settings } = host;
+/** Returns the new texts of the files that change, or undefined if the operator must edit them. `readText` returns the current text of a file. */
+export function editSettings(
+  host: Host,
+  changes: SettingChanges,
+  readText: Read = (path) => host.root.read(path) ?? '',
+): FileTexts | undefined {
+  const { service, settings } = host;
   // With an error, a setting can be both a flag and a variable.
   if (!service?.files.length || isRancher(host) || settings.errors.length > 0) return undefined;
   const texts: FileTexts = new Map();
-  const read: Read = (path) => texts.get(path) ?? root.read(path) ?? '';
+  const read: Read = (path) => texts.get(path) ?? readText(path);
   for (const [name, value] of changes) {
     if (settings.values.get(name)?.text === value) continue;
     const edit = PLAIN_VALUE.test(value) ? editSetting(host, { name, value }, read) : undefined;

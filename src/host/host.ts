@@ -1,7 +1,7 @@
 /** One installation of etcd. Every path in it is a path on this machine, so it includes the root and any volume. */
 import { statSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
-import { isDirectory, isReadDenied, listNames } from '../bytes/disk/directory.ts';
+import { isDirectory, isFile, isReadDenied, listNames } from '../bytes/disk/directory.ts';
 import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
@@ -52,32 +52,39 @@ export type ManifestFault =
   /** `isCertain` is false if another manifest may have the current data. `dataDirs` has the directory of each other one. */
   | { kind: 'doubled'; others: string[]; dataDirs: string[]; isCertain: boolean };
 
-/** The drop-in of a unit, and the directory for the manifests of a control plane, with which `member stop` holds etcd. */
+/** The drop-in that keeps a unit from starting. */
 export const HOLD_DROP_IN = 'etcdkit-stop.conf';
-export const HOLD_DIRECTORY = '/etc/kubernetes/stopped';
+/** The one place for the manifests of stopped pods. */
+export const PARKING_DIRECTORY = '/etc/kubernetes/stopped';
 /** The static pods besides etcd, whose caches must not outlast a restore. */
 export const CONTROL_PLANE = ['kube-apiserver.yaml', 'kube-controller-manager.yaml', 'kube-scheduler.yaml'];
 
 /** The means by which etcd is stopped and started. `service.ts` builds the commands. */
-export type ServiceControl = {
-  /** The file or the directory of `member stop`, if it exists. */
-  heldBy?: string | undefined;
-} & (
-  | { kind: 'unit'; unit: string }
+export type ServiceControl =
+  /** `dropIn` is the path of {@link HOLD_DROP_IN}, if it exists. */
+  | { kind: 'unit'; unit: string; dropIn?: string | undefined }
   /** The unit of RKE2 leaves the pod of etcd running. */
-  | { kind: 'rke2'; unit: string }
-  /** The kubelet runs etcd while its manifest is at `manifest`. A stop moves it to `parkedPath`, and a hold also moves `heldManifests`. */
+  | { kind: 'rke2'; unit: string; dropIn?: string | undefined }
+  /** The kubelet runs etcd while its manifest is at `manifest`. During a stop, it is at `parkedPath`. */
   | {
       kind: 'pod';
       manifest: string;
       parkedPath: string;
       isParked: boolean;
       hasDirectory: boolean;
+      /** The parked manifests of the control plane. */
       heldManifests?: string[] | undefined;
+      /** The parked manifests that have a successor. */
+      outdatedManifests?: string[] | undefined;
     }
-  /** `policy` is the restart policy without a hold. `isStopped` is false for a container that has failed. */
-  | { kind: 'container'; name: string; policy: string; holdPath: string; isStopped: boolean }
-);
+  /** `policy` is the current restart policy. `isStopped` is false for a container that has failed. */
+  | { kind: 'container'; name: string; policy: string; isStopped: boolean };
+
+/** Returns the path of the record that a `member` command keeps from a stop until the next start. */
+export function stopRecordPath(root: Root, control: ServiceControl): string {
+  const name = 'unit' in control ? control.unit : 'name' in control ? control.name : 'etcd';
+  return root.resolve(`/var/lib/etcdkit/stopped/${control.kind}-${name}.json`);
+}
 
 export interface Service {
   control: ServiceControl;
@@ -166,6 +173,28 @@ export function writtenMsOf(dataDir: string): number {
 
 export function hostWalDirOf(host: Host): string {
   return settingPath(host, 'wal-dir') ?? join(dataDirOf(host), MEMBER_DIRECTORY, WAL_DIRECTORY);
+}
+
+/** The place of a member's data. */
+export interface DataPlace {
+  dataDir: string;
+  /** Set if the WAL has a directory of its own. */
+  walDir?: string | undefined;
+}
+
+export const dataPlaceOf = (host: Host): DataPlace => ({
+  dataDir: dataDirOf(host),
+  walDir: settingPath(host, 'wal-dir'),
+});
+
+/** The files in which the scripts of an image such as Bitnami's remember a member, relative to the data directory. */
+const IMAGE_FILES = ['member_id', 'new_member_envs', 'member_removal.log', '../member_removal.log'];
+
+/** Returns all paths that belong to one member. Its directories are listed even if they are missing. */
+export function listMemberPaths({ dataDir, walDir }: DataPlace): string[] {
+  const imageFiles = IMAGE_FILES.map((name) => join(dataDir, name));
+  const directories = [join(dataDir, MEMBER_DIRECTORY), ...(walDir === undefined ? [] : [walDir])];
+  return [...directories, ...imageFiles.filter(isFile)];
 }
 
 /** Returns the value of `--installation` that selects an etcd. A stop moves a manifest, but not the data. */

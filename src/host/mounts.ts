@@ -4,7 +4,7 @@ import { isFile, realPathOf } from '../bytes/disk/directory.ts';
 import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
-import { dataDirOf, type Host, hostWalDirOf } from './host.ts';
+import { dataDirOf, type DataPlace, type Host, hostWalDirOf } from './host.ts';
 import { readProcessFile } from './processes.ts';
 import type { Root } from './root.ts';
 
@@ -94,7 +94,7 @@ export const describeMissingMount = ({ point, source, isOccupied }: MissingMount
   `${point} is not mounted${isOccupied ? ` from ${source}` : ''}`;
 
 /** Returns the member directory or the WAL directory if it is on a file system of its own, so that it cannot be renamed. */
-export function findMountPoint(place: { dataDir: string; walDir?: string | undefined }): string | undefined {
+export function findMountPoint(place: DataPlace): string | undefined {
   return [join(place.dataDir, MEMBER_DIRECTORY), place.walDir].find((path) => {
     const own = path && identityIfVisible(path);
     return own && own.dev !== identityIfVisible(dirname(path))?.dev;

@@ -1,14 +1,14 @@
 /** Stops and starts etcd, for each kind of installation. The commands that are printed are also those that are run. */
 import { execFile } from 'node:child_process';
-import { sh, type ShellText } from '../bytes/text/shell.ts';
+import type { ShellText } from '../bytes/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { dockerEnvironment } from './docker.ts';
+import type { DoctorFacts, StopRecord } from './doctor/facts.ts';
 import type { ServiceControl } from './host.ts';
-import { listPids, readProcessFile, readProcessLink } from './processes.ts';
 import type { Root } from './root.ts';
 import { CONTAINER_SERVICE } from './services/container.ts';
-import { POD_SERVICE, RESTART_KUBELET } from './services/pod.ts';
-import type { ServiceKind } from './services/service-kind.ts';
+import { POD_SERVICE } from './services/pod.ts';
+import type { ServiceKind, StoppedService } from './services/service-kind.ts';
 import { UNIT_SERVICE } from './services/unit.ts';
 
 const KINDS: Record<ServiceControl['kind'], ServiceKind> = {
@@ -20,11 +20,21 @@ const KINDS: Record<ServiceControl['kind'], ServiceKind> = {
 
 export const stopCommands = (control: ServiceControl): ShellText[] => KINDS[control.kind].stop(control);
 
-export const holdCommands = (control: ServiceControl, root: Root): ShellText[] =>
-  KINDS[control.kind].hold(control, root);
+export const holdCommands = (
+  control: ServiceControl,
+  root: Root,
+  purpose: StopRecord['purpose'],
+): ShellText[] => KINDS[control.kind].hold(control, root, purpose);
 
-export const startCommands = (control: ServiceControl, inactiveUnits: readonly string[] = []): ShellText[] =>
-  KINDS[control.kind].start(control, inactiveUnits);
+export const startCommands = (control: ServiceControl, service: StoppedService): ShellText[] =>
+  KINDS[control.kind].start(control, service);
+
+/** Returns the files of an earlier stop that the next start removes. */
+export function listLeftovers({ control, stop }: DoctorFacts['host']): string[] {
+  const manifests = control?.kind === 'pod' ? [control.heldManifests, control.outdatedManifests] : [];
+  const dropIn = control?.kind === 'unit' ? control.dropIn : undefined;
+  return [stop?.path, dropIn, ...manifests].flatMap((paths) => paths ?? []);
+}
 
 /** Runs the commands in order. Throws `host.service` at the first that fails. */
 export async function runServiceCommands(commands: readonly ShellText[]): Promise<void> {
@@ -36,21 +46,4 @@ export async function runServiceCommands(commands: readonly ShellText[]): Promis
     );
     if (failure !== undefined) throw new ToolError('host.service', `${command} has failed: ${failure}`);
   }
-}
-
-export const restartKubelet = (): Promise<void> => runServiceCommands([RESTART_KUBELET]);
-
-/** Returns the processes of this host's API server. A cluster in containers has further ones, with networks of their own. */
-export function listApiServers(): number[] {
-  const networkOf = (pid: number): string | undefined => readProcessLink(`/proc/${pid}/ns/net`);
-  return listPids()
-    .filter((pid) => readProcessFile(`/proc/${pid}/comm`) === 'kube-apiserver\n')
-    .filter((pid) => networkOf(pid) === networkOf(process.pid));
-}
-
-/** Ends the API server of this host, which keeps no state. The kubelet starts it again. */
-export async function restartApiServer(): Promise<void> {
-  // After SIGTERM, it would wait a minute for its watchers. It can also have ended by itself.
-  const kills = listApiServers().map((pid) => sh`kill -KILL ${pid} || true`);
-  await runServiceCommands([...kills, RESTART_KUBELET]);
 }

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { editSettings, type SettingChanges } from '../../src/host/edit.ts';
 import { findHost } from '../../src/host/find.ts';
-import { writeEdits } from '../../src/ops/member/write-edits.ts';
+import { writeFiles } from '../../src/ops/member/host-files.ts';
 import { hostTree, podManifest } from '../support/host-trees.ts';
 
 const OLD = 'a=https://[::1]:2380';
@@ -63,7 +63,7 @@ for (const [title, files] of Object.entries(TREES))
     const root = hostTree(t, files);
     const texts = editSettings(findHost({ root }), CHANGES)!;
     assert.ok([...texts.keys()].every((path) => !path.includes('/lib/systemd/')));
-    writeEdits(realDisk(), texts);
+    writeFiles(realDisk(), texts);
     assert.equal(editSettings(findHost({ root }), CHANGES)?.size, 0);
     const { values, errors } = findHost({ root }).settings;
     assert.deepEqual(errors, []);
@@ -89,7 +89,7 @@ test('keeps the mode and the other lines of a file', (t) => {
     e: '# note\nETCD_INITIAL_CLUSTER=x\nA=1\n',
   });
   chmodSync(join(root, 'e'), 0o640);
-  writeEdits(realDisk(), editSettings(findHost({ root }), CHANGES)!);
+  writeFiles(realDisk(), editSettings(findHost({ root }), CHANGES)!);
   assert.equal(statSync(join(root, 'e')).mode & 0o777, 0o640);
   assert.equal(
     readFileSync(join(root, 'e'), 'utf8'),

@@ -19,6 +19,7 @@ export const SECTIONS = {
   serveBackup: ['docs/guides/serve.md', 'Serve a backup'],
   serveDirectory: ['docs/guides/serve.md', 'Serve a data directory'],
   allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With kubeadm, systemd or Docker'],
+  wayBack: ['docs/guides/etcd-is-down.md', 'Return to the data from before a restore'],
   quorumLost: ['docs/guides/runbooks/quorum-lost.md', 'With kubeadm, systemd or Docker'],
   deletedNamespace: ['docs/guides/runbooks/deleted-namespace.md', 'With Kubernetes'],
 } as const;

@@ -74,6 +74,24 @@ export function isControlledByRoot(path: string): boolean {
   }
 }
 
+/** A file or a directory that a user other than root can change. */
+export interface SharedEntry {
+  name: string;
+  stat: fs.Stats;
+}
+
+/** Returns the entries through which other users can change a file: the directories on the way to it, and the file. */
+export function listSharedEntries(path: string): SharedEntry[] {
+  using resolution = new Resolution();
+  try {
+    const file = resolution.walk(resolve(path));
+    return [...resolution.shared, ...(isWritableOnlyByRoot(file.stat) ? [] : [file])];
+  } catch {
+    // The file is gone or behind a refused link, so the entries up to there decide.
+    return resolution.shared;
+  }
+}
+
 const isWritableOnlyByRoot = ({ uid, mode }: fs.Stats): boolean =>
   uid === 0 && (mode & WRITABLE_BY_OTHERS) === 0;
 
@@ -91,6 +109,8 @@ const startAt = (path: '/' | '.'): Entry => ({
 
 /** The descriptors that the addresses of one path depend on. */
 class Resolution implements Disposable {
+  /** The directories on the way that other users can write to. */
+  readonly shared: Entry[] = [];
   readonly #descriptors: number[] = [];
   #linkCount = 0;
 
@@ -118,7 +138,10 @@ class Resolution implements Disposable {
   #step(directory: Entry, child: string): Entry {
     const address = directory.address === '/' ? `/${child}` : `${directory.address}/${child}`;
     const name = join(directory.name, child);
+    const isShared = !isWritableOnlyByRoot(directory.stat);
+    if (isShared) this.shared.push(directory);
     const stat = fs.lstatSync(address);
+    if (isShared && !isReplaceable(directory.stat, stat)) this.shared.pop();
     // Only the kernel knows where a link such as /proc/PID/root leads.
     if (BigInt(directory.stat.dev) === PROC_DEVICE) return this.#open(address, name, { follows: true });
     if (isReplaceable(directory.stat, stat)) {

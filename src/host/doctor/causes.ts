@@ -29,7 +29,7 @@ const SETTINGS = {
   },
   'manifest-moved': {
     summary: 'the manifest of etcd was moved, so the kubelet does not start it',
-    advice: 'If that manifest is the current one, move it to /etc/kubernetes/etcd.yaml.',
+    advice: 'If that manifest is the current one, move it to /etc/kubernetes/stopped/etcd.yaml.',
   },
   'bad-setting': {
     summary: 'the settings of etcd have an error',
@@ -89,9 +89,18 @@ const CERTIFICATES = {
 
 const MACHINE = {
   'member-stopped': {
-    summary: 'etcdkit member stop has stopped this member',
+    summary: 'etcdkit has stopped this member',
     advice: 'Run etcdkit member start.',
     avoid: 'Do not start it while its cluster is being restored: run etcdkit member install instead.',
+  },
+  'restore-unfinished': {
+    summary: 'a restore is unfinished on this host',
+    advice: "Run etcdkit member install with this host's directory of that restore.",
+    avoid: 'Do not start etcd by hand: it could serve the old data, or found an empty cluster.',
+  },
+  'stop-leftovers': {
+    summary: 'etcd runs, but files of an earlier stop are left',
+    advice: 'Run etcdkit member start, which clears them and keeps the settings that run now.',
   },
   'service-stopped': {
     summary: 'a service that runs etcd is stopped',

@@ -1,6 +1,7 @@
 /** The decision table. The first row that matches is the cause, and names at most one action. */
 import { humanizeBytes, joinWithAnd } from '../../bytes/text/humanize.ts';
 import { isRancher } from '../host.ts';
+import { listLeftovers } from '../service.ts';
 import type { CauseId } from './causes.ts';
 import type { LocalFault, LocalFix, MemberStatus, PeerFacts } from './facts.ts';
 import { findUnmetNeed, type GatedAction, QUOTA_SHARE_MAX, type UnmetNeed } from './gate.ts';
@@ -10,6 +11,7 @@ import {
   findBetterCopy,
   hasLeader,
   isAwaited,
+  isExpectedData,
   nameOfMember,
   nameOfPeer,
   statusesOf,
@@ -110,7 +112,21 @@ const proveDamage =
 
 const DAMAGE = ['database-damaged', 'wal-damaged', 'entries-lost'] as const;
 
+/** Returns the evidence of a restore whose data is not yet in place on this host. */
+function proveMissingRestore({ facts, data, entry, peers }: ClusterModel): string[] | false {
+  const { stop } = facts.host;
+  if (stop?.purpose === 'install')
+    return !isExpectedData(facts) && [`member install was interrupted, according to ${stop.path}`];
+  const isListedByRestore = entry !== undefined && entry.name !== '' && !entry.hasStarted;
+  return (
+    stop?.purpose === 'stop' &&
+    data === 'foreign' &&
+    isListedByRestore && [`the new cluster ${peers[0]!.clusterId} on ${namesOf(peers)} waits for this member`]
+  );
+}
+
 const TABLE: readonly Row[] = [
+  ['restore-unfinished', (model) => !model.facts.status?.reads && proveMissingRestore(model), 'install'],
   ['duplicate-member', ({ doubts }) => doubts.duplicate],
   [
     'data-elsewhere',
@@ -207,9 +223,17 @@ const TABLE: readonly Row[] = [
     ({ facts, entry }) => entry?.isLearner && hasLeader(facts) && !facts.status!.reads && ['it has no vote'],
   ],
   [
+    'restore-unfinished',
+    ({ facts: { host, isRunning } }) =>
+      !isRunning &&
+      host.stop?.purpose === 'install' && ['the restored data is in place, and has not started'],
+    'start',
+  ],
+  [
     'member-stopped',
     ({ facts: { host, isRunning } }) =>
-      !isRunning && host.control?.heldBy !== undefined && [`${host.control.heldBy} keeps it from starting`],
+      !isRunning &&
+      host.stop && [`member ${host.stop.purpose} has stopped it, according to ${host.stop.path}`],
     'start',
   ],
   [
@@ -261,13 +285,7 @@ function provePeersDown({ facts, members, entry, peers }: ClusterModel): string[
 /** The warnings about a cluster that serves. */
 const WARNINGS: readonly Row[] = [
   ['peer-down', provePeersDown],
-  [
-    'member-stopped',
-    ({ facts: { host } }) =>
-      host.control?.heldBy !== undefined && [
-        `it was started by hand, and ${host.control.heldBy} still exists`,
-      ],
-  ],
+  ['stop-leftovers', ({ facts }) => listLeftovers(facts.host).map((path) => `${path} still exists`)],
   ['near-quota', (model) => quotaShareOf(findFullest(model)!) >= QUOTA_SHARE_MAX && describeQuota(model)],
   ['learner', ({ entry }) => entry?.isLearner && ['it has no vote, and serves only serializable reads']],
 ];

@@ -98,29 +98,32 @@ const LOCAL_FAULT = z.object({
   fix: z.optional(FIX),
 });
 
-const HELD = { heldBy: z.optional(text) };
-
 const CONTROL = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('unit'), ...HELD, unit: text }),
-  z.object({ kind: z.literal('rke2'), ...HELD, unit: text }),
+  z.object({ kind: z.literal('unit'), unit: text, dropIn: z.optional(text) }),
+  z.object({ kind: z.literal('rke2'), unit: text, dropIn: z.optional(text) }),
   z.object({
     kind: z.literal('pod'),
-    ...HELD,
     manifest: text,
     parkedPath: text,
-    heldManifests: z.optional(z.array(text)),
+    heldManifests: z.optional(texts),
+    outdatedManifests: z.optional(texts),
     isParked: flag,
     hasDirectory: flag,
   }),
-  z.object({
-    kind: z.literal('container'),
-    ...HELD,
-    name: text,
-    policy: text,
-    holdPath: text,
-    isStopped: flag,
-  }),
+  z.object({ kind: z.literal('container'), name: text, policy: text, isStopped: flag }),
 ]);
+
+/** The record that a `member` command keeps from a stop until the next start. */
+const STOP_RECORD = z.object({
+  /** The command that has stopped etcd. */
+  purpose: z.enum(['stop', 'install', 'replace']),
+  /** The cluster that is to run afterwards: the one that ran until the stop, or that of the restore. */
+  clusterId: z.optional(id),
+  /** The restart policy that a container had before. */
+  policy: z.optional(text),
+  /** The arguments of `member install`, unless it has read a stream. */
+  install: z.optional(z.object({ path: text, gone: texts, allowsLowerRevision: flag })),
+});
 
 const HOST = z.object({
   kind: z.enum(['kubeadm', 'k3s', 'rke2', 'systemd', 'docker', 'process']),
@@ -132,11 +135,14 @@ const HOST = z.object({
   dataDir: text,
   walDir: z.optional(text),
   control: z.optional(CONTROL),
+  stop: z.optional(z.extend(STOP_RECORD, { path: text })),
   /** The units that etcd depends on, and that are not active. */
   inactiveUnits: z.array(z.object({ name: text, hasFailed: flag })),
   freeBytes: count,
   /** The reason why `member replace` cannot work on this host. */
   obstacle: z.optional(text),
+  /** A clause about a path in the settings that another user may have chosen, and could not change. */
+  untrustedPath: z.optional(text),
 });
 
 const SETTINGS = z.object({
@@ -187,6 +193,7 @@ export type ListedMember = z.infer<typeof LISTED_MEMBER>;
 export type MemberStatus = z.infer<typeof STATUS>;
 export type PeerFacts = z.infer<typeof PEER>;
 export type StoreFacts = z.infer<typeof STORE>;
+export type StopRecord = z.infer<typeof STOP_RECORD>;
 export type LocalFault = z.infer<typeof LOCAL_FAULT>;
 export type LocalFix = z.infer<typeof FIX>;
 
@@ -202,6 +209,10 @@ export function parseFacts(json: string, file: string): DoctorFacts {
     hint: 'on the host of the member, save the output of: etcdkit doctor --json',
   });
 }
+
+/** Returns the content of a record of a stop. A damaged one still shows that etcd was stopped. */
+export const parseStopRecord = (json: string): StopRecord =>
+  STOP_RECORD.safeParse(parseOrSkip(json)).data ?? { purpose: 'stop' };
 
 /** The error of `JSON.parse` would quote the file. */
 function parseOrSkip(json: string): unknown {

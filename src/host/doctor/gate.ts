@@ -1,4 +1,4 @@
-/** Decides whether an action is safe. `doctor` asks before it prints one, and `member replace` before it runs one. */
+/** Decides whether an action is safe. `doctor` asks before it prints one, and the `member` commands before they run one. */
 import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { CAUSES } from './causes.ts';
@@ -12,13 +12,22 @@ import {
   hasLeader,
   haveCommonUrl,
   isAwaited,
+  isExpectedData,
   isOtherVoterBlamed,
   nameOfPeer,
   statusesOf,
   votersIn,
 } from './model.ts';
 
-export type GatedAction = 'start' | 'stop' | 'replace' | 'rescue' | 'update-url' | 'shrink' | 'disarm';
+export type GatedAction =
+  | 'start'
+  | 'stop'
+  | 'install'
+  | 'replace'
+  | 'rescue'
+  | 'update-url'
+  | 'shrink'
+  | 'disarm';
 
 /** Above this share of its quota, a database is nearly full. */
 export const QUOTA_SHARE_MAX = 0.8;
@@ -59,9 +68,12 @@ export const NEEDS = {
     if (settings.isForced) return 'force-new-cluster is set';
     const joins = isAwaited(model) && settings.initialClusterState === 'existing';
     if (model.data === 'none') return !joins && 'it has no data';
+    if (model.data === 'foreign')
+      return `its data is not of the cluster that runs on ${nameOfPeer(model.peers[0]!)}`;
+    if (model.data !== 'own' || store.damage) return 'its data is not fit for this cluster';
+    if (isExpectedData(model.facts)) return false;
     if (store.members.length === 1 && !store.hasKeys) return 'it would serve alone, without keys';
-    if (store.wal === 'unused') return 'its data is a restore, which begins a new cluster';
-    return (model.data !== 'own' || store.damage) && 'its data is not fit for this cluster';
+    return store.wal === 'unused' && 'its data is a restore, which begins a new cluster';
   },
 
   compared({ facts, latest }) {
@@ -98,6 +110,8 @@ export const NEEDS = {
   },
 
   othersAgree: findDisagreement,
+
+  trustedPaths: ({ facts }) => facts.host.untrustedPath,
 
   supported: ({ facts }) => facts.host.obstacle,
 
@@ -166,9 +180,10 @@ export type NeedName = keyof typeof NEEDS;
 /** The needs that the operator waives with `--copy-from`. They come last, so that the waiver skips no other one. */
 export const WAIVABLE_NEEDS: readonly NeedName[] = ['othersUnblamed', 'nothingLost'];
 
-const GATE: Record<GatedAction | 'resume' | 'finish-join', readonly NeedName[]> = {
+const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
   start: ['observed', 'ownData', 'oneHistory', 'onlyCopy', 'compared', 'version'],
-  resume: ['observed', 'oneHistory', 'onlyCopy', 'compared', 'version'],
+  // The needs of the later start that do not depend on the data come before the first change.
+  install: ['trustedPaths', 'saved', 'compared', 'version'],
   stop: ['observed', 'saved', 'spare'],
   replace: [
     'observed',
@@ -176,6 +191,7 @@ const GATE: Record<GatedAction | 'resume' | 'finish-join', readonly NeedName[]> 
     'onlyCopy',
     'othersServe',
     'othersAgree',
+    'trustedPaths',
     'supported',
     'hostIsReady',
     'version',
@@ -216,6 +232,8 @@ export const NEED_ADVICE: Record<NeedName, string> = {
     'Install the version of the other members here, and upgrade one member at a time once all are healthy.',
   othersServe: `${ASK_OTHERS} If a quorum serves and two members are damaged, first remove one, as in "etcdkit runbook corrupt-member". If most members are lost for good, build a new cluster as in "etcdkit runbook quorum-lost".`,
   othersAgree: `${ASK_OTHERS} ${CHOOSE}`,
+  trustedPaths:
+    'Check the paths in that file. If they are right, let only root change the file and the directories above it.',
   supported: 'Replace it by hand, as in "etcdkit runbook corrupt-member".',
   hostIsReady: CHECK_AGAIN,
   canJoin: CHECK_AGAIN,

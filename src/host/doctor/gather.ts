@@ -4,18 +4,27 @@
  */
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
+import { isFile } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../input/context.ts';
+import { findUntrustedPath } from '../access.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editSettings } from '../edit.ts';
-import { dataDirOf, describeUnmanaged, type Host, settingPath, settingsPlace } from '../host.ts';
+import {
+  dataPlaceOf,
+  describeUnmanaged,
+  type Host,
+  settingPath,
+  settingsPlace,
+  stopRecordPath,
+} from '../host.ts';
 import { advertisedUrlsOf, listensForPeersAt, movedUrlsOf } from '../listeners.ts';
 import { isBridged, readMachine } from '../machine.ts';
 import { findMountPoint } from '../mounts.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
-import type { DoctorFacts, LocalFault } from './facts.ts';
+import { type DoctorFacts, type LocalFault, parseStopRecord } from './facts.ts';
 import { compactTime } from './gather/nearby.ts';
 import { type Observation, observe } from './gather/observation.ts';
 import { peerUrlsIn } from './gather/peers.ts';
@@ -140,13 +149,21 @@ function hostFactsOf(seen: Observation): DoctorFacts['host'] {
     isSelected: host.kind === 'process' || host.isSelected === true,
     source: host.source,
     settingsPlace: settingsPlace(seen.editedHost ?? host),
-    dataDir: dataDirOf(host),
-    walDir: settingPath(host, 'wal-dir'),
+    ...dataPlaceOf(host),
     control: host.service?.control,
+    stop: readStopRecord(seen.editedHost ?? host),
     inactiveUnits: inactiveUnits.map(({ name, hasFailed }) => ({ name, hasFailed })),
     freeBytes: freeBytes.length > 0 ? Math.min(...freeBytes) : 0,
     obstacle: findObstacle(host),
+    untrustedPath: findUntrustedPath(seen.editedHost ?? host),
   };
+}
+
+function readStopRecord({ root, service }: Host): DoctorFacts['host']['stop'] {
+  if (!service) return undefined;
+  const path = stopRecordPath(root, service.control);
+  const json = isFile(path) ? root.read(path) : undefined;
+  return json === undefined ? undefined : { ...parseStopRecord(json), path };
 }
 
 function settingsOf(seen: Observation): DoctorFacts['settings'] {
@@ -216,7 +233,7 @@ function findObstacle(host: Host): string | undefined {
   // etcd builds a new WAL beside wal-dir, and renames it.
   if (walDir && !canEtcdWrite(host, dirname(walDir)))
     return `the user of etcd may not write to ${dirname(walDir)}`;
-  const mountPoint = findMountPoint({ dataDir: dataDirOf(host), walDir });
+  const mountPoint = findMountPoint(dataPlaceOf(host));
   return mountPoint && `${mountPoint} is on a file system of its own, and cannot be renamed`;
 }
 

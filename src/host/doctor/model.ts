@@ -79,6 +79,10 @@ export function canLoseVoter({ facts, data, entry, serving, quorum }: Membership
 export const isAwaited = ({ entry, absent, peers }: Membership): boolean =>
   entry?.name === '' && !entry.hasStarted && peers.length > 0 && absent.length === 0;
 
+/** Returns whether the data is of the cluster that ran until the recorded stop, or that `member install` has checked. */
+export const isExpectedData = ({ host, store }: DoctorFacts): boolean =>
+  store.clusterId !== undefined && store.clusterId === host.stop?.clusterId;
+
 /** Returns the better copy of this member's data, unless the leader has reached its revision. */
 export function findBetterCopy({ facts, latest, peers }: Membership): string | undefined {
   const copy = facts.store.betterCopy;
@@ -202,9 +206,11 @@ export const LAWS = {
   },
   thisMemberRemembersStarts: {
     party: 'self',
-    check({ facts: { store }, peers, latest, data }) {
+    check({ facts, peers, latest, data }) {
+      // The token of an installed restore is random, so no other history has its cluster id.
+      if (isExpectedData(facts) && facts.host.stop!.purpose === 'install') return false;
       const seen = peers.flatMap((peer) => entryOfPeer(peer) ?? []);
-      const forgotten = findUnseenStart({ seen, unseen: store.members });
+      const forgotten = findUnseenStart({ seen, unseen: facts.store.members });
       // A leader brings a member that is merely behind up to date.
       return data === 'own' && !latest && forgotten && `it has never seen ${forgotten.name} start`;
     },

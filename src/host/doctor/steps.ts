@@ -22,6 +22,7 @@ const MANIFEST_SCAN_SECONDS = 25;
 const REFUSED: Record<GatedAction, string> = {
   start: 'It is not safe to start this member',
   stop: 'It is not safe to stop this member',
+  install: 'The restore cannot be finished now',
   replace: 'This member cannot be replaced now',
   rescue: 'This member is not the one to recover from',
   'update-url': 'Its new URL cannot be registered now',
@@ -72,15 +73,25 @@ function stopSteps({ facts }: ClusterModel): RemedyStep[] {
 }
 
 function startSteps({ facts, latest, absent }: ClusterModel): RemedyStep[] {
-  const { control, inactiveUnits } = facts.host;
-  const units = inactiveUnits.map(({ name }) => name);
+  const { control, stop } = facts.host;
   const undo = sh`etcdkit ${[sh`member start`, hostFlags(facts)]}`;
   const start = control
-    ? step('Start etcd', ...(control.heldBy === undefined ? startCommands(control, units) : [undo]))
+    ? step('Start etcd', ...(stop ? [undo] : startCommands(control, facts.host)))
     : step('Start etcd as it was started before.');
   if (latest) return [start];
   const others = step(`Then run etcdkit doctor on the hosts of ${joinWithAnd(absent.map(nameOfMember))}.`);
   return [step(START_CAUTION), start, ...(absent.length > 0 ? [others] : [])];
+}
+
+function installSteps({ facts }: ClusterModel): RemedyStep[] {
+  const { install } = facts.host.stop ?? {};
+  if (!install) return [step(adviceFor('restore-unfinished', facts))];
+  const flags = [
+    ...hostFlags(facts),
+    ...install.gone.map((name) => option('gone', name)),
+    ...(install.allowsLowerRevision ? [option('allow-lower-revision')] : []),
+  ];
+  return [step('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`)];
 }
 
 function replaceSteps({ facts, entry }: ClusterModel): RemedyStep[] {
@@ -131,6 +142,7 @@ function shrinkSteps(model: ClusterModel): RemedyStep[] {
 const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => RemedyStep[]> = {
   start: startSteps,
   stop: stopSteps,
+  install: installSteps,
   replace: replaceSteps,
   rescue: rescueSteps,
   'update-url': updateUrlSteps,

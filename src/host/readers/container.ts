@@ -2,6 +2,7 @@
 import { BlockList, isIPv4 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { posix } from 'node:path';
+import { isFile } from '../../bytes/disk/directory.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
   type DockerContainer,
@@ -19,15 +20,13 @@ import {
   mountOf,
   type ProcessView,
   type Service,
+  stopRecordPath,
   unmountedPaths,
 } from '../host.ts';
-import { readProcessFile } from '../processes.ts';
 import type { Account, Root } from '../root.ts';
 import { type EtcdSettings, type Launch, readLaunch, startsMember } from '../settings/launch.ts';
 import { isEtcdProgram, launcherOfUnit } from './unit.ts';
 
-/** The directory of the files in which `member stop` saves the restart policies. */
-const POLICY_DIRECTORY = '/var/lib/etcdkit/stopped';
 /** The exit codes after `docker stop`. */
 const STOP_CODES = [0, 137, 143];
 const SHELL_WITH_ETCD = /(?:^|[\s;&(/])etcd(?:\s+-|\s*$)/;
@@ -133,11 +132,11 @@ function hostOf(
     labelOf(container, 'com.docker.swarm.task.id') && 'Swarm manages its container',
     launcher?.program.startsWith('docker') && `${launcher.source} manages its container`,
   ].find((reason) => typeof reason === 'string');
-  const service = serviceOf(container, launch, root);
+  const service = serviceOf(container, launch);
   const isInUse =
     State.Pid > 0 ||
     service.control.policy !== 'no' ||
-    service.control.heldBy !== undefined ||
+    isFile(stopRecordPath(root, service.control)) ||
     labelOf(container, 'com.docker.compose.project') !== undefined;
   return { ...host, ...(unmanaged === undefined ? { service } : { unmanaged }), isInUse };
 }
@@ -181,19 +180,14 @@ function accountOf({ Config, HostConfig, HostsPath }: DockerContainer): Account 
 function serviceOf(
   container: DockerContainer,
   { isBitnami }: ContainerLaunch,
-  root: Root,
 ): Service & { control: { kind: 'container' } } {
-  const { Id, State, HostConfig } = container;
+  const { State, HostConfig } = container;
   const { Name, MaximumRetryCount } = HostConfig.RestartPolicy;
-  const holdPath = root.resolve(posix.join(POLICY_DIRECTORY, Id));
-  const saved = readProcessFile(holdPath)?.trim();
   return {
     control: {
       kind: 'container',
       name: nameOf(container),
-      policy: saved || `${Name || 'no'}${MaximumRetryCount > 0 ? `:${MaximumRetryCount}` : ''}`,
-      holdPath,
-      heldBy: saved ? holdPath : undefined,
+      policy: `${Name || 'no'}${MaximumRetryCount > 0 ? `:${MaximumRetryCount}` : ''}`,
       isStopped: ['created', 'exited'].includes(State.Status) && STOP_CODES.includes(State.ExitCode),
     },
     override: isBitnami ? "the entry point of Bitnami's image" : undefined,

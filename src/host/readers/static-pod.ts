@@ -1,5 +1,6 @@
 /** Reads etcd from the static pod of kubeadm. The kubelet loads every file of its directory without a leading dot. */
 import { statSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../bytes/disk/directory.ts';
@@ -11,10 +12,10 @@ import {
   type ClientFiles,
   CONTROL_PLANE,
   dataDirOf,
-  HOLD_DIRECTORY,
   type Host,
   localPathIn,
   type ManifestFault,
+  PARKING_DIRECTORY,
   type ProcessView,
   type Service,
   writtenMsOf,
@@ -26,16 +27,18 @@ import { checkPod, type Pod, type PodContainer } from './pod-spec.ts';
 const KUBERNETES = '/etc/kubernetes';
 const MANIFESTS = `${KUBERNETES}/manifests`;
 export const POD_MANIFEST_NAME = 'etcd.yaml';
+const PARKED_MANIFEST = `${PARKING_DIRECTORY}/${POD_MANIFEST_NAME}`;
 const KUBELET_CONFIG = '/var/lib/kubelet/config.yaml';
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
 /** The directories to which operators move the manifest in order to stop etcd. */
 const STOP_DIRECTORIES = [KUBERNETES, MANIFESTS, `${KUBERNETES}/tmp`, '/root', '/tmp'];
-/** Any folder there can hold it, except those with kubeadm's patches, or with its copies from before an upgrade. */
-const STOP_FOLDER = /^(?!kubeadm-|patches$)/;
+/** Any folder there can hold it, except those with kubeadm's patches, or with copies that have a successor. */
+const STOP_FOLDER = /^(?!kubeadm-|patches$|outdated$)/;
 /** The names that a plain move gives the manifest. Any other name suggests a copy. */
 const USUAL_NAME = /\/\.?etcd\.yaml(?:\.\d+)?$/;
 const WRAPPERS = ['sh', 'bash', 'env', 'nice', 'ionice', 'taskset'];
+const API_PORT = 6443;
 const MANIFEST_BYTES_MAX = 1 << 20;
 
 /** Returns the directory from which the kubelet loads its pods. A setting that names no directory is ignored. */
@@ -216,8 +219,6 @@ function listStopDirectories(root: Root): string[] {
  * and these disabled units, are returned with it if they may have run last.
  */
 export function readStoppedPod(root: Root, units: readonly Host[]): Host[] {
-  const held = posix.join(HOLD_DIRECTORY, POD_MANIFEST_NAME);
-  if (isEtcdManifest(root, held)) return [hostAt(root, held, { kind: 'moved', isCertain: true })];
   const servers = apiServerOf(root)?.servers;
   const isUsed = (host: Host): boolean => {
     const flags = ['listen-client-urls', 'advertise-client-urls'] as const;
@@ -249,9 +250,22 @@ export function readStoppedPod(root: Root, units: readonly Host[]): Host[] {
       isEtcdManifest(root, path) ? { kind: 'moved', isCertain: USUAL_NAME.test(path) } : undefined,
     ),
   );
+  if (isEtcdManifest(root, PARKED_MANIFEST)) {
+    const parked = hostAt(root, PARKED_MANIFEST, { kind: 'moved', isCertain: true });
+    const successors = hosts.filter((host) => hasRunSince(host, parked));
+    return successors.length > 0 ? selectLastRun(successors) : [parked];
+  }
   const isMissing = hosts.length === 0 && servers && isThere(root.resolve(`${PKI}/peer.crt`));
   const pods = (isMissing ? [hostAt(root, podManifestOf(root), { kind: 'missing' })] : hosts).filter(isUsed);
   return pods.length === 0 ? [] : selectLastRun([...pods, ...units]);
+}
+
+/** Returns whether a manifest was written after the other one was parked, and its etcd has then run until it was moved. */
+function hasRunSince(host: Host, parked: Host): boolean {
+  const { mtimeMs, ctimeMs } = statSync(host.source);
+  const writtenMs = writtenMsOf(dataDirOf(host));
+  const isNewer = mtimeMs > statSync(parked.source).ctimeMs;
+  return isNewer && mtimeMs <= writtenMs && writtenMs <= ctimeMs + STOP_MS_MAX;
 }
 
 export const hostOfUrl = (url: string): string => URL.parse(url)?.hostname.replaceAll(/[[\]]/g, '') ?? url;
@@ -295,20 +309,20 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
 function serviceOf({ root, source, manifestFault }: Host): Service {
   const isParked = manifestFault?.kind === 'moved';
   const directory = root.resolve(manifestDirectoryOf(root));
-  const heldBy = root.resolve(HOLD_DIRECTORY);
-  // A copy of a live manifest is no stop, and may be outdated.
-  const heldManifests = CONTROL_PLANE.filter((name) => !isThere(join(directory, name)))
-    .map((name) => join(heldBy, name))
-    .filter(isThere);
-  const isHeld = heldManifests.length > 0 || source === join(heldBy, POD_MANIFEST_NAME);
+  const parked = [POD_MANIFEST_NAME, ...CONTROL_PLANE]
+    .map((name) => join(root.resolve(PARKING_DIRECTORY), name))
+    .filter(isFile);
+  const hasSuccessor = (path: string): boolean =>
+    basename(path) === POD_MANIFEST_NAME ? path !== source : isThere(join(directory, basename(path)));
   return {
     control: {
       kind: 'pod',
       manifest: isParked ? join(directory, POD_MANIFEST_NAME) : source,
-      parkedPath: isParked ? source : freePathFor(root, basename(source)),
+      parkedPath: isParked ? source : root.resolve(PARKED_MANIFEST),
       isParked,
       hasDirectory: isThere(directory),
-      ...(isHeld && { heldBy, heldManifests }),
+      heldManifests: parked.filter((path) => path !== source && !hasSuccessor(path)),
+      outdatedManifests: parked.filter(hasSuccessor),
     },
     files: [{ path: source, form: 'manifest' }],
   };
@@ -322,8 +336,10 @@ export function freePathFor(root: Root, name: string): string {
   }
 }
 
-/** Returns how the API server of this host reaches etcd, or undefined if there is none. */
-export function apiServerOf(root: Root): { servers: string[]; clients: ClientFiles[] } | undefined {
+/** Returns the URL of this host's API server and how it reaches etcd, or undefined if there is none. */
+export function apiServerOf(
+  root: Root,
+): { url: string; servers: string[]; clients: ClientFiles[] } | undefined {
   const text = root.read(`${manifestDirectoryOf(root)}/kube-apiserver.yaml`);
   const program = readPodProgram(text ?? '', 'kube-apiserver', root);
   if (typeof program === 'string') return undefined;
@@ -333,7 +349,9 @@ export function apiServerOf(root: Root): { servers: string[]; clients: ClientFil
     .map((name) => flag(`etcd-${name}`))
     .map((path) => path && localPathIn(program.view, path));
   const servers = flag('etcd-servers')?.split(',') ?? [];
+  const address = flag('advertise-address') ?? hostname();
   return {
+    url: `https://${isIPv6(address) ? `[${address}]` : address}:${flag('secure-port') ?? API_PORT}`,
     servers,
     clients: certFile && keyFile ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
   };
@@ -355,7 +373,7 @@ function selectLastRun(hosts: readonly Host[]): Host[] {
       host.manifestFault.isCertain &&
       writtenMs(host) <= statSync(host.source).ctimeMs + STOP_MS_MAX,
   );
-  // The remedies and the runbooks move the manifest to /etc/kubernetes.
+  // Most guides move the manifest to /etc/kubernetes.
   const parked = usual.filter(({ root, source }) => dirname(source) === root.resolve(KUBERNETES)).slice(0, 1);
   const newest = hosts[0]!;
   const lastWritten = hosts.reduce((best, host) => (writtenMs(host) > writtenMs(best) ? host : best));

@@ -153,9 +153,9 @@ function readUnit(root: Root, name: string): Host | undefined {
   directives.set('Environment', (directives.get('Environment') ?? []).map(withCredentials));
   const { environment, missingPaths, paths: variablePaths } = variablesOf(root, directives);
   const errors = missingPaths.map((path) => `the EnvironmentFile ${path} is missing`);
-  const heldBy = paths.find((path) => basename(path) === HOLD_DROP_IN);
+  const dropIn = paths.find((path) => basename(path) === HOLD_DROP_IN);
   const files: Service['files'] = [
-    ...paths.filter((path) => path !== heldBy).map((path) => ({ path, form: 'unit' as const })),
+    ...paths.filter((path) => path !== dropIn).map((path) => ({ path, form: 'unit' as const })),
     ...variablePaths.map((path) => ({ path, form: 'variables' as const })),
   ];
   const { command, isPlain } = commandOf(withCredentials(last('ExecStart') ?? ''), environment);
@@ -215,7 +215,7 @@ function readUnit(root: Root, name: string): Host | undefined {
       ...(apiServerOf(root)?.clients ?? []),
     ],
     service: {
-      control: { kind: 'unit', unit, ...(heldBy && { heldBy }) },
+      control: { kind: 'unit', unit, ...(dropIn && { dropIn }) },
       files,
       override: overrideOf(directives),
     },

@@ -1,5 +1,4 @@
-/** Controls a container of Docker. A hold saves its restart policy in a file, and turns that policy off. */
-import { dirname } from 'node:path';
+/** Controls a container of Docker. A hold turns its restart policy off, and the record of the stop keeps that policy. */
 import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
 
@@ -10,24 +9,14 @@ const stop = ({ name }: Control): ShellText[] => [sh`docker stop ${argument(name
 export const CONTAINER_SERVICE: ServiceKind<Control> = {
   stop,
 
-  hold(control) {
-    const { name, policy, holdPath, heldBy } = control;
-    const [file, directory] = [argument(holdPath), argument(dirname(holdPath))];
-    const save = [sh`mkdir -p ${directory}`, sh`echo ${argument(policy)} > ${file}`, sh`sync -f ${file}`];
-    return [
-      ...(heldBy === undefined ? save : []),
-      sh`docker update --restart no ${argument(name)}`,
-      ...stop(control),
-    ];
-  },
+  hold: (control) => [sh`docker update --restart no ${argument(control.name)}`, ...stop(control)],
 
-  start({ name, policy, heldBy }) {
-    const start = sh`docker start ${argument(name)}`;
-    if (heldBy === undefined) return [start];
+  start({ name, policy }, service) {
+    // A container that was created again during the stop has a policy of its own.
+    const saved = policy === 'no' ? service.stop?.policy : undefined;
     return [
-      sh`docker update --restart ${argument(policy)} ${argument(name)}`,
-      start,
-      sh`rm ${argument(heldBy)}`,
+      ...(saved === undefined ? [] : [sh`docker update --restart ${argument(saved)} ${argument(name)}`]),
+      sh`docker start ${argument(name)}`,
     ];
   },
 };

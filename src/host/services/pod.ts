@@ -2,36 +2,50 @@
 import { dirname, join } from 'node:path';
 import { isThere } from '../../bytes/disk/directory.ts';
 import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
-import { CONTROL_PLANE, HOLD_DIRECTORY } from '../host.ts';
+import { CONTROL_PLANE, PARKING_DIRECTORY } from '../host.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
 
 /** The kubelet waits up to five minutes before it starts a failed container again, unless it is restarted. */
 export const RESTART_KUBELET = sh`systemctl restart kubelet`;
 
+const makeDirectory = (path: string): ShellText => sh`mkdir -p ${argument(path)}`;
+const move = (paths: readonly string[], target: string): ShellText =>
+  sh`mv ${paths.map(argument)} ${argument(target)}`;
+
 export const POD_SERVICE: ServiceKind<ControlOf<'pod'>> = {
   stop: ({ isParked, manifest, parkedPath }) =>
-    isParked ? [] : [sh`mv ${argument(manifest)} ${argument(parkedPath)}`],
+    isParked ? [] : [makeDirectory(dirname(parkedPath)), move([manifest], parkedPath)],
 
-  hold({ isParked, manifest, parkedPath }, root) {
-    const directory = root.resolve(HOLD_DIRECTORY);
+  hold({ isParked, manifest, parkedPath }, root, purpose) {
+    const directory = root.resolve(PARKING_DIRECTORY);
+    // During a replacement, the control plane can go on with the other members.
+    const others = purpose === 'replace' ? [] : CONTROL_PLANE;
     const moves = [
-      ...CONTROL_PLANE.map((name) => ({ from: join(dirname(manifest), name), to: join(directory, name) })),
+      ...others.map((name) => ({ from: join(dirname(manifest), name), to: join(directory, name) })),
       { from: isParked ? parkedPath : manifest, to: join(directory, 'etcd.yaml') },
     ].filter(({ from, to }) => from !== to && isThere(from));
     return [
-      sh`mkdir -p ${argument(directory)}`,
-      ...moves.map(({ from, to }) => sh`mv ${argument(from)} ${argument(to)}`),
+      makeDirectory(directory),
+      ...moves.map(({ from, to }) => move([from], to)),
       sh`sync -f ${argument(directory)}`,
     ];
   },
 
-  start({ manifest, parkedPath, isParked, hasDirectory, heldManifests = [] }, inactiveUnits) {
+  start(control, { inactiveUnits, stop }) {
+    const { manifest, parkedPath, isParked, heldManifests = [], outdatedManifests = [] } = control;
+    const outdated = outdatedManifests.filter((path) => !isParked || path !== parkedPath);
+    const units = inactiveUnits.map(({ name }) => argument(name));
     const commands: ShellText[] = [];
-    if (!hasDirectory) commands.push(sh`mkdir -p ${argument(dirname(manifest))}`);
-    if (isParked) commands.push(sh`mv ${argument(parkedPath)} ${argument(manifest)}`);
-    if (heldManifests.length > 0)
-      commands.push(sh`mv ${heldManifests.map(argument)} ${argument(dirname(manifest))}`);
-    if (inactiveUnits.length > 0) commands.push(sh`systemctl start ${inactiveUnits.map(argument)}`);
-    return commands.length > 0 ? commands : [RESTART_KUBELET];
+    if (outdated.length > 0) {
+      const directory = join(outdated[0]!, '../../outdated');
+      commands.push(makeDirectory(directory), move(outdated, directory));
+    }
+    if (!control.hasDirectory) commands.push(makeDirectory(dirname(manifest)));
+    if (isParked) commands.push(move([parkedPath], manifest));
+    if (heldManifests.length > 0) commands.push(move(heldManifests, dirname(manifest)));
+    if (units.length > 0) commands.push(sh`systemctl start ${units}`);
+    // After a restore, a kubelet would keep the pods that the backup lacks.
+    if (commands.length === 0 || stop?.purpose === 'install') commands.push(RESTART_KUBELET);
+    return commands;
   },
 };

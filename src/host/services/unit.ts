@@ -25,8 +25,8 @@ export const UNIT_SERVICE: ServiceKind<Control> = {
     ];
   },
 
-  start: ({ heldBy, unit }) => [
-    ...(heldBy === undefined ? [] : [sh`rm ${argument(heldBy)}`]),
+  start: ({ dropIn, unit }) => [
+    ...(dropIn === undefined ? [] : [sh`rm ${argument(dropIn)}`]),
     sh`systemctl daemon-reload`,
     sh`systemctl start --no-block ${argument(unit)}`,
   ],

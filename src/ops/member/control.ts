@@ -1,10 +1,17 @@
 /** `member stop` and `member start`, and the report that they share with `member install`. */
-import { RefusedError } from '../../errors.ts';
-import { findUnmetNeed, NEED_ADVICE, NEEDS } from '../../host/doctor/gate.ts';
+import { NEED_ADVICE, NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, nameOfMember, votersIn } from '../../host/doctor/model.ts';
 import { describeUnmanaged } from '../../host/host.ts';
+import { listLeftovers } from '../../host/service.ts';
 import type { Context } from '../../input/context.ts';
-import { carryOut, LocalMember, type MemberStep, type MemberCommandOptions } from './local-member.ts';
+import {
+  carryOut,
+  gateRefusal,
+  LocalMember,
+  type MemberCommandOptions,
+  type MemberStep,
+  refusal,
+} from './local-member.ts';
 
 /** The plan, and after the run also the result, of `member stop`, `member start` and `member install`. */
 export interface ControlReport {
@@ -46,22 +53,12 @@ function stateOf({ facts, members, absent, quorum }: ClusterModel): ControlRepor
   return votersIn(members).length - absent.length < quorum ? 'waiting' : 'running';
 }
 
-/** Returns the error `member.refused`. */
-export const refusal = (verb: string, reason: string, hint: string): RefusedError =>
-  new RefusedError('member.refused', `cannot ${verb} this member: ${reason}`, { hint });
-
 /** Throws `member.refused` unless this process can stop and start the etcd of the host. */
 export function assertControllable(member: LocalMember, verb: string): void {
   const { host } = member;
   const obstacle = host.root.isForeign ? 'the files are those of another machine' : describeUnmanaged(host);
   if (obstacle) throw refusal(verb, obstacle, NEED_ADVICE.observed);
   member.assertRoot();
-}
-
-/** Throws `member.refused` if the data would end with the process. */
-export function assertSaved({ model }: LocalMember, verb: string): void {
-  const reason = NEEDS.saved(model);
-  if (reason) throw refusal(verb, reason, NEED_ADVICE.saved);
 }
 
 export const stopStepOf = ({ host }: LocalMember): MemberStep<'stop'> => ({
@@ -71,14 +68,24 @@ export const stopStepOf = ({ host }: LocalMember): MemberStep<'stop'> => ({
 
 export const START_STEP: MemberStep<'start'> = { id: 'start', text: 'start etcd' };
 
-/** Starts etcd, and waits until it serves or lacks a quorum. A process without a quorum must at least know its peers. */
-export function startAndWait(member: LocalMember): Promise<void> {
-  return member.start((model) => {
+/**
+ * Starts etcd, and waits until it serves or lacks a quorum. A process without a quorum must at least know its peers.
+ * With a quorum, it also waits for the API server of kubeadm.
+ */
+export async function startAndWait(member: LocalMember): Promise<void> {
+  await member.start((model) => {
     const { facts, entry } = model;
     const isWaiting = stateOf(model) === 'waiting' && facts.unobserved === undefined;
     const isReady = facts.status?.reads || (entry?.isLearner && hasLeader(facts));
     return isReady || isWaiting ? undefined : 'etcd serves no read yet';
   });
+  await member.waitForApi();
+}
+
+/** Returns whether a start has nothing left to do. */
+export async function isStarted(member: LocalMember): Promise<boolean> {
+  const { isRunning, host } = member.model.facts;
+  return isRunning && listLeftovers(host).length === 0 && (await member.describeUnreadyApi()) === undefined;
 }
 
 /** Stops etcd until {@link startLocalMember}. Throws `member.refused`, `member.deadline`, and `host.` errors. */
@@ -88,33 +95,28 @@ export function stopLocalMember(options: ControlOptions, context: Context): Prom
   const plan = async (): Promise<ControlReport> => {
     assertControllable(member, 'stop');
     const model = await member.look({ isQuick: true });
-    assertSaved(member, 'stop');
+    const reason = NEEDS.saved(model);
+    if (reason) throw gateRefusal('stop', { need: 'saved', reason });
     return controlReportOf(member, [step], NEEDS.spare(model) ? ['the cluster loses its quorum'] : []);
   };
   const run = async (): Promise<ControlReport> => {
     member.setDeadline(options.deadlineMs);
     options.onStep(step);
-    await member.stop({ holds: true });
+    await member.stop('stop');
     await member.look({ isQuick: true });
     return controlReportOf(member, [step]);
   };
-  return carryOut({ plan, run }, options, context);
+  return carryOut({ lock: () => member.lock(), plan, run }, options, context);
 }
-
-/** Returns whether `member stop` holds sound data of this member. That may be empty, or a restore without a quorum so far. */
-const undoesStop = ({ facts: { host, store, settings }, data }: ClusterModel): boolean =>
-  host.control?.heldBy !== undefined && data === 'own' && !store.damage && !settings.isForced;
 
 /** Starts etcd, if its data is fit for its cluster. Throws like {@link stopLocalMember}. */
 export function startLocalMember(options: ControlOptions, context: Context): Promise<ControlReport> {
   const member = new LocalMember(options, context);
   const plan = async (): Promise<ControlReport> => {
     assertControllable(member, 'start');
-    const model = await member.look();
-    const { isRunning, host } = model.facts;
-    if (isRunning && host.control?.heldBy === undefined) return controlReportOf(member, []);
-    const unmet = findUnmetNeed(undoesStop(model) ? 'resume' : 'start', model);
-    if (unmet) throw refusal('start', unmet.reason, NEED_ADVICE[unmet.need]);
+    await member.look();
+    if (await isStarted(member)) return controlReportOf(member, []);
+    member.assertAllowed('start');
     return controlReportOf(member, [START_STEP]);
   };
   const run = async (): Promise<ControlReport> => {
@@ -123,5 +125,5 @@ export function startLocalMember(options: ControlOptions, context: Context): Pro
     await startAndWait(member);
     return controlReportOf(member, [START_STEP]);
   };
-  return carryOut({ plan, run }, options, context);
+  return carryOut({ lock: () => member.lock(), plan, run }, options, context);
 }

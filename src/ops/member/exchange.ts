@@ -6,7 +6,7 @@ import type { Disk } from '../../bytes/disk/disk.ts';
 import { removeTree, syncTree } from '../../bytes/disk/staging.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
-import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import { type DataPlace, listMemberPaths } from '../../host/host.ts';
 import type { Context } from '../../input/context.ts';
 import { copyFile } from '../snapshot/restore/database.ts';
 
@@ -14,13 +14,6 @@ import { copyFile } from '../snapshot/restore/database.ts';
 const COPY_SUFFIX = '.etcdkit-new';
 /** The unit of `st_blocks`. */
 const BLOCK_BYTES = 512;
-
-/** The place of a member's data. */
-export interface DataPlace {
-  dataDir: string;
-  /** Set if the WAL has a directory of its own. */
-  walDir?: string | undefined;
-}
 
 /** Returns the directories of a member. A WAL is first, because a directory with a database looks complete. */
 const directoriesOf = ({ dataDir, walDir }: DataPlace): string[] => [
@@ -56,13 +49,12 @@ export function sizeOfEarlierCopy({ dataDir }: DataPlace): number {
   return names.reduce((sum, name) => sum + lstatSync(join(copy, name)).blocks * BLOCK_BYTES, 0);
 }
 
-/** Renames the data, and returns its new paths. etcd ignores other names in its data directory. */
+/** Renames all files of the member to `NAME.old-TIME`, and returns these paths. etcd ignores such names. */
 export function moveDataAside(place: DataPlace, time: string, disk: Disk): string[] {
-  return directoriesOf(place)
-    .toReversed()
+  return listMemberPaths(place)
     .filter(isThere)
     .map((path) => {
-      const kept = path === place.walDir ? `${path}.old-${time}` : join(place.dataDir, KEPT_PREFIX + time);
+      const kept = `${path}.old-${time}`;
       disk.rename(path, kept);
       disk.syncDirectory(dirname(path));
       return kept;

@@ -6,7 +6,7 @@ import { isWithin } from '../../bytes/disk/staging.ts';
 import { humanizeBytes } from '../../bytes/text/humanize.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
-import type { RefusedError } from '../../errors.ts';
+import { RefusedError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, RANDOM_TOKEN_NAME, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -16,18 +16,18 @@ import type { DoctorFacts, PeerFacts } from '../../host/doctor/facts.ts';
 import { isUnusedRestore, KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
 import { REFUSED_CONNECTION } from '../../host/doctor/gather/probes.ts';
 import { entryOfPeer, haveCommonUrl } from '../../host/doctor/model.ts';
-import type { Host } from '../../host/host.ts';
+import type { DataPlace, Host } from '../../host/host.ts';
 import { findMountPoint } from '../../host/mounts.ts';
 import { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
 import { findMemberDir, memberDatabaseOf } from '../../member/paths.ts';
 import { DEFAULT_QUOTA } from '../../member/start.ts';
-import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
+import { hasMemberData, type MemberSummary, readMemberSummary } from '../../member/summary.ts';
 import { CLOCK_REVISION_MIN, readRevisionBound } from '../snapshot/restore/bump.ts';
 import { mayHaveName } from '../snapshot/restore/cluster.ts';
 import { snapshotStatus } from '../snapshot/status.ts';
-import { refusal } from './control.ts';
-import { type DataPlace, sizeOfEarlierCopy } from './exchange.ts';
+import { sizeOfEarlierCopy } from './exchange.ts';
+import { refusal } from './local-member.ts';
 
 const RESTORE_AGAIN = 'Restore again with --all-members, and without --initial-cluster-token.';
 const ASK_DOCTOR = 'Correct that first. etcdkit doctor shows how.';
@@ -42,6 +42,8 @@ export interface RestoredDirectory {
   own: Member;
   others: Member[];
   revision: number;
+  /** The revision of the users and roles. etcd sets it to 1 at its first start. */
+  authRevision: number;
   sizeBytes: number;
   /** The reason why a version of etcd cannot start from it, by that version. */
   obstacles: Map<string, string | undefined>;
@@ -85,21 +87,41 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
     own,
     others: schema!.members.filter((one) => one !== own),
     revision,
+    authRevision: schema!.authRevision || 1,
     sizeBytes,
     obstacles: new Map(report.starts.map(({ version, obstacle }) => [version, obstacle])),
   };
 }
 
-/** Returns whether the data in that place began as the directory. */
-export function isInstalled({ dataDir, walDir }: DataPlace, restored: RestoredDirectory): boolean {
+function readSummaryAt({ dataDir, walDir }: DataPlace): MemberSummary {
   const memberDir = join(dataDir, MEMBER_DIRECTORY);
-  const { clusterId, memberId, schema } = readMemberSummary({
-    memberDir,
-    walDir: walDir ?? join(memberDir, WAL_DIRECTORY),
-  });
+  return readMemberSummary({ memberDir, walDir: walDir ?? join(memberDir, WAL_DIRECTORY) });
+}
+
+/** Returns whether the data in that place began as the directory. */
+export function isInstalled(place: DataPlace, restored: RestoredDirectory): boolean {
+  const { clusterId, memberId, schema } = readSummaryAt(place);
   const { id } = restored.own;
   const isListed = schema?.members.some((one) => one.id === id) === true;
   return isListed && memberId === id && formatId(clusterId!) === restored.clusterId;
+}
+
+/** Returns the refusal of a directory that an earlier command has installed. */
+export const nothingRestored = (reason: string): RefusedError =>
+  new RefusedError(
+    'member.refused',
+    `nothing was restored: this directory was installed before, and ${reason}`,
+    {
+      hint: 'To return to a backup, run etcdkit restore again, and install its new directories. To keep the data as it is, start etcd, as with etcdkit member start.',
+    },
+  );
+
+/** Throws if the installed data, or a member at `peerRevision`, has writes that the directory lacks. */
+export function assertUnwritten(place: DataPlace, restored: RestoredDirectory, peerRevision = 0): void {
+  const { hasKeyWrites, revision = 0, schema } = readSummaryAt(place);
+  const hasChangedUsers = (schema?.authRevision ?? 0) > restored.authRevision;
+  if (hasKeyWrites || hasChangedUsers || Math.max(revision, peerRevision) > restored.revision)
+    throw nothingRestored('its cluster has taken writes since');
 }
 
 /** Throws if the old data is that of another member of the restored cluster, as after a mix-up of two volumes. */

@@ -10,18 +10,19 @@ import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { compactTime } from '../../host/doctor/gather/nearby.ts';
 import type { Context } from '../../input/context.ts';
 import { memberDatabaseOf } from '../../member/paths.ts';
-import { type ControlReport, refusal } from './control.ts';
+import type { ControlReport } from './control.ts';
 import { copyBeside, moveDataAside, putInPlace } from './exchange.ts';
 import {
   assertNotOfOtherMember,
   assertRevisionHolds,
   assertRoom,
+  assertUnwritten,
   isInstalled,
   readOldData,
   type RestoredDirectory,
 } from './install-checks.ts';
 import { ALREADY_INSTALLED, exchangeStepsOf, type InstallOptions } from './install-plan.ts';
-import { carryOut } from './local-member.ts';
+import { carryOut, lockOutOthers, refusal } from './local-member.ts';
 
 const NOT_CHECKED = [
   'not checked: whether all old members are stopped, and whether the others get this same restore',
@@ -54,6 +55,7 @@ export async function installInDirectory(
   const plan = async (): Promise<ControlReport> => {
     if (isDone) {
       await assertStillGood(dataDir, context);
+      assertUnwritten(place, restored);
       return report;
     }
     assertNotOfOtherMember(place, restored);
@@ -71,7 +73,7 @@ export async function installInDirectory(
     putInPlace(place, context.disk);
     return { ...report, keptPaths };
   };
-  return await carryOut({ plan, run }, options, context);
+  return await carryOut({ lock: () => lockOutOthers(dataDir), plan, run }, options, context);
 }
 
 /** A mistyped path would put the data on no volume, and one of another level would leave etcd on its old data. */

@@ -1,8 +1,8 @@
 /** The options and the steps that both forms of `member install` share. */
 import { join } from 'node:path';
 import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import type { DataPlace } from '../../host/host.ts';
 import type { ControlOptions } from './control.ts';
-import type { DataPlace } from './exchange.ts';
 import type { RestoredDirectory } from './install-checks.ts';
 
 export interface InstallOptions extends ControlOptions {
@@ -15,7 +15,7 @@ export interface InstallOptions extends ControlOptions {
   allowsLowerRevision: boolean;
 }
 
-export const ALREADY_INSTALLED = 'it is already installed, and keeps its later writes';
+export const ALREADY_INSTALLED = 'it is already installed';
 
 export const exchangeStepsOf = ({ dataDir }: DataPlace, { revision }: RestoredDirectory) =>
   ({

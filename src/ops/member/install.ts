@@ -1,19 +1,22 @@
 /**
  * `member install`: puts a restored directory into service on this host. etcd cannot start while the data is exchanged,
- * not even after a reboot, so it founds no empty cluster. The old data is kept. A second run continues the first.
+ * not even after a reboot, so it founds no empty cluster. The old data is kept. A second run only finishes an unfinished one.
  */
+import { resolve } from 'node:path';
+import { isDirectory, isFile } from '../../bytes/disk/directory.ts';
 import { ownedDisk, ownerOf } from '../../bytes/disk/ownership.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { restartKubelet } from '../../host/service.ts';
+import { isExpectedData, statusesOf } from '../../host/doctor/model.ts';
+import { dataPlaceOf } from '../../host/host.ts';
 import type { Context } from '../../input/context.ts';
 import { openInput } from '../../input/input.ts';
 import { findMemberDir } from '../../member/paths.ts';
 import {
   assertControllable,
-  assertSaved,
   type ControlReport,
   controlReportOf,
+  isStarted,
   START_STEP,
   startAndWait,
   stopStepOf,
@@ -25,7 +28,9 @@ import {
   assertQuota,
   assertRevisionHolds,
   assertRoom,
+  assertUnwritten,
   isInstalled,
+  nothingRestored,
   readOldData,
   readRestoredDirectory,
   type RestoredDirectory,
@@ -54,39 +59,66 @@ export async function installMember(
   // The copy needs the real path of an unpacked directory.
   const restored = { ...checked, memberDir: findMemberDir(input.path)! };
   return member
-    ? await carryOut(new Installation(member, restored, options, context), options, context)
+    ? await carryOut(new Installation(member, restored, { ...options, path }, context), options, context)
     : await installInDirectory(restored, dataDir!, options, context);
 }
 
 class Installation {
   readonly #member: LocalMember;
   readonly #restored: RestoredDirectory;
-  readonly #options: InstallOptions;
+  readonly #options: InstallOptions & { path: string };
   readonly #context: Context;
   #steps: Array<MemberStep<InstallStepId>> = [];
 
-  constructor(member: LocalMember, restored: RestoredDirectory, options: InstallOptions, context: Context) {
+  constructor(
+    member: LocalMember,
+    restored: RestoredDirectory,
+    options: InstallOptions & { path: string },
+    context: Context,
+  ) {
     this.#member = member;
     this.#restored = restored;
     this.#options = options;
     this.#context = context;
   }
 
+  lock(): Promise<Disposable | undefined> {
+    return this.#member.lock();
+  }
+
   async plan(): Promise<ControlReport> {
     const [member, restored] = [this.#member, this.#restored];
     const { facts } = await this.#look();
+    const place = dataPlaceOf(member.host);
+    if (isInstalled(place, restored)) return await this.#planSecondRun();
+    member.assertAllowed('install');
     assertHostFits(facts, restored);
-    if (isInstalled(facts.host, restored)) {
-      this.#steps = [START_STEP];
-      return controlReportOf(member, this.#steps, [ALREADY_INSTALLED]);
-    }
-    assertSaved(member, 'install');
-    assertRoom(facts.host, restored, facts.host.freeBytes);
+    assertRoom(place, restored, facts.host.freeBytes);
     assertQuota(member.host, restored);
     await this.#assertReplaceable();
-    const { copy, moveAside, putInPlace: put } = exchangeStepsOf(facts.host, restored);
+    const { copy, moveAside, putInPlace: put } = exchangeStepsOf(place, restored);
     this.#steps = [copy, stopStepOf(member), moveAside, put, START_STEP];
     return controlReportOf(member, this.#steps);
+  }
+
+  /** Plans for data that is already in place. Only an unfinished run may start it. */
+  async #planSecondRun(): Promise<ControlReport> {
+    const [member, restored] = [this.#member, this.#restored];
+    const model = await this.#look({ isQuick: false });
+    const { facts } = model;
+    const isUnfinished = isExpectedData(facts) && facts.host.stop!.purpose === 'install';
+    // The others can have begun to serve while this host was unfinished.
+    const revisions =
+      isUnfinished || model.data !== 'own' ? [] : statusesOf(model).map(({ revision }) => revision);
+    assertUnwritten(facts.host, restored, Math.max(0, ...revisions));
+    if (!isUnfinished && !facts.isRunning) throw nothingRestored('has been stopped since');
+    this.#steps = (await isStarted(member)) ? [] : [START_STEP];
+    if (!facts.isRunning) assertPeersReady(facts, restored, this.#options.gone);
+    if (this.#steps.length > 0) {
+      assertHostFits(facts, restored);
+      member.assertAllowed('start');
+    }
+    return controlReportOf(member, this.#steps, [ALREADY_INSTALLED]);
   }
 
   async run(): Promise<ControlReport> {
@@ -95,10 +127,11 @@ class Installation {
       copy: () => this.#copy(),
       stop: () => this.#stop(),
       'move-aside': () => member.moveAside(),
-      'put-in-place': () => putInPlace(member.model.facts.host, this.#context.disk),
+      'put-in-place': () => putInPlace(member.trustedPlace(), this.#context.disk),
       start: () => this.#start(),
     };
     member.setDeadline(this.#options.deadlineMs);
+    this.#record();
     for (const step of this.#steps) {
       this.#options.onStep(step);
       await actions[step.id]();
@@ -109,9 +142,17 @@ class Installation {
     return { ...report, absent: report.absent.map((one) => names.get(one) ?? one) };
   }
 
-  #look(): ReturnType<LocalMember['look']> {
+  /** Records the restore before its first step, so that `doctor` can print the command that finishes it. */
+  #record(): void {
+    const { path, gone, allowsLowerRevision } = this.#options;
+    const isLocal = isDirectory(path) || isFile(path);
+    const install = isLocal ? { path: resolve(path), gone: [...gone], allowsLowerRevision } : undefined;
+    this.#member.record({ purpose: 'install', clusterId: this.#restored.clusterId, install });
+  }
+
+  #look({ isQuick = true } = {}): ReturnType<LocalMember['look']> {
     return this.#member.look({
-      isQuick: true,
+      isQuick,
       further: this.#restored.others.flatMap(({ peerUrls }) => peerUrls),
     });
   }
@@ -119,7 +160,7 @@ class Installation {
   async #assertReplaceable(): Promise<void> {
     const { facts } = this.#member.model;
     if (!this.#options.allowsLowerRevision)
-      assertRevisionHolds(await readOldData(facts.host, this.#context), this.#restored);
+      assertRevisionHolds(await readOldData(dataPlaceOf(this.#member.host), this.#context), this.#restored);
     assertPeersReady(facts, this.#restored, this.#options.gone);
   }
 
@@ -127,25 +168,23 @@ class Installation {
     const member = this.#member;
     member.makeDataDirectory();
     // Without a known user, the owner of the data directory is the best guess.
-    const place = member.model.facts.host;
+    const place = member.trustedPlace();
     const disk = ownedDisk(this.#context.disk, member.owner ?? ownerOf(place.dataDir));
     await copyBeside(this.#restored.memberDir, place, { ...this.#context, disk });
   }
 
   /** Until its stop, the member can take further writes, and a peer can return. */
   async #stop(): Promise<void> {
-    await this.#member.stop({ holds: true });
+    await this.#member.stop('install');
     await this.#look();
     await this.#assertReplaceable();
   }
 
-  /** A kubelet keeps the pods that the backup lacks, and delays an API server that has waited for the quorum. */
   async #start(): Promise<void> {
     await startAndWait(this.#member);
     if (!isInstalled(this.#member.model.facts.host, this.#restored))
       throw new ToolError('host.service', 'etcd runs, but its start has replaced the installed data', {
         hint: 'look for a script that runs before etcd, and for a volume that is mounted over the data',
       });
-    if (this.#member.isControlPlane) await restartKubelet();
   }
 }

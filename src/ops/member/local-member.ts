@@ -1,27 +1,53 @@
-/** The member of this host, as the `member` commands observe, stop and start it. */
-import { dirname } from 'node:path';
+/**
+ * The member of this host, as the `member` commands observe, stop and start it. Every stop leaves one record, and every
+ * start passes the gate and removes that record.
+ */
+import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isThere } from '../../bytes/disk/directory.ts';
+import { lockExclusive } from '../../bytes/disk/lock.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
+import { findUntrustedPath } from '../../host/access.ts';
+import { findKubectl, listApiServers, probeApiServer, restartApiServer } from '../../host/api-server.ts';
+import type { StopRecord } from '../../host/doctor/facts.ts';
+import { findUnmetNeed, type GatedAction, NEED_ADVICE, type UnmetNeed } from '../../host/doctor/gate.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
 import { type ClusterModel, modelOf } from '../../host/doctor/model.ts';
-import { dataDirOf, type Host, selectorOf } from '../../host/host.ts';
-import { readMachine } from '../../host/machine.ts';
 import {
-  holdCommands,
-  listApiServers,
-  runServiceCommands,
-  startCommands,
-  stopCommands,
-} from '../../host/service.ts';
+  dataDirOf,
+  type DataPlace,
+  dataPlaceOf,
+  type Host,
+  selectorOf,
+  stopRecordPath,
+} from '../../host/host.ts';
+import { readMachine } from '../../host/machine.ts';
+import { apiServerOf } from '../../host/readers/static-pod.ts';
+import { holdCommands, runServiceCommands, startCommands } from '../../host/service.ts';
 import type { Context } from '../../input/context.ts';
 import { type DiagnosisOptions, findDiagnosedHost } from '../doctor.ts';
 import { moveDataAside } from './exchange.ts';
+import { makeParents, writeFiles } from './host-files.ts';
 
 const POLL_MS = 500;
 /** The kubelet can still start a container just after its manifest has left. */
 const POD_SETTLE_MS = 3000;
+/** Just after a stop, the peers can still list their connections to this member, or be in an election. */
+const GATE_SETTLE_MS = 10_000;
+const LOCK_DIRECTORY = '/run/etcdkit';
 const CONTINUE = 'the same command continues from here; if it does not get further, run: etcdkit doctor';
+const API_HINT =
+  'etcd serves, so read the log of the API server in /var/log/pods; etcdkit member start waits again';
+const API_NOT_CHECKED =
+  'the API server is not checked: kubectl or admin.conf is missing, or another user can change it';
+
+/** Returns the error `member.refused`. */
+export const refusal = (verb: string, reason: string, hint: string): RefusedError =>
+  new RefusedError('member.refused', `cannot ${verb} this member: ${reason}`, { hint });
+
+/** Returns the error `member.refused` for a need of the gate. */
+export const gateRefusal = (verb: string, { need, reason }: UnmetNeed): RefusedError =>
+  refusal(verb, reason, NEED_ADVICE[need]);
 
 export interface MemberStep<Id extends string = string> {
   id: Id;
@@ -40,17 +66,32 @@ export interface MemberCommandOptions<Plan> extends DiagnosisOptions {
 }
 
 export interface MemberOperation<Plan> {
+  /** Keeps other `member` commands out until the result is disposed. */
+  lock(): Promise<Disposable | undefined>;
   /** Checks the conditions, and returns the remaining steps. It changes nothing. */
   plan(): Promise<Plan>;
   run(): Promise<Plan>;
 }
 
-/** Plans, asks and runs. Returns the plan if there is nothing to run. */
+/** Locks a directory against other `member` commands. Throws `member.refused` if one has it. */
+export async function lockOutOthers(directory: string): Promise<Disposable> {
+  try {
+    return await lockExclusive(directory, { timeoutMs: 1, noLock: true });
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code !== 'lock.held') throw error;
+    throw new RefusedError('member.refused', 'nothing was changed: another member command runs here', {
+      hint: 'wait until it has ended; it may be asking for a confirmation on another terminal',
+    });
+  }
+}
+
+/** Locks, plans, asks and runs. Returns the plan if there is nothing to run. */
 export async function carryOut<Plan extends { steps: readonly MemberStep[] }>(
   operation: MemberOperation<Plan>,
   options: MemberCommandOptions<Plan>,
   { signal }: Context,
 ): Promise<Plan> {
+  using _ = options.isDryRun ? undefined : await operation.lock();
   const plan = await operation.plan();
   if (plan.steps.length === 0 || options.isDryRun) return plan;
   // The cluster can have changed while the operator read the plan.
@@ -88,10 +129,41 @@ export class LocalMember {
     return this.host;
   }
 
+  get #mayControl(): boolean {
+    return this.host.root.path !== '/' || process.getuid?.() === 0;
+  }
+
   /** Throws `member.refused` unless this process may control the service. */
   assertRoot(): void {
-    if (this.host.root.path === '/' && process.getuid?.() !== 0)
+    if (!this.#mayControl)
       throw new RefusedError('member.refused', 'nothing was changed: only root may stop and start etcd');
+  }
+
+  /** Locks the host, unless this process could change nothing on it. Throws like {@link lockOutOthers}. */
+  async lock(): Promise<Disposable | undefined> {
+    const { root } = this.host;
+    if (root.isForeign || !this.#mayControl) return undefined;
+    const directory = root.resolve(LOCK_DIRECTORY);
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    return await lockOutOthers(directory);
+  }
+
+  /** Throws `member.refused` if the gate forbids the action, by the last {@link look}. */
+  assertAllowed(action: GatedAction): void {
+    const unmet = findUnmetNeed(action, this.model);
+    if (unmet) throw gateRefusal(action, unmet);
+  }
+
+  /** Throws `member.refused` if another user may have chosen a path in the current settings, and could not change it. */
+  assertTrustedPaths(): void {
+    const reason = findUntrustedPath(this.host);
+    if (reason !== undefined) throw gateRefusal('change', { need: 'trustedPaths', reason });
+  }
+
+  /** Returns the place of the data, for a change. The settings can differ from those of the plan, so it checks them. */
+  trustedPlace(): DataPlace {
+    this.assertTrustedPaths();
+    return dataPlaceOf(this.host);
   }
 
   setDeadline(durationMs: number): void {
@@ -111,44 +183,71 @@ export class LocalMember {
   }
 
   /** Repeats `attempt` until it returns no reason to wait. Throws `member.deadline`, and the reason of an abort. */
-  async waitFor(attempt: () => Promise<string | undefined>, limitMs = Infinity): Promise<void> {
+  async waitFor(
+    attempt: () => Promise<string | undefined>,
+    { limitMs = Infinity, hint = CONTINUE } = {},
+  ): Promise<void> {
     const { signal, notice } = this.#context;
     const endMs = Math.min(this.#endMs, Date.now() + limitMs);
     const shown = new Set<string>();
     for (let reason = await attempt(); reason !== undefined; reason = await attempt()) {
       signal?.throwIfAborted();
-      if (Date.now() > endMs)
-        throw new ToolError('member.deadline', `the time is up: ${reason}`, { hint: CONTINUE });
+      if (Date.now() > endMs) throw new ToolError('member.deadline', `the time is up: ${reason}`, { hint });
       if (!shown.has(reason)) notice?.(`  waiting: ${reason}`);
       shown.add(reason);
       await sleep(POLL_MS);
     }
   }
 
-  /** Stops etcd, which hands its leadership to another member. With `holds`, also the control plane, and past a reboot. */
-  async stop({ holds = false } = {}): Promise<void> {
+  /** Writes the record of a stop. It keeps the restart policy of an earlier one, which has turned that policy off. */
+  record(record: Omit<StopRecord, 'policy'>): void {
+    const { root, service } = this.host;
+    const { control } = service!;
+    const current = control.kind === 'container' ? control.policy : undefined;
+    const policy = current === 'no' ? this.model.facts.host.stop?.policy : current;
+    const json = `${JSON.stringify({ ...record, policy })}\n`;
+    writeFiles(this.#context.disk, new Map([[stopRecordPath(root, control), json]]));
+  }
+
+  /**
+   * Stops etcd, also for the next reboot. It hands its leadership to another member. Except for a replacement, the
+   * control plane stops too. `member install` writes its {@link record} itself.
+   */
+  async stop(purpose: StopRecord['purpose']): Promise<void> {
+    const { isRunning, store, host } = this.model.facts;
+    // A repeated stop must not hide an unfinished restore.
+    const isRecorded = purpose === 'install' || (purpose === 'stop' && !isRunning && host.stop);
+    if (!isRecorded) this.record({ purpose, clusterId: isRunning ? store.clusterId : undefined });
     const { control } = this.host.service!;
-    const commands = holds ? holdCommands(control, this.host.root) : stopCommands(control);
-    await runServiceCommands(commands);
-    if (control.kind === 'pod' && commands.length > 0) await sleep(POD_SETTLE_MS);
+    await runServiceCommands(holdCommands(control, this.host.root, purpose));
+    if (control.kind === 'pod') await sleep(POD_SETTLE_MS);
     await this.waitFor(async () => {
       const machine = await readMachine(this.host);
       if (machine?.pid !== undefined || machine?.lockHolders.length !== 0) return 'etcd still runs';
-      const isCacheLeft = holds && this.isControlPlane && listApiServers().length > 0;
+      const isCacheLeft = purpose !== 'replace' && this.#isControlPlane && listApiServers().length > 0;
       return isCacheLeft ? 'the API server still runs' : undefined;
     });
   }
 
-  get isControlPlane(): boolean {
+  get #isControlPlane(): boolean {
     return this.host.kind === 'kubeadm' && this.host.root.path === '/';
   }
 
-  /** Starts etcd, and waits until `describeUnstarted` has no reason left for the running process. */
+  /**
+   * Starts etcd if the gate allows that now, and waits until `describeUnstarted` has no reason left for the running
+   * process. No other code starts etcd. Throws `member.refused`, `member.deadline` and `host.service`.
+   */
   async start(describeUnstarted: (model: ClusterModel) => string | undefined): Promise<void> {
+    const settledMs = Date.now() + GATE_SETTLE_MS;
+    await this.waitFor(async () => {
+      const unmet = findUnmetNeed('start', await this.look({ isQuick: true }));
+      if (unmet && Date.now() > settledMs) throw gateRefusal('start', unmet);
+      return unmet?.reason;
+    });
     const { host, lastError: oldError } = this.model.facts;
     this.makeDataDirectory();
-    const units = host.inactiveUnits.map(({ name }) => name);
-    await runServiceCommands(startCommands(this.reload().service!.control, units));
+    await runServiceCommands(startCommands(this.host.service!.control, host));
+    if (host.stop) this.#context.disk.remove(host.stop.path);
     await this.waitFor(async () => {
       const model = await this.look({ isQuick: true });
       const { isRunning, lastError = oldError } = model.facts;
@@ -157,9 +256,28 @@ export class LocalMember {
     });
   }
 
+  /** Returns why kubectl fails on a host of kubeadm whose etcd could serve the API server. */
+  async describeUnreadyApi(): Promise<string | undefined> {
+    const { root } = this.host;
+    const { facts, entry, absent } = this.model;
+    const canServe = facts.status?.reads && facts.status.alarms.length === 0 && !entry?.isLearner;
+    if (!this.#isControlPlane || !canServe || !apiServerOf(root)) return undefined;
+    const kubectl = findKubectl(root);
+    if (kubectl === undefined) this.#context.notice?.(API_NOT_CHECKED);
+    // The endpoint of the cluster can lead to a host that is still to be started.
+    return kubectl && (await probeApiServer(root, kubectl, { includesEndpoint: absent.length === 0 }));
+  }
+
+  /** Waits until {@link describeUnreadyApi} has no reason. */
+  async waitForApi(): Promise<void> {
+    if ((await this.describeUnreadyApi()) === undefined) return;
+    // The kubelet delays an API server that has failed without a quorum.
+    if (listApiServers().length === 0) await restartApiServer();
+    await this.waitFor(() => this.describeUnreadyApi(), { hint: API_HINT });
+  }
+
   moveAside(): void {
-    const { time, host } = this.model.facts;
-    this.keptPaths.push(...moveDataAside(host, time, this.#context.disk));
+    this.keptPaths.push(...moveDataAside(this.trustedPlace(), this.model.facts.time, this.#context.disk));
   }
 
   /** The owner of etcd's files, unless that is root or unknown. */
@@ -171,14 +289,9 @@ export class LocalMember {
   /** Creates a missing data directory. The user of etcd need not be allowed to do that. */
   makeDataDirectory(): void {
     const { disk } = this.#context;
-    const dataDir = dataDirOf(this.host);
-    if (isThere(dataDir)) return;
-    const makeParent = (path: string): void => {
-      if (isThere(dirname(path))) return;
-      makeParent(dirname(path));
-      disk.makeDirectory(dirname(path), 0o755);
-    };
-    makeParent(dataDir);
+    if (isThere(dataDirOf(this.host))) return;
+    const { dataDir } = this.trustedPlace();
+    makeParents(disk, dataDir);
     disk.makeDirectory(dataDir, 0o700);
     if (this.owner) disk.setOwner(dataDir, this.owner);
   }

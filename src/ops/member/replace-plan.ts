@@ -1,6 +1,6 @@
 /** Plans `member replace` from the model of the cluster. The plan needs no saved state, so a second run continues the first. */
-import { RefusedError, UsageError } from '../../errors.ts';
-import { findUnmetNeed, NEED_ADVICE, type UnmetNeed, WAIVABLE_NEEDS } from '../../host/doctor/gate.ts';
+import { UsageError } from '../../errors.ts';
+import { findUnmetNeed, type UnmetNeed, WAIVABLE_NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, isAwaited, nameOfPeer } from '../../host/doctor/model.ts';
 
 export type ReplaceStepId =
@@ -67,18 +67,13 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
 export function findRefusal(model: ClusterModel, choices: ReplaceChoices): UnmetNeed | undefined {
   const { copyFrom } = choices;
   const unmet = findUnmetNeed(hasJoined(model) ? 'finish-join' : 'replace', model);
-  // A sound member keeps its container.
-  if (unmet?.need === 'joins' && planReplacement(model, choices).length === 0) return undefined;
+  // A sound member keeps its container and its files.
+  const needsChange = unmet?.need === 'joins' || unmet?.need === 'trustedPaths';
+  if (needsChange && planReplacement(model, choices).length === 0) return undefined;
   if (copyFrom === undefined || (unmet && !WAIVABLE_NEEDS.includes(unmet.need))) return unmet;
   const names = model.serving.map(nameOfPeer);
   if (names.includes(copyFrom) || isAwaited(model)) return undefined;
   throw new UsageError('usage', `${copyFrom} is not a voter that serves in the cluster of this host`, {
     hint: `name one of: ${names.join(', ')}`,
-  });
-}
-
-export function refusalError({ need, reason }: UnmetNeed): RefusedError {
-  return new RefusedError('member.refused', `cannot replace this member: ${reason}`, {
-    hint: NEED_ADVICE[need],
   });
 }

@@ -8,6 +8,7 @@ import type { UserLogin } from '../../client/login.ts';
 import { withClient } from '../../client/with-client.ts';
 import { ToolError } from '../../errors.ts';
 import { parseId } from '../../format/ids.ts';
+import { restartApiServer } from '../../host/api-server.ts';
 import { hostConnectionOf } from '../../host/certificates.ts';
 import { describeUncompared } from '../../host/doctor/diagnosis.ts';
 import { type NeedName, NEEDS } from '../../host/doctor/gate.ts';
@@ -23,19 +24,23 @@ import {
   statusesOf,
 } from '../../host/doctor/model.ts';
 import { editSettings } from '../../host/edit.ts';
-import { restartApiServer, runServiceCommands, startCommands } from '../../host/service.ts';
 import type { Context } from '../../input/context.ts';
-import { carryOut, LocalMember, type MemberStep, type MemberCommandOptions } from './local-member.ts';
+import { readForEdit, writeFiles } from './host-files.ts';
+import {
+  carryOut,
+  gateRefusal,
+  LocalMember,
+  type MemberStep,
+  type MemberCommandOptions,
+} from './local-member.ts';
 import {
   findRefusal,
   isSound,
   joinsAsLearner,
   planReplacement,
-  refusalError,
   type ReplaceChoices,
   type ReplaceStepId,
 } from './replace-plan.ts';
-import { writeEdits } from './write-edits.ts';
 
 /** Longest time for which the cluster runs without a member that could still return. An election takes a few seconds. */
 const UNDO_AFTER_MS = 30_000;
@@ -101,12 +106,18 @@ class Replacement {
     this.#context = context;
   }
 
+  lock(): Promise<Disposable | undefined> {
+    return this.#member.lock();
+  }
+
   async plan(): Promise<ReplaceReport> {
     const model = await this.#member.look();
     const ids = planReplacement(model, this.#options);
     // A member that seems sound may only not have been compared, so the others must be fit in any case.
     const unmet = findRefusal(model, this.#options);
-    if (unmet) throw refusalError(unmet);
+    if (unmet) throw gateRefusal('replace', unmet);
+    // Only the full look of a plan can show damage to the data that a second run starts.
+    if (ids[0] === 'start') this.#member.assertAllowed('start');
     if (ids.length > 0) await this.#assertRights();
     return this.#report(ids);
   }
@@ -139,12 +150,13 @@ class Replacement {
     }
     await this.#runSteps(ids.filter((id) => !REVERSIBLE_STEPS.includes(id)));
     await this.#member.waitFor(() => this.#describeUnfinished());
+    await this.#member.waitForApi();
     return { ...this.#report([]), steps, notChecked: describeUncompared(before) };
   }
 
   async #runSteps(ids: readonly ReplaceStepId[]): Promise<void> {
     const actions: Record<ReplaceStepId, () => Promise<void> | void> = {
-      stop: () => this.#member.stop(),
+      stop: () => this.#member.stop('replace'),
       'set-join': () => this.#setJoin(),
       remove: () => this.#remove(),
       'move-aside': () => this.#member.moveAside(),
@@ -195,12 +207,12 @@ class Replacement {
   #changeMembers(
     isDone: (members: ApiMember[]) => boolean,
     send: (client: Client) => Promise<unknown>,
-    limitMs?: number,
+    limitMs = Infinity,
   ): Promise<void> {
     const attempt = async (client: Client): Promise<undefined> => {
       if (!isDone((await client.call('MemberList', {})).members)) await send(client);
     };
-    return this.#member.waitFor(() => this.#call(attempt).catch(statusMessageOf), limitMs);
+    return this.#member.waitFor(() => this.#call(attempt).catch(statusMessageOf), { limitMs });
   }
 
   /** Returns the steps after the stop. This member can have taken further writes, and another one can have failed. */
@@ -215,7 +227,7 @@ class Replacement {
       // No election brings back a member that is down, and the cluster may have no quorum meanwhile.
       const mayPass = TRANSIENT_NEEDS.includes(unmet.need) && model.absent.length === 0 && Date.now() < endMs;
       if (mayPass) return unmet.reason;
-      throw refusalError(unmet);
+      throw gateRefusal('replace', unmet);
     });
     return planReplacement(this.#member.model, this.#options).filter((id) => id !== 'stop');
   }
@@ -223,23 +235,23 @@ class Replacement {
   async #startAgain(): Promise<void> {
     const { notice } = this.#context;
     notice?.('starting etcd again, with its old data');
-    const commands = startCommands(this.#member.reload().service!.control);
+    this.#member.setDeadline(UNDO_AFTER_MS);
     // The error that has led here matters more.
-    await runServiceCommands(commands).catch((error: Error) => notice?.(error.message));
+    await this.#member.start(() => undefined).catch((error: Error) => notice?.(error.message));
   }
 
   #setJoin(): void {
     const changes = joinSettingsOf(this.#member.model);
-    const { root } = this.#member.host;
-    const texts = editSettings(this.#member.host, changes);
-    const oldTexts = new Map([...(texts?.keys() ?? [])].map((path) => [path, root.read(path) ?? '']));
-    if (texts) writeEdits(this.#context.disk, texts);
+    this.#member.assertTrustedPaths();
+    const texts = editSettings(this.#member.host, changes, readForEdit);
+    const oldTexts = new Map([...(texts?.keys() ?? [])].map((path) => [path, readForEdit(path)]));
+    if (texts) writeFiles(this.#context.disk, texts);
     const { values, errors } = this.#member.reload().settings;
     if (errors.length === 0 && [...changes].every(([name, value]) => values.get(name)?.text === value))
       return;
-    writeEdits(this.#context.disk, oldTexts);
+    writeFiles(this.#context.disk, oldTexts);
     const reason = `the settings in ${this.#member.model.facts.host.settingsPlace} cannot be edited with certainty`;
-    throw refusalError({ need: 'supported', reason });
+    throw gateRefusal('replace', { need: 'supported', reason });
   }
 
   #remove(): Promise<void> {

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DockerContainer } from '../../../src/host/docker.ts';
 import { dataDirOf, type Host, settingPath } from '../../../src/host/host.ts';
 import { containerHostsOf, type DockerState } from '../../../src/host/readers/container.ts';
 import { Root } from '../../../src/host/root.ts';
-import { holdCommands, startCommands } from '../../../src/host/service.ts';
+import { startCommands } from '../../../src/host/service.ts';
 import { hostTree } from '../../support/host-trees.ts';
 import { scratch } from '../../support/scratch.ts';
 
@@ -129,13 +128,14 @@ test('does not take an unmounted volume for an empty one', (t) => {
   assert.match(hostsOf(scratch(t), [container('a', STOPPED)], NFS)[0]!.unresolved!, /only while it runs/);
 });
 
-test('saves the restart policy once, and returns to it at the start', (t) => {
-  const path = 'var/lib/etcdkit/stopped/id-a';
-  const root = hostTree(t, { [path]: '' });
-  const controlOf = (changes: Changes) => hostsOf(root, [container('a', changes)])[0]!.service!.control;
-  assert.match(holdCommands(controlOf({}), new Root(root)).join('\n'), /^echo on-failure:5 >[^]*restart no/m);
-  writeFileSync(join(root, path), 'on-failure:5\n');
-  const held = controlOf({ HostConfig: { RestartPolicy: { Name: 'no', MaximumRetryCount: 0 } } });
-  assert.doesNotMatch(holdCommands(held, new Root(root)).join('\n'), /echo/);
-  assert.equal(startCommands(held)[0], 'docker update --restart on-failure:5 a');
+test('returns to the recorded restart policy, unless the container has a new one', (t) => {
+  const stop = { purpose: 'stop', policy: 'always', path: '/record' } as const;
+  const startOf = (changes: Changes): string[] =>
+    startCommands(hostsOf(scratch(t), [container('a', changes)])[0]!.service!.control, {
+      inactiveUnits: [],
+      stop,
+    });
+  const held = { HostConfig: { RestartPolicy: { Name: 'no', MaximumRetryCount: 0 } } };
+  assert.deepEqual(startOf(held), ['docker update --restart always a', 'docker start a']);
+  assert.deepEqual(startOf({}), ['docker start a']);
 });

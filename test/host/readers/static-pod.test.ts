@@ -1,42 +1,70 @@
-/** Reads the hold of a static pod, and derives the commands that undo it. */
+/** Reads the parked manifests of a static pod, and derives the commands of its start. */
 import assert from 'node:assert/strict';
+import { statSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { findHost } from '../../../src/host/find.ts';
-import { POD_SERVICE } from '../../../src/host/services/pod.ts';
+import { startCommands } from '../../../src/host/service.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
 
-const ETCD = podManifest({ args: ['--name=a'] });
+const ETCD = podManifest({ args: ['--name=a', '--data-dir=/var/lib/etcd'] });
+const REWRITTEN = podManifest({ args: ['--name=a', '--data-dir=/var/lib/etcd', '--quota-backend-bytes=9'] });
+const DATABASE = '../../var/lib/etcd/member/snap/db';
 
-function startOf(t: TestContext, files: Record<string, string>): { isHeld: boolean; commands: string[] } {
-  const root = hostTree(
-    t,
-    Object.fromEntries(Object.entries(files).map(([name, text]) => [`etc/kubernetes/${name}`, text])),
-  );
-  const { control } = findHost({ root }).service!;
-  assert.ok(control.kind === 'pod');
-  const commands = POD_SERVICE.start(control, []).map((one) => one.replaceAll(`${root}/etc/kubernetes/`, ''));
-  return { isHeld: control.heldBy !== undefined, commands };
+function treeOf(t: TestContext, files: Record<string, string>): string {
+  const entries = Object.entries({ 'manifests/.keep': '', ...files });
+  return hostTree(t, Object.fromEntries(entries.map(([name, text]) => [`etc/kubernetes/${name}`, text])));
 }
 
+const startOf = (root: string): string[] =>
+  startCommands(findHost({ root }).service!.control, { inactiveUnits: [] }).map((command) =>
+    command.replaceAll(`${root}/etc/kubernetes/`, ''),
+  );
+
 test('a start moves back the manifests of the control plane, and no other file', (t) => {
-  const files = {
-    'manifests/.keep': '',
+  const root = treeOf(t, {
     'stopped/etcd.yaml': ETCD,
     'stopped/kube-scheduler.yaml': '',
     'stopped/notes': '',
-  };
-  assert.deepEqual(startOf(t, files), {
-    isHeld: true,
-    commands: ['mv stopped/etcd.yaml manifests/etcd.yaml', 'mv stopped/kube-scheduler.yaml manifests'],
   });
+  assert.deepEqual(startOf(root), [
+    'mv stopped/etcd.yaml manifests/etcd.yaml',
+    'mv stopped/kube-scheduler.yaml manifests',
+  ]);
 });
 
-test('copies of live manifests are no hold, and are never moved over them', (t) => {
-  const files = {
-    'manifests/etcd.yaml': ETCD,
+test('a start retires the parked manifests that have a live successor', (t) => {
+  const root = treeOf(t, {
+    'manifests/etcd.yaml': REWRITTEN,
     'manifests/kube-scheduler.yaml': '',
     'stopped/etcd.yaml': ETCD,
+    'stopped/kube-apiserver.yaml': '',
     'stopped/kube-scheduler.yaml': '',
-  };
-  assert.deepEqual(startOf(t, files), { isHeld: false, commands: ['systemctl restart kubelet'] });
+  });
+  assert.deepEqual(startOf(root), [
+    'mkdir -p outdated',
+    'mv stopped/etcd.yaml stopped/kube-scheduler.yaml outdated',
+    'mv stopped/kube-apiserver.yaml manifests',
+  ]);
+});
+
+test('a newer manifest replaces the parked one only if etcd has run from it', (t) => {
+  const root = treeOf(t, { 'stopped/etcd.yaml': ETCD, 'etcd.yaml': REWRITTEN, [DATABASE]: '' });
+  const pathOf = (name: string): string => join(root, 'etc/kubernetes', name);
+  const parkedSeconds = statSync(pathOf('stopped/etcd.yaml')).ctimeMs / 1000;
+  const setWritten = (name: string, seconds: number): void =>
+    utimesSync(pathOf(name), 0, parkedSeconds + seconds);
+  setWritten('etcd.yaml', 10);
+  setWritten(DATABASE, 5);
+  assert.deepEqual(startOf(root), ['mv stopped/etcd.yaml manifests/etcd.yaml']);
+  setWritten(DATABASE, 20);
+  assert.deepEqual(startOf(root), [
+    'mkdir -p outdated',
+    'mv stopped/etcd.yaml outdated',
+    'mv etcd.yaml manifests/etcd.yaml',
+  ]);
+});
+
+test('never starts a retired manifest', (t) => {
+  assert.throws(() => startOf(treeOf(t, { 'outdated/etcd.yaml': ETCD })), { code: 'host.none' });
 });

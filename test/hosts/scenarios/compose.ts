@@ -3,7 +3,14 @@ import assert from 'node:assert/strict';
 import { OLD_KEY } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, healthy, nospace, stoppedService, wrongOwner } from './cluster-faults.ts';
-import { installKilled, lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
+import {
+  earlierRestore,
+  installKilled,
+  lostQuorum,
+  restoreAlone,
+  restoreTwice,
+  stopAndStart,
+} from './install.ts';
 import { damage, expectSuccess } from './replace.ts';
 
 const choice: Scenario = {
@@ -57,5 +64,6 @@ export const COMPOSE_SCENARIOS: readonly Scenario[] = [
   restoreAlone,
   lostQuorum,
   installKilled,
+  earlierRestore,
   nospace,
 ];

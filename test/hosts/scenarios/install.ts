@@ -33,6 +33,17 @@ async function install(operator: Operator, host: Host, folder: string): Promise<
   await expectSuccess(operator, host, `etcdkit member ${installOf(host, folder)} --yes`);
 }
 
+/** Stops members one after another, because the containers of Compose share a host. */
+async function stop(operator: Operator, ...hosts: Host[]): Promise<void> {
+  for (const host of hosts) await expectSuccess(operator, host, STOP);
+}
+
+async function expectNothingRestored(operator: Operator, host: Host, folder: string): Promise<void> {
+  const { status, stderr } = await operator.enter(host, `etcdkit member ${installOf(host, folder)} --yes`);
+  assert.match(stderr, /nothing was restored/);
+  assert.equal(status, EXIT_REFUSED);
+}
+
 const restoreOf = (words: string): string => `etcdkit restore ${words} --all-members out`;
 
 /** Runs a command on a terminal, and confirms its question. */
@@ -90,12 +101,13 @@ export const restoreTwice: Scenario = {
       if (isKubernetes) await h1.waitUntil('kube create configmap rig-later');
       const before = await revisionOf(h1);
       await restoreAsPrinted(cluster, operator, restoreOf('backup.db'));
+      if (isKubernetes) await cluster.h3.run('kubectl get nodes');
       await cluster.assertIntact();
       assert.ok((await revisionOf(h1)) > before);
       if (isKubernetes) await h1.run(`deploy after-${round}`);
     }
     await cluster.writeKeys(h1);
-    await install(operator, h1, 'out');
+    await expectNothingRestored(operator, h1, 'out');
   },
 };
 
@@ -106,7 +118,7 @@ export const restoreAlone: Scenario = {
     const { h1, h2, h3 } = cluster;
     await saveBackup(cluster);
     const url = await h1.run(`ctl member list -w simple | awk -F ', ' '$3 == "h1" { printf $4 }'`);
-    await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
+    await stop(operator, h2, h3);
     const commands = await restoreAsPrinted(
       cluster,
       operator,
@@ -125,8 +137,8 @@ export const lostQuorum: Scenario = {
     const { h1, h2, h3 } = cluster;
     await cluster.writeKeys(h1);
     for (const host of [h2, h3]) await host.run(`${STOP}; wipe_member`);
-    const [stop, restoreCommand] = commandsIn('quorumLost');
-    await expectSuccess(operator, h1, `${stop} --yes`);
+    const [stopCommand, restoreCommand] = commandsIn('quorumLost');
+    await expectSuccess(operator, h1, `${stopCommand} --yes`);
     await restoreAsPrinted(cluster, operator, restoreCommand!.replace('/var/lib/etcd', '"$DATA_DIR"'));
   },
 };
@@ -150,7 +162,7 @@ export const installRefused: Scenario = {
     await restore(cluster, 'other');
     await restore(cluster, 'out');
     await expectRefusal(h1, installOf(h1, 'out'), /runs the old cluster/);
-    await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
+    await stop(operator, h2, h3);
     await expectRefusal(h1, installOf(h2, 'out'), /the directory is for h2/);
     await expectRefusal(h1, installOf(h1, 'low'), /is below the/);
     await expectRefusal(h1, installOf(h1, 'chosen'), /may share its token/);
@@ -175,9 +187,14 @@ export const installKilled: Scenario = {
     const { h1, h2, h3 } = cluster;
     await saveBackup(cluster);
     await restore(cluster, 'out');
-    await Promise.all([h2, h3].map((host) => expectSuccess(operator, host, STOP)));
-    for (const step of ['copy', 'stop', 'move-aside', 'put-in-place', 'start'])
+    await stop(operator, h2, h3);
+    for (const step of ['copy', 'stop', 'move-aside', 'put-in-place', 'start']) {
       await operator.enter(h1, `kill_at ${step} KILL ${installOf(h1, 'out')}`);
+      await operator.expectCause(h1, 'restore-unfinished');
+    }
+    await expectSuccess(operator, h1, `${(await operator.consult(h1)).script} --yes`);
+    await operator.enter(h3, `kill_at stop KILL ${installOf(h3, 'out')}`);
+    await expectSuccess(operator, h3, `cd /; ${(await operator.consult(h3)).script} --yes`);
     // No kill can hit the moment between the two renames with certainty.
     await h2.run('mv "$DATA_DIR/member" "$DATA_DIR/member.old-99999999T999999"');
     await h2.cutPower();
@@ -185,6 +202,54 @@ export const installKilled: Scenario = {
     await h2.waitUntil('systemctl is-active multi-user.target');
     assert.equal((await operator.enter(h2, 'etcdkit member start --yes')).status, EXIT_REFUSED);
     await h2.run('is_down; test ! -e "$DATA_DIR/member"');
+    await install(operator, h2, 'out');
+  },
+};
+
+export const earlierRestore: Scenario = {
+  name: 'earlier-restore',
+  title: 'does not start the cluster of an earlier restore beside that of a later one',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await saveBackup(cluster);
+    await restore(cluster, 'first');
+    await stop(operator, h2, h3);
+    for (const host of cluster.hosts) await install(operator, host, 'first');
+    await h1.run('ctl put /probe ruined');
+    await restore(cluster, 'second');
+    await stop(operator, h2, h3);
+    await install(operator, h1, 'second');
+    for (const host of [h2, h3]) {
+      await expectNothingRestored(operator, host, 'first');
+      assert.equal((await operator.enter(host, 'etcdkit member start --yes')).status, EXIT_REFUSED);
+      await host.run('is_down');
+      await operator.expectCause(host, 'restore-unfinished');
+    }
+    for (const host of [h2, h3]) await install(operator, host, 'second');
+    assert.equal(await h3.run('ctl get /probe --print-value-only | grep -c ruined || true'), '0\n');
+  },
+};
+
+export const wayBack: Scenario = {
+  name: 'way-back',
+  title: 'returns to the data from before a restore, with the commands of the guide',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    await cluster.runOnEach('rm -rf "$DATA_DIR"/member.old-*');
+    await saveBackup(cluster);
+    await cluster.writeKeys(h1);
+    await restore(cluster, 'out');
+    await stop(operator, h2, h3);
     for (const host of cluster.hosts) await install(operator, host, 'out');
+    const [stopCommand, ...others] = commandsIn('wayBack');
+    const startCommand = others.pop();
+    for (const host of cluster.hosts) await expectSuccess(operator, host, `${stopCommand} --yes`);
+    for (const host of cluster.hosts) {
+      const kept = await host.run('cd "$DATA_DIR"; printf %s member.old-*');
+      await host.run(
+        others.join('\n').replace('/var/lib/etcd', '"$DATA_DIR"').replace('member.old-TIME', kept),
+      );
+      await expectSuccess(operator, host, `${startCommand} --yes`);
+    }
   },
 };

@@ -5,7 +5,14 @@ import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
 import { deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
-import { killedAfter, replaceWithoutQuorum, wipedFirstNode, wipedMember, zeroedPage } from './replace.ts';
+import {
+  expectSuccess,
+  killedAfter,
+  replaceWithoutQuorum,
+  wipedFirstNode,
+  wipedMember,
+  zeroedPage,
+} from './replace.ts';
 import { statefulSet } from './statefulset.ts';
 
 /** Causes for a unit that does not run. One that systemd restarts in a loop may be seen in either state. */
@@ -81,6 +88,32 @@ const missingImage: Scenario = {
   },
 };
 
+const rewrittenManifest: Scenario = {
+  name: 'rewritten-manifest',
+  title: 'starts the manifest that ran last, after kubeadm has written a new one during a stop',
+  async run({ h1 }, operator) {
+    const stopAndRewrite = async (mark: string): Promise<void> => {
+      await expectSuccess(operator, h1, 'etcdkit member stop --yes');
+      await h1.run(
+        `quietly kubeadm init phase etcd local --config kubeadm.yaml; echo '# ${mark}' >>"$SETTINGS"`,
+      );
+      await h1.waitUntil('is_serving');
+    };
+    const expectStart = async (mark: string): Promise<void> => {
+      await expectSuccess(operator, h1, 'etcdkit member start --yes');
+      await h1.run(`grep -q '# ${mark}' "$SETTINGS"; kubectl get nodes`);
+      assert.equal(await h1.run('find /etc/kubernetes/stopped /var/lib/etcdkit -type f'), '');
+    };
+    await stopAndRewrite('first');
+    const { warnings } = await operator.diagnose(h1);
+    assert.ok(warnings.some(({ id }) => id === 'stop-leftovers'));
+    await expectStart('first');
+    await stopAndRewrite('second');
+    await h1.run('mv "$SETTINGS" /etc/kubernetes/; wait_until is_down');
+    await expectStart('second');
+  },
+};
+
 export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   healthy,
   nightlyBackup,
@@ -100,6 +133,7 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   wipedFirstNode,
   killedAfter('remove'),
   stopAndStart,
+  rewrittenManifest,
   restoreTwice,
   restoreAlone,
   lostQuorum,

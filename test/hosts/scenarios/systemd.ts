@@ -13,15 +13,19 @@ import {
 } from './cluster-faults.ts';
 import { defragCluster, nightlyBackup } from './guides.ts';
 import {
+  earlierRestore,
   installKilled,
   installRefused,
   lostQuorum,
   restoreAlone,
   restoreTwice,
   stopAndStart,
+  wayBack,
 } from './install.ts';
 import {
   deletedHome,
+  EXIT_REFUSED,
+  expectSuccess,
   killedAfter,
   replaceInterrupted,
   replaceUnconfirmed,
@@ -78,6 +82,29 @@ const stoppedCluster: Scenario = {
   },
 };
 
+const settingsOfEtcd: Scenario = {
+  name: 'settings-of-etcd',
+  title: "creates no directory for etcd's user that only root could create",
+  async run(cluster, operator) {
+    const { h1 } = cluster;
+    const target = '/run/systemd/system/etcd.service.d';
+    await cluster.stopMember(h1);
+    await h1.run(
+      `chown etcd "$SETTINGS"; cp -p "$SETTINGS" settings; echo ETCD_DATA_DIR=${target} >>"$SETTINGS"`,
+    );
+    assert.doesNotMatch((await operator.consult(h1)).script, /member replace/);
+    const { status, stderr } = await operator.enter(h1, 'etcdkit member replace --yes');
+    assert.match(
+      stderr.replaceAll(/\s+/g, ' '),
+      /can change \/etc\/default\/etcd, but could not create or rename \/run/,
+    );
+    assert.equal(status, EXIT_REFUSED);
+    await h1.run(`test ! -e ${target}; cp settings "$SETTINGS"`);
+    await expectSuccess(operator, h1, 'etcdkit member replace --yes');
+    await h1.run('chown root "$SETTINGS"');
+  },
+};
+
 export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   healthy,
   nightlyBackup,
@@ -102,6 +129,9 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   lostQuorum,
   installRefused,
   installKilled,
+  earlierRestore,
+  wayBack,
+  settingsOfEtcd,
   defragCluster,
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,

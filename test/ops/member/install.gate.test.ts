@@ -59,6 +59,24 @@ describe('member install --data-dir', needs('flock', 'tar', 'gzip'), () => {
     );
   });
 
+  test('moves the files aside in which an image remembers the old member, and no other', async (t) => {
+    const { directory, volume, restore, install } = await setUp(t);
+    for (const name of ['member_id', 'new_member_envs', '../member_removal.log', 'ca.pem'])
+      writeFileSync(join(volume, name), 'old');
+    await restore('second');
+    assert.equal((await install('second/a.etcd')).exitCode, 0);
+    const namesIn = (path: string): string[] =>
+      readdirSync(path).map((name) => name.replace(/-\d+T\d+$/, ''));
+    assert.deepEqual(namesIn(volume), [
+      'ca.pem',
+      'member',
+      'member.old',
+      'member_id.old',
+      'new_member_envs.old',
+    ]);
+    assert.deepEqual(namesIn(directory), ['first', 'member_removal.log.old', 'second', 'volume']);
+  });
+
   test('refuses a locked database, another member, a chosen token and a changed value', async (t) => {
     const { directory, volume, restore, expectRefusal } = await setUp(t);
     await restore('second');

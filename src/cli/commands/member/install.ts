@@ -21,7 +21,7 @@ export const install = defineCommand({
   name: 'member install',
   summary: 'Put a restored directory into service on this host',
   detail:
-    'Takes a directory from restore --all-members. Works for a static pod, a systemd unit and a Docker container. Run it as root, after member stop on all other hosts. It refuses with 4 if the directory is damaged, is of another member or has a lower revision, if the disk lacks room, or if a peer may run another cluster. The old data is kept as member.old-TIME. It ends when the member serves, or names the peers that it waits for. A second run continues an interrupted one, and keeps later writes. With --data-dir, it only exchanges the data, as in the volume of a StatefulSet. DIR can then be - for a tar stream.',
+    'Takes a directory from restore --all-members. Works for a static pod, a systemd unit and a Docker container. Run it as root, after member stop on all other hosts. It refuses with 4 if the directory is damaged, is of another member or has a lower revision, if the disk lacks room, or if a peer may run another cluster. The old data is kept as member.old-TIME. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for. A second run finishes an interrupted one. It refuses a directory whose cluster has taken writes since. With --data-dir, it only exchanges the data, as in the volume of a StatefulSet. DIR can then be - for a tar stream.',
   operands: { usage: 'DIR', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,
   examples: [

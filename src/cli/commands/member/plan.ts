@@ -70,7 +70,7 @@ function stateText({ name, state, absent, revision }: ControlReport): string {
   const texts = {
     installed: `is installed${revision === undefined ? '' : ` at revision ${revision}`}; start etcd when all members are installed`,
     stopped: 'is stopped, also after a reboot; etcdkit member start undoes that',
-    waiting: `runs, and waits for ${joinWithAnd(absent)}. When they run, repeat this command`,
+    waiting: `runs, and waits for ${joinWithAnd(absent)}. When they run, check it with: etcdkit member start`,
     running: 'runs, but has served no read',
     serving: `serves at revision ${revision}${absent.length > 0 ? `, so far without ${joinWithAnd(absent)}` : ''}`,
   };

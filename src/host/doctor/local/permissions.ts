@@ -1,10 +1,10 @@
 /** Checks the owners and the modes of etcd's files against its user. Files that this process cannot see are skipped. */
-import { spawnSync } from 'node:child_process';
 import { lstatSync, type Stats, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { isDirectory, isReadDenied, listNames } from '../../../bytes/disk/directory.ts';
 import { identityIfVisible } from '../../../bytes/disk/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../../format/datadir.ts';
+import { hasSettingsOfRoot, isGranted, listParents, type Permission, statIfVisible } from '../../access.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../../host.ts';
 import { type Account, linkAt, type UntrustedLink } from '../../root.ts';
 import type { LocalFix } from '../facts.ts';
@@ -12,12 +12,7 @@ import type { Observation } from '../gather/observation.ts';
 import type { LocalCheck } from './check.ts';
 
 const LINES_MAX = 4;
-const PERMISSIONS = {
-  r: { bit: 4, verb: 'read' },
-  w: { bit: 2, verb: 'write' },
-  x: { bit: 1, verb: 'enter' },
-};
-type Permission = keyof typeof PERMISSIONS;
+const VERBS: Record<Permission, string> = { r: 'read', w: 'write', x: 'enter' };
 
 interface Denial {
   path: string;
@@ -25,19 +20,6 @@ interface Denial {
   part: 'data' | 'file' | 'parent';
   permission: Permission;
   stat: Stats;
-}
-
-const statIfVisible = (path: string): Stats | undefined => identityIfVisible(path) && statSync(path);
-
-function isGranted(path: string, account: Account, permission: Permission): boolean {
-  const stat = statIfVisible(path);
-  if (!stat) return true;
-  const shift = stat.uid === account.uid ? 6 : account.gids.includes(stat.gid) ? 3 : 0;
-  if ((stat.mode >> shift) & PERMISSIONS[permission].bit) return true;
-  if (process.getuid?.() !== 0) return false;
-  // Node cannot read an ACL, so root asks the kernel as etcd's user.
-  const user = { cwd: dirname(path), uid: account.uid, gid: account.gids[0] };
-  return spawnSync('/usr/bin/test', [`-${permission}`, `./${basename(path)}`], user).status === 0;
 }
 
 export const canEtcdWrite = ({ account }: Host, path: string): boolean =>
@@ -50,7 +32,7 @@ function filesIn(directory: string, pattern: RegExp): string[] {
 }
 
 function listDenials({ host, pairs }: Observation, account: Account): Denial[] {
-  const { view, settings, stateDirectory, credentialFiles = [] } = host;
+  const { settings, stateDirectory, credentialFiles = [] } = host;
   const [dataDir, walDir] = [dataDirOf(host), hostWalDirOf(host)];
   const snapDir = join(dataDir, MEMBER_DIRECTORY, SNAP_DIRECTORY);
   const directories = [dataDir, dirname(snapDir), snapDir, walDir];
@@ -59,13 +41,7 @@ function listDenials({ host, pairs }: Observation, account: Account): Denial[] {
     .flatMap(({ path, keyPath, authorities }) => [path, keyPath, authorities?.path])
     .concat(settings.file)
     .flatMap((path) => (path === undefined || credentialFiles.includes(path) ? [] : path));
-  // The kubelet mounts a volume as root, so the directories above it do not matter.
-  const hasParents = view.mounts.length === 0 && host.kind !== 'rke2';
-  const parentsOf = (path: string): string[] =>
-    dirname(path) === view.root.path || path === dirname(path)
-      ? []
-      : [...parentsOf(dirname(path)), dirname(path)];
-  const parents = hasParents ? [dataDir, walDir, ...files].flatMap(parentsOf) : [];
+  const parents = [dataDir, walDir, ...files].flatMap((path) => listParents(host, path));
   const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [
     ['parent', ['x'], parents.filter((path) => !directories.includes(path))],
     // A new volume belongs to root, and etcd must create its directory there.
@@ -108,11 +84,9 @@ function findUntrustedLink(path: string, seen = new Set<string>()): UntrustedLin
 
 /** Returns the paths to hand over, unless another user could have chosen them, or another group would lose a file. */
 function fixOf(host: Host, denials: readonly Denial[], { uid, gids }: Account): LocalFix | undefined {
-  const sources = [host.settings.file, ...(host.service?.files.map(({ path }) => path) ?? [])];
-  const areSettingsOfRoot = sources.every((path) => path === undefined || statIfVisible(path)?.uid === 0);
   const isSimple = ({ part, stat }: Denial): boolean =>
     part === 'data' || (part === 'file' && stat.uid === 0 && (stat.gid === 0 || (stat.mode & 0o070) === 0));
-  if (!areSettingsOfRoot || !denials.every(isSimple)) return undefined;
+  if (!hasSettingsOfRoot(host) || !denials.every(isSimple)) return undefined;
   const pathsOf = (wanted: Denial['part']): string[] =>
     denials.flatMap(({ part, path }) => (part === wanted ? path : []));
   // The data directory can also hold the files of other programs.
@@ -133,7 +107,7 @@ export const checkPermissions: LocalCheck = (seen) => {
   const denials = listDenials(seen, account);
   const proof = denials.slice(0, LINES_MAX).map(({ path, permission, stat }) => {
     const owner = `${stat.uid}:${stat.gid} with mode ${(stat.mode & 0o777).toString(8)}`;
-    return `user ${account.uid} cannot ${PERMISSIONS[permission].verb} ${path}, which belongs to ${owner}`;
+    return `user ${account.uid} cannot ${VERBS[permission]} ${path}, which belongs to ${owner}`;
   });
   const link = denials.flatMap(
     ({ path }) => findUntrustedLink(path) ?? view.root.untrustedLinkTo(path) ?? [],
