@@ -1,6 +1,7 @@
 /**
  * Creates the context of an operation: a pino logger on stderr, a progress line if stderr is a terminal, and an abort
- * signal. The first Ctrl-C aborts the signal; the second exits immediately.
+ * signal. The first Ctrl-C aborts the signal; the second exits immediately. A hangup aborts it only if an output is a
+ * terminal, because Node resets the ignored SIGHUP of `nohup` before any script can see it.
  */
 import { pino } from 'pino';
 import { removeAbandonedDirectories } from '../bytes/disk/temporary-directory.ts';
@@ -9,6 +10,7 @@ import { type Context, type Log, plainContext } from '../input/context.ts';
 import type { CommandCall } from './command.ts';
 import { endNow, EXIT_CODES } from './exit.ts';
 import {
+  ignoreLostTerminal,
   isTerminalOutput,
   onBeforeText,
   writeData,
@@ -21,7 +23,10 @@ import type { ReportValue } from '../library/report-entry.ts';
 import { Progress } from './progress.ts';
 import type { Style } from './style.ts';
 
+const STDOUT = 1;
 const STDERR = 2;
+
+let isHangupIgnored = false;
 
 export interface ContextOptions {
   flags: Pick<CommandCall['flags'], 'log-level' | 'log-format'>;
@@ -94,8 +99,20 @@ function stopSignal(): AbortSignal {
     if (controller.signal.aborted) endNow(EXIT_CODES.interrupted);
     controller.abort();
   };
-  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, stop);
+  // This is decided now, because a descriptor is no longer a terminal after the hangup.
+  isHangupIgnored = !isTerminalOutput(STDOUT) && !isTerminalOutput(STDERR);
+  // One lost terminal can send two hangups, from the shell and from the kernel, so a hangup never exits immediately.
+  const hangUp = (): void => {
+    if (!isHangupIgnored) controller.abort();
+  };
+  process.on('SIGINT', stop).on('SIGTERM', stop).on('SIGHUP', hangUp);
   return controller.signal;
+}
+
+/** Lets the command run to its end, with its normal exit code, even if its terminal is lost. */
+export function ignoreHangup(): void {
+  isHangupIgnored = true;
+  ignoreLostTerminal();
 }
 
 function progressOnTerminal(): Pick<Context, 'progress' | 'expectPhases'> {

@@ -60,11 +60,13 @@ export const dockerEnvironment = (): NodeJS.ProcessEnv => ({
 /** Returns empty texts if the command is missing, or may not use the engine. */
 function askDocker(args: readonly string[]): { stdout: string; stderr: string } {
   const limits = { timeout: TIMEOUT_MS, killSignal: 'SIGKILL', maxBuffer: OUTPUT_BYTES_MAX } as const;
-  const { stdout, stderr, error } = spawnSync('docker', args, {
+  const { stdout, stderr, error, signal } = spawnSync('docker', args, {
     ...limits,
     env: dockerEnvironment(),
     encoding: 'utf8',
   });
+  // A hangup reaches the whole process group, and the missing answer would mean that there is no container.
+  if (signal === 'SIGHUP') return askDocker(args);
   return error ? { stdout: '', stderr: '' } : { stdout, stderr };
 }
 

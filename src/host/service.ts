@@ -36,14 +36,23 @@ export function listLeftovers({ control, stop }: DoctorFacts['host']): string[] 
   return [stop?.path, dropIn, ...manifests].flatMap((paths) => paths ?? []);
 }
 
-/** Runs the commands in order. Throws `host.service` at the first that fails. */
+/** Runs the commands in order. They ignore a hangup, but not Ctrl-C. Throws `host.service` at the first that fails. */
 export async function runServiceCommands(commands: readonly ShellText[]): Promise<void> {
-  for (const command of commands) {
-    const failure = await new Promise<string | undefined>((resolve) =>
-      execFile('/bin/sh', ['-c', command], { env: dockerEnvironment() }, (error, _, stderr) =>
-        resolve(error ? stderr.trim() || `exit code ${error.code}` : undefined),
+  const run = (command: ShellText): Promise<string | undefined> =>
+    new Promise((resolve) =>
+      execFile(
+        '/bin/sh',
+        ['-c', `trap '' HUP; ${command}`],
+        { env: dockerEnvironment() },
+        (error, _, stderr) => {
+          // A hangup can end the shell only before its trap, when the command has not begun.
+          if (error?.signal === 'SIGHUP') resolve(run(command));
+          else resolve(error ? stderr.trim() || `exit code ${error.code}` : undefined);
+        },
       ),
     );
+  for (const command of commands) {
+    const failure = await run(command);
     if (failure !== undefined) throw new ToolError('host.service', `${command} has failed: ${failure}`);
   }
 }

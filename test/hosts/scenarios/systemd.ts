@@ -12,6 +12,7 @@ import {
   wrongOwner,
 } from './cluster-faults.ts';
 import { defragCluster, nightlyBackup } from './guides.ts';
+import { replaceHangup } from './hangup.ts';
 import {
   earlierRestore,
   installKilled,
@@ -122,6 +123,7 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   wipedMember,
   deletedHome,
   replaceInterrupted,
+  replaceHangup,
   ...STEPS.slice(0, -1).map(killedAfter),
   stopAndStart,
   restoreTwice,

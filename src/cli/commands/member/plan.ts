@@ -8,6 +8,7 @@ import type { ControlOptions, ControlReport } from '../../../ops/member/control.
 import type { MemberStep, MemberCommandOptions } from '../../../ops/member/local-member.ts';
 import type { CommandCall } from '../../command.ts';
 import { askToContinue } from '../../confirm.ts';
+import { ignoreHangup } from '../../context.ts';
 import { writeError, writeReport } from '../../output.ts';
 import { choosePrinter, formatOf } from '../../print/printer.ts';
 import { labeledLine, wrapped } from '../../print/text.ts';
@@ -37,6 +38,7 @@ export function planOptionsOf<Plan>(
     async confirm(plan) {
       writeError(textOf(plan));
       if (!flags.yes) await askToContinue(signal);
+      ignoreHangup();
       return !flags.yes;
     },
     onStep: ({ id, text }) => writeError(wrapped('', `step ${id}: ${text}`, 2)),
