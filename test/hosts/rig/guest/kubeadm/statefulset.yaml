@@ -28,6 +28,11 @@ spec:
             - name: INDEX
               valueFrom:
                 fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
+            # Bitnami's chart sets these two. Only the scripts of its image read the second.
+            - name: ETCD_INITIAL_CLUSTER
+              value: etcd-0=http://etcd-0.etcd-headless:12380,etcd-1=http://etcd-1.etcd-headless:12381,etcd-2=http://etcd-2.etcd-headless:12382
+            - name: ETCD_DISASTER_RECOVERY
+              value: 'yes'
           command:
             - etcd
             - --name=etcd-$(INDEX)
@@ -36,7 +41,6 @@ spec:
             - --advertise-client-urls=http://etcd-$(INDEX).etcd-headless:1237$(INDEX)
             - --listen-peer-urls=http://127.0.0.1:1238$(INDEX)
             - --initial-advertise-peer-urls=http://etcd-$(INDEX).etcd-headless:1238$(INDEX)
-            - --initial-cluster=etcd-0=http://etcd-0.etcd-headless:12380,etcd-1=http://etcd-1.etcd-headless:12381,etcd-2=http://etcd-2.etcd-headless:12382
           volumeMounts:
             - { name: data, mountPath: /volume }
   volumeClaimTemplates:
