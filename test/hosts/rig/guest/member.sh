@@ -100,13 +100,17 @@ wipe_member() {
 }
 
 # Moves the data to a file system of its own, and fills that. etcd must be stopped.
+# Each step is checked, because the caller may not have `set -e`, and /var is on the disk of the machine.
 fill_disk() {
   local free_bytes
-  mv /var/lib/etcd /var/lib/etcd.moved
-  mkdir /var/lib/etcd
-  mount -t tmpfs -o size=1g tmpfs /var/lib/etcd
-  cp -a /var/lib/etcd.moved/. /var/lib/etcd/
-  rm -r /var/lib/etcd.moved
+  mv -T /var/lib/etcd /var/lib/etcd.moved || return
+  if ! { mkdir /var/lib/etcd && mount -t tmpfs -o size=1g tmpfs /var/lib/etcd && mountpoint -q /var/lib/etcd; }; then
+    mv -T /var/lib/etcd.moved /var/lib/etcd
+    echo 'cannot mount a tmpfs on /var/lib/etcd; nothing was filled' >&2
+    return 1
+  fi
+  cp -a /var/lib/etcd.moved/. /var/lib/etcd/ || return
+  rm -r /var/lib/etcd.moved || return
   rm -f "$DATA_DIR"/member/wal/*.tmp
   free_bytes=$(df -B1 --output=avail /var/lib/etcd | tail -n 1)
   fallocate -l $((free_bytes)) /var/lib/etcd/ballast
@@ -129,10 +133,16 @@ is_mostly_free() {
   ctl endpoint status -w json | jq -e '.[0].Status | .dbSizeInUse * 2 < .dbSize'
 }
 
-# Overwrites one key until its history has filled the quota.
+# Overwrites one key until its history has filled the quota. Fails after four times as many bytes.
 fill_quota() {
+  local sent_bytes=0
   until ctl alarm list | grep -q NOSPACE; do
+    if ((sent_bytes > 4 * QUOTA_BYTES)); then
+      echo "there is no NOSPACE alarm after $sent_bytes bytes" >&2
+      return 1
+    fi
     head -c 1M /dev/zero | ctl put /ballast &>/dev/null || true
+    sent_bytes=$((sent_bytes + 1024 * 1024))
   done
 }
 
