@@ -1,7 +1,7 @@
 #!/bin/bash
 # Controls the hosts h1 to h9:
 #   host.sh up HOST            boots a host; its files outlast a power cut
-#   host.sh run HOST COMMAND   runs a line of bash as root
+#   host.sh run HOST COMMAND   runs a line of bash as root, in a process group of its own
 #   host.sh cut HOST           kills all processes of a host, like a power cut
 #   host.sh clean              removes all hosts, with their files, namespaces and cgroups
 set -eu
@@ -11,6 +11,14 @@ source "$(dirname "$0")/settings.sh"
 SUBNET=10.250.0
 SWITCH=$RIG_ID-switch
 BOOT_SECONDS_MAX=60
+# Runs the line in $0 in a new process group, and kills that group at SIGTERM.
+SUPERVISOR='
+  trap "kill -KILL -- -\$!" TERM
+  set -m
+  bash -c "$0" bash &
+  set +m
+  wait $!
+'
 
 # Prints the cgroup of the rig. It lies below that of the first caller, and later callers may be in another one.
 rig_cgroup() {
@@ -79,19 +87,26 @@ up() {
 }
 
 run() {
-  local cgroup=$CGROUP/$1 init
+  local cgroup=$CGROUP/$1 init launcher
   if ! read -r init 2>/dev/null <"$cgroup/init.scope/cgroup.procs"; then
     echo "$1 is down" >&2
     exit 255
   fi
   shift
+  # A process group spans pid namespaces, so `kill 0` in the caller's group would reach processes of the machine.
+  if [[ -t 0 && -t 1 && -t 2 ]]; then
+    # An interactive shell needs a controlling terminal, so the command gets one of its own.
+    launcher=(env SHELL=/bin/bash script --quiet --return /dev/null --command)
+  else
+    launcher=(setsid bash -c "$SUPERVISOR")
+  fi
   # The command joins the host's cgroup, so that a power cut ends it too.
   mkdir -p "$cgroup/operator"
   echo 0 >"$cgroup/operator/cgroup.procs"
   exec env -i HOME=/root LANG=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     nsenter -t "$init" --mount --uts --ipc --net --pid --cgroup \
-    setpriv --bounding-set "$DROPPED" \
-    bash -c "cd; [ ! -e rig.sh ] || source rig.sh; $*"
+    setpriv --bounding-set "$DROPPED" --pdeathsig TERM \
+    "${launcher[@]}" "cd; [ ! -e rig.sh ] || source rig.sh; $*"
 }
 
 cut() {
