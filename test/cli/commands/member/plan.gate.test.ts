@@ -5,13 +5,14 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, test, type TestContext } from 'node:test';
-import { readFixture } from '../support/fixtures.ts';
-import { needsLinux } from '../support/needs.ts';
-import { scratch } from '../support/scratch.ts';
-import { until } from '../support/wait.ts';
-import { BIN } from './program.ts';
+import { readFixture } from '../../../support/fixtures.ts';
+import { needsLinux } from '../../../support/needs.ts';
+import { scratch } from '../../../support/scratch.ts';
+import { until } from '../../../support/wait.ts';
+import { BIN } from '../../program.ts';
 
-const moduleOf = (path: string): string => JSON.stringify(new URL(`../../src/${path}`, import.meta.url).href);
+const moduleOf = (path: string): string =>
+  JSON.stringify(new URL(`../../../../src/${path}`, import.meta.url).href);
 
 /** Writes `plan.mjs`, a command with the context and the confirmation of the `member` commands. Returns its directory. */
 function writeProgram(t: TestContext, body: string): string {
