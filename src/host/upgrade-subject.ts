@@ -9,6 +9,10 @@ import { defaultRootPath, Root } from './root.ts';
 import { readLaunch } from './settings/launch.ts';
 import { type ConfigVerdict, judgeConfigFile, judgeSettings } from './settings/version-check.ts';
 
+/** The keys that k3s and RKE2 write for their own version of etcd. `etcd-arg` cannot remove them. */
+const RANCHER_KEYS = ['experimental-initial-corrupt-check', 'experimental-watch-progress-notify-interval'];
+const RANCHER_FILE = '/server/db/etcd/config';
+
 interface UpgradeQuestion extends HostOptions {
   /** A data directory or a file. Defaults to the data directory of the host. */
   path: string | undefined;
@@ -67,17 +71,25 @@ function assertSettingsKnown({ manifestFault: fault, configFaults = [], source }
 function judgeHost(host: Host, to: Version): ConfigVerdict {
   const { settings, source, service, root } = host;
   const verdict = judgeSettings(settings, to, source);
+  if (isRancher(host)) return forRancher(verdict, settingsPlace(host));
   const files = settings.file ? [] : (service?.files ?? []);
   const findings = verdict.findings.map(({ where, ...finding }) => {
     const file = files.findLast(({ path }) => where.field && root.read(path)?.includes(where.field));
-    // k3s and RKE2 write their file again at each start.
-    if (isRancher(host) && finding.hint) finding.hint += `, through ${settingsPlace(host)}`;
     return { ...finding, where: file ? { ...where, file: file.path } : where };
   });
   return { ...verdict, findings };
 }
 
+/** k3s and RKE2 write their file again at each start, so only a setting from `place` can be changed. */
+function forRancher(verdict: ConfigVerdict, place: string): ConfigVerdict {
+  const findings = verdict.findings
+    .filter(({ where }) => !RANCHER_KEYS.includes(where.field ?? ''))
+    .map((finding) => (finding.hint ? { ...finding, hint: `${finding.hint}, through ${place}` } : finding));
+  return { ...verdict, findings };
+}
+
 function judgeFile(file: string, to: Version, root: Root): ConfigVerdict {
+  if (resolve(file).endsWith(RANCHER_FILE)) return forRancher(judgeConfigFile(file, to), 'etcd-arg');
   const text = new Root().read(resolve(file)) ?? '';
   if (!/\b(?:apiVersion|containers)"?:/.test(text)) return judgeConfigFile(file, to);
   const program = readPodProgram(text, 'etcd', root);
