@@ -10,7 +10,7 @@ import { listOpenFiles, listPids, readProcessFile } from '../processes.ts';
 import type { Root } from '../root.ts';
 import { type EtcdSettings, readLaunch, settingList } from '../settings/launch.ts';
 import { readPodProgram } from './static-pod.ts';
-import { readUnitCommand } from './unit.ts';
+import { expandWords, readUnitCommand } from './unit.ts';
 
 export const RANCHER_UNITS = { k3s: 'k3s', rke2: 'rke2-server' } as const;
 export type RancherKind = keyof typeof RANCHER_UNITS;
@@ -29,6 +29,7 @@ const SETTINGS = {
 } as const;
 
 const FORCING_WORD = /^-*(?:etcd-arg\+?=-*)?(force-new-cluster|cluster-reset)(?:=true)?$/;
+const FOUNDING_WORD = /^-*(cluster-init)(?!=false$)/;
 
 /** A setting of k3s or RKE2, and the file on this machine that has it. */
 interface RancherSetting {
@@ -42,35 +43,47 @@ interface RancherSetting {
 export const hasRancherUnit = (root: Root, kind: RancherKind): boolean =>
   readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`)?.words.includes('server') ?? false;
 
-/** Returns a setting from the flags of the unit, the last configuration file that has it, or else the variables of the unit. */
+/** Returns the unit of the server, with the values of the variables in its command. */
+function readServerUnit(root: Root, kind: RancherKind): ReturnType<typeof readUnitCommand> {
+  const unit = readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`);
+  return unit?.words.some((word) => word.includes('$'))
+    ? { ...unit, words: expandWords(unit.words, unit.readVariables().environment) }
+    : unit;
+}
+
+/**
+ * Returns a setting from the flags of the unit, the last configuration file that has it, or else the variables of the unit.
+ * An empty value overrides the others too, and counts as no setting.
+ */
 export function readRancherSetting(
   root: Root,
   kind: RancherKind,
   name: keyof typeof SETTINGS,
 ): RancherSetting | undefined {
   const { letter, variable }: { letter?: string; variable?: string } = SETTINGS[name];
-  const unit = readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`);
+  const unit = readServerUnit(root, kind);
   const words = unit?.words.flatMap((word) => (word.startsWith('-') ? word.split(/=(.*)/s, 2) : word)) ?? [];
-  const at = words.findLastIndex((word) => word === `--${name}` || word === `-${letter}`);
-  const given = at < 0 ? undefined : words[at + 1];
-  if (given) {
-    const expand = (_: string, key: string): string => unit!.readVariables().environment[key] ?? '';
-    return { text: given.replaceAll(/\$\{?(\w+)\}?/g, expand), source: unit!.source, isOfUnit: true };
-  }
-  const found = (name === 'config' ? [] : configFilesOf(root, kind)).flatMap((path) => {
-    const text = valueIn(root.read(path), name);
-    return text ? { text, source: root.resolve(path), isOfUnit: false } : [];
-  });
-  if (found.length > 0 || !unit || !variable) return found.at(-1);
-  const { environment, sources } = unit.readVariables();
-  const key = `${kind.toUpperCase()}_${variable}`;
-  const text = environment[key];
-  return text ? { text, source: sources.get(key) ?? unit.source, isOfUnit: true } : undefined;
+  const at = words.findLastIndex((word) => [`--${name}`, `-${name}`, `-${letter}`].includes(word));
+  const flag = at < 0 ? undefined : { text: words[at + 1] ?? '', source: unit!.source, isOfUnit: true };
+  const inFiles = (): RancherSetting[] =>
+    configFilesOf(root, kind).flatMap((path) => {
+      const text = valueIn(root.read(path), name);
+      return text === undefined ? [] : { text, source: root.resolve(path), isOfUnit: false };
+    });
+  const inVariable = (): RancherSetting | undefined => {
+    if (!unit || !variable) return undefined;
+    const { environment, sources } = unit.readVariables();
+    const key = `${kind.toUpperCase()}_${variable}`;
+    const text = environment[key];
+    return text ? { text, source: sources.get(key) ?? unit.source, isOfUnit: true } : undefined;
+  };
+  const setting = name === 'config' ? (inVariable() ?? flag) : (flag ?? inFiles().at(-1) ?? inVariable());
+  return setting?.text ? setting : undefined;
 }
 
 function configFilesOf(root: Root, kind: RancherKind): string[] {
   const config = readRancherSetting(root, kind, 'config')?.text ?? `/etc/rancher/${kind}/config.yaml`;
-  const dropIns = root.list(`${config}.d`).filter((file) => /\.ya?ml$/.test(file));
+  const dropIns = root.list(`${config}.d`).filter((file) => /\.ya?ml$/i.test(file));
   return [config, ...dropIns.map((file) => `${config}.d/${file}`)];
 }
 
@@ -84,7 +97,8 @@ export function readRancherToken(root: Root, kind: RancherKind): RancherSetting 
 
 function valueIn(config: string | undefined, name: string): string | undefined {
   const value = (parseGoYaml(config ?? '').value as Record<string, unknown> | null | undefined)?.[name];
-  return typeof value === 'string' || typeof value === 'number' ? String(value) : undefined;
+  if (value === undefined) return undefined;
+  return typeof value === 'string' || typeof value === 'number' ? String(value) : '';
 }
 
 /** Returns a sentence for each configuration file at which k3s or RKE2 exits, before it starts etcd. */
@@ -164,9 +178,9 @@ function readSettings(root: Root, dataDir: string): EtcdSettings {
   return { ...settings, values, fileFault, errors: [`cannot read ${settings.file}: ${fileFault}`] };
 }
 
-/** Returns the setting with which the next start would remove all other members. */
-function findForcingSetting(root: Root, kind: RancherKind): string | undefined {
-  const unit = readUnitCommand(root, `${RANCHER_UNITS[kind]}.service`);
+/** Returns the name and the place of the first flag or key that matches. */
+function findSetting(root: Root, kind: RancherKind, pattern: RegExp): string | undefined {
+  const unit = readServerUnit(root, kind);
   const files = configFilesOf(root, kind).map((path) => ({
     source: root.resolve(path),
     words: Object.entries(parseGoYaml(root.read(path) ?? '').value ?? {}).flatMap(([key, value]) =>
@@ -174,14 +188,31 @@ function findForcingSetting(root: Root, kind: RancherKind): string | undefined {
     ),
   }));
   return [...(unit ? [unit] : []), ...files].flatMap(({ source, words }) =>
-    words.flatMap((word) => FORCING_WORD.exec(word)?.[1] ?? []).map((name) => `${name} in ${source}`),
+    words.flatMap((word) => pattern.exec(word)?.[1] ?? []).map((name) => `${name} in ${source}`),
   )[0];
 }
 
-/** The file of etcd has `force-new-cluster` after every reset. Only the settings of k3s or RKE2 show the next start. */
-function withNextForce(settings: EtcdSettings, origin: string | undefined): EtcdSettings {
+/** Returns whether a start without data would join another server. Source: k3s `pkg/cluster/managed.go`. */
+function isKnownToJoin(root: Root, kind: RancherKind): boolean {
+  const [program = '', command] = readServerUnit(root, kind)?.words ?? [];
+  return (
+    posix.basename(program) === kind &&
+    command === 'server' &&
+    listConfigFaults(root, kind).length === 0 &&
+    readRancherSetting(root, kind, 'server') !== undefined &&
+    Boolean(readRancherToken(root, kind)?.text.trim()) &&
+    readRancherSetting(root, kind, 'datastore-endpoint') === undefined &&
+    findSetting(root, kind, FOUNDING_WORD) === undefined &&
+    findSetting(root, kind, FORCING_WORD) === undefined
+  );
+}
+
+/** The file of etcd shows the last start. Only the settings of k3s or RKE2 show whether the next one joins or resets. */
+function withNextStart(settings: EtcdSettings, root: Root, kind: RancherKind): EtcdSettings {
   const values = new Map(settings.values);
+  values.set('initial-cluster-state', { text: isKnownToJoin(root, kind) ? 'existing' : 'new', origin: kind });
   values.delete('force-new-cluster');
+  const origin = findSetting(root, kind, FORCING_WORD);
   if (origin !== undefined) values.set('force-new-cluster', { text: 'true', origin });
   return { ...settings, values };
 }
@@ -208,7 +239,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     kind,
     root,
     source: root.resolve(config),
-    settings: withNextForce(readSettings(root, `${server}/db/etcd`), findForcingSetting(root, kind)),
+    settings: withNextStart(readSettings(root, `${server}/db/etcd`), root, kind),
     view: { root, workingDirectory: server, mounts: [] },
     configFaults: listConfigFaults(root, kind),
     version,

@@ -306,6 +306,18 @@ const unquote = (word: string): string =>
 
 const wordsOf = (text: string): string[] => (text.match(WORD) ?? []).map(unquote);
 
+/** Replaces the variables in the words of a command. `$NAME` can become several words, and `${NAME}` cannot. */
+export function expandWords(
+  words: readonly string[],
+  environment: Readonly<Record<string, string>>,
+): string[] {
+  return words.flatMap((word) => {
+    const name = /^\$(\w+)$/.exec(word)?.[1];
+    if (name !== undefined) return wordsOf(environment[name] ?? '');
+    return word.replaceAll(/\$\{(\w+)\}/g, (_, inner: string) => environment[inner] ?? '');
+  });
+}
+
 /**
  * Returns etcd and its arguments, or nothing if the line starts another program. `isPlain` is false if a shell may change
  * the arguments, the variables or the directory.
@@ -314,11 +326,7 @@ function commandOf(
   line: string,
   environment: Readonly<Record<string, string>>,
 ): { command: string[]; isPlain: boolean } {
-  const words = wordsOf(line.replace(/^[-@:+!]+/, '')).flatMap((word) => {
-    const name = /^\$(\w+)$/.exec(word)?.[1];
-    if (name !== undefined) return wordsOf(environment[name] ?? '');
-    return word.replaceAll(/\$\{(\w+)\}/g, (_, inner: string) => environment[inner] ?? '');
-  });
+  const words = expandWords(wordsOf(line.replace(/^[-@:+!]+/, '')), environment);
   const isShell = /^(?:ba)?sh$/.test(basename(words[0] ?? '')) && words[1] === '-c';
   const script = isShell ? (words[2] ?? '').replace(SHELL_START, '').replace(REDIRECTIONS, '') : '';
   const command = isShell ? wordsOf(script) : words;
