@@ -54,5 +54,5 @@ test('names the missing disk of k3s, and hands over no restore', needsLinux(), a
   });
   assert.equal((await diagnoseRoot(root)).cause?.id, 'disk-unmounted');
   const options = { root, target: { allMembers: 'out' }, environment: {} };
-  await assert.rejects(prepareHost('backup.db', options, plainContext()), /rancher is not mounted/);
+  await assert.rejects(prepareHost(options, plainContext()), /rancher is not mounted/);
 });

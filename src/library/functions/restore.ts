@@ -71,8 +71,8 @@ export type RestoreOptions = OptionsOf<typeof RESTORE_FLAGS>;
 
 /**
  * Creates the data directories of a new cluster from a backup or a stopped member: all of them, or none. Sizes are in
- * bytes. Throws `CorruptError` for a damaged input, `restore.target-exists`, `restore.space`, `recover.loss` unless
- * `acceptLoss` is set, and `restore.handover` on a server of k3s or RKE2.
+ * bytes. On a server of k3s or RKE2, it writes the file `backup` for their reset instead. Throws `CorruptError` for a
+ * damaged input, `restore.target-exists`, `restore.space`, `restore.token`, and `recover.loss` unless `acceptLoss` is set.
  */
 export function restore(input: string, options: RestoreOptions = {}): Promise<RestoreResult> {
   return callFunction({ flags: RESTORE_FLAGS, inputs: [input], options }, async (call, context) => {
@@ -123,9 +123,8 @@ export async function runRestore(
   };
   const { restoreSnapshot } = await import('../../ops/snapshot/restore.ts');
   if (etcdutl) return await restoreSnapshot(input, options, context);
-  const { prepareHost } = await import('../../ops/snapshot/restore-host.ts');
-  const services = await prepareHost(input, { ...options, ...hostOptionsOf(call), environment }, context);
-  return await restoreSnapshot(input, { ...options, services }, context);
+  const { restoreOnHost } = await import('../../ops/snapshot/restore-host.ts');
+  return await restoreOnHost(input, { ...options, ...hostOptionsOf(call), environment }, context);
 }
 
 function readLayout({ flags }: FlagCall<typeof RESTORE_FLAGS>): 'quick' | 'preserved' | undefined {
@@ -167,12 +166,13 @@ function readAmount(text: string): number | 'auto' {
 export type RestoreResult = ReturnType<typeof restoreJson>;
 
 export function restoreJson(report: RestoreReport) {
-  const { bump } = report;
+  const { bump, backup = null } = report;
   return {
     path: report.path,
     dryRun: report.isDryRun,
-    clusterId: formatId(report.clusterId),
-    token: report.token,
+    backup,
+    clusterId: backup ? null : formatId(report.clusterId),
+    token: backup ? null : report.token,
     members: report.members.map(({ id, ...member }) => ({ memberId: formatId(id), ...member })),
     from: report.snapshotVersion,
     to: report.targetVersion,

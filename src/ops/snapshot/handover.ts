@@ -1,22 +1,26 @@
 /**
  * Hands a restore over to k3s or RKE2. Their `--cluster-reset` also writes the CAs from the data to the disk and renames
- * the member, so a directory from another tool does not work there. It needs the token with which the backup was made.
+ * the member, so a directory from another tool does not work there. It needs a plain backup and the token with which
+ * that was made. It neither raises the revision nor changes the version, so the backup must have both already.
  */
 import { createHash } from 'node:crypto';
-import { basename, resolve } from 'node:path';
-import { isFile, isThere, realPathOf } from '../../bytes/disk/directory.ts';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { isDirectory, nearestExisting, realPathOf } from '../../bytes/disk/directory.ts';
 import {
-  argument,
-  joinedOption,
-  option,
-  sh,
-  type ShellPart,
-  type ShellText,
-} from '../../bytes/text/shell.ts';
+  commit,
+  removeTree,
+  type StagedDirectory,
+  stagedList,
+  stageWithin,
+} from '../../bytes/disk/staging.ts';
+import { temporaryPath } from '../../bytes/disk/temporary-name.ts';
+import { argument, joinedOption, sh, type ShellPart } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { recoverCommand } from '../../check/advice.ts';
-import { countsAsDamage } from '../../check/outcome.ts';
-import { CorruptError, type HintStep, RefusedError, ToolError } from '../../errors.ts';
+import { RefusedError } from '../../errors.ts';
+import { BoltFile } from '../../format/bolt/file.ts';
+import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { formatId } from '../../format/ids.ts';
 import {
   RANCHER_UNITS,
   type RancherKind,
@@ -26,89 +30,100 @@ import {
 } from '../../host/readers/rancher.ts';
 import type { Root } from '../../host/root.ts';
 import type { Context } from '../../input/context.ts';
-import { openInput } from '../../input/input.ts';
-import { recognise } from '../../member/paths.ts';
-import { readOpenedState } from '../../state/state.ts';
-import { formatUntil } from '../../state/until-text.ts';
+import { memberDatabaseOf } from '../../member/paths.ts';
+import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { type Database, openDatabase } from '../../store/database.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
+import { boltSource } from '../../store/rewrite.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
-import type { RestoreOptions } from './restore.ts';
-import { isTooOld } from './restore/next-steps.ts';
-import { verifyOpened } from './verify.ts';
+import { OutputFile } from '../output-file.ts';
+import { writeBackup } from '../write-backup.ts';
+import { type RestoreOptions, type RestoreReport, restoreSnapshot } from './restore.ts';
+import { type NextStep, step } from './restore/next-steps.ts';
 
 const BOOTSTRAP_PREFIX = '/bootstrap/';
 const HASH_DIGITS = 12;
 /** The settings that decide the directory, the name and the peer URL of the member. */
 const IDENTITY_SETTINGS = ['config', 'data-dir', 'node-name', 'node-ip', 'flannel-iface'] as const;
 
-export interface HandoverOptions extends Pick<
-  RestoreOptions,
-  'until' | 'keepsTail' | 'sourceWalDir' | 'isClusterIdIgnored'
-> {
+export interface HandoverOptions extends RestoreOptions {
   kind: RancherKind;
   root: Root;
-  /** The version for which the caller wants the data. */
-  targetVersion: Version | undefined;
-  /** The version that the server has started last, if its files show that. */
-  hostVersion: Version | undefined;
+  /** The directory that receives the backup. */
+  folder: string;
+  /** The version of the image of etcd, if the server has one. */
+  imageVersion: Version | undefined;
   environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** Returns the command that writes the state for which the caller has asked as a backup. */
-function rescueCommand(path: string, options: HandoverOptions): ShellText {
-  const { until, keepsTail, sourceWalDir, isClusterIdIgnored } = options;
-  return sh`${[recoverCommand(path, sourceWalDir), until ? option('until', formatUntil(until)) : '', keepsTail ? sh`--keep-tail` : '', isClusterIdIgnored ? sh`--ignore-cluster-id` : '']} -o rescued.db`;
+/** The option with which the reset gets the token, and the steps that provide it. */
+interface TokenPlan {
+  flag: ShellPart;
+  steps: NextStep[];
 }
 
 /**
- * Verifies the backup and checks the token against it. Returns `restore.handover`, whose steps restore the cluster. Throws
- * `restore.token`, and the damage of the backup. No error holds the token.
+ * Restores the input to a temporary member, and writes its database as a new backup. The report has that file, no
+ * members, and the steps of the reset. Throws like `restoreSnapshot`, and `restore.token`. No output holds the token.
  */
-export async function planHandover(
+export async function handOver(
   path: string,
   options: HandoverOptions,
   context: Context,
-): Promise<RefusedError> {
-  const { kind, root } = options;
-  using input = await openInput(path, {}, context);
-  const recover = rescueCommand(path, options);
-  // A mistyped path is not a directory that needs a recovery.
-  if (!input.isDirectory && !input.isFile) recognise(input.path, input);
-  const report = input.isFile ? await input.withDisplayPaths(verifyOpened(input)) : undefined;
-  const damage = report?.findings.find(countsAsDamage);
-  if (damage)
-    throw new (report!.verdict === 'DAMAGED' ? CorruptError : ToolError)(damage.code, damage.message, {
-      hint: recover,
-    });
-  // Some releases of k3s cannot restore their own .zip (k3s-io/k3s#14526).
-  const plainPath = input.isUnpacked ? resolve(`unpacked-${basename(path)}.db`) : path;
-  const canUnpack = input.isUnpacked && !isThere(plainPath);
-  const unpack = sh`${recoverCommand(path, undefined)} -o ${argument(plainPath)}`;
-  const isReadable = report?.kind === 'backup' && isFile(path) && (!input.isUnpacked || canUnpack);
-  if (!isReadable || options.until) {
-    return new RefusedError('restore.handover', `${kind} restores its etcd itself, from a plain backup`, {
-      steps: [{ text: 'write one first, and then restore rescued.db', command: recover }],
-    });
+): Promise<RestoreReport> {
+  const { kind, folder, isDryRun = false } = options;
+  const dataDir = temporaryPath(join(isDryRun ? tmpdir() : nearestExisting(folder), `${kind}.etcd`));
+  using _ = { [Symbol.dispose]: () => removeTree(context.disk, dataDir) };
+  const report = await restoreSnapshot(path, temporaryOptions(dataDir, options), context);
+  using database = openDatabase(memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY)));
+  const token = planToken(path, await readTokenHashes(database, context), options);
+  const backup = join(folder, `${kind}-restore-${formatId(report.clusterId).slice(0, 8)}.db`);
+  if (isDryRun) return { ...report, backup, isDryRun, nextSteps: [] };
+
+  using folders = stagedList<StagedDirectory>();
+  if (!isDirectory(folder)) stageWithin(context.disk, folders, folder, undefined);
+  await commit(folders);
+  const content = { open: () => boltSource(new BoltFile(database.source)), inputBytes: report.databaseBytes };
+  const output = new OutputFile(backup, { inputs: [path] }, context);
+  await output.write((staged) => writeBackup(content, staged, context));
+  return { ...report, backup, nextSteps: stepsOf(backup, token, options) };
+}
+
+/** Returns the options for the temporary member. The server's own data shows the revision to exceed, and the version. */
+function temporaryOptions(dataDir: string, options: HandoverOptions): RestoreOptions {
+  const { kind, root, imageVersion, bump = 'auto', oldDataDirs = [] } = options;
+  const current = root.resolve(`${rancherServerDirectory(root, kind)}/db/etcd`);
+  const memberDir = join(current, MEMBER_DIRECTORY);
+  const summary = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+  return {
+    ...options,
+    target: { dataDir },
+    initialCluster: undefined,
+    learners: [],
+    isDryRun: false,
+    isDatabaseOnly: true,
+    bump,
+    oldDataDirs:
+      bump === 'auto' && hasMemberData(summary) ? [...new Set([...oldDataDirs, current])] : oldDataDirs,
+    versionMax: imageVersion ?? knownVersion(summary.schema?.clusterVersion ?? ''),
+  };
+}
+
+async function readTokenHashes({ source }: Database, { disk, signal }: Context): Promise<string[]> {
+  using keys = await KeyDirectory.read(new BoltView(source), { disk, pacer: new Pacer({ signal }) });
+  const hashes: string[] = [];
+  for (const { key } of keys.live()) {
+    if (key.startsWith(BOOTSTRAP_PREFIX)) hashes.push(key.slice(BOOTSTRAP_PREFIX.length));
   }
-  const version = knownVersion(report.facts.storageVersion ?? report.facts.clusterVersion ?? '');
-  const conversion = version && planConversion(path, version, options);
-  if (conversion) return conversion;
-  const hashes = await readOpenedState(input, { report: () => {} }, async ({ rows }) => {
-    using keys = await KeyDirectory.read(rows, {
-      disk: context.disk,
-      pacer: new Pacer({ signal: context.signal }),
-    });
-    const found: string[] = [];
-    for (const { key } of keys.live()) {
-      const name = Buffer.from(key).toString('latin1');
-      if (name.startsWith(BOOTSTRAP_PREFIX)) found.push(name.slice(BOOTSTRAP_PREFIX.length));
-    }
-    return found;
-  });
-  const { source, flag, steps: tokenSteps } = planToken(path, hashes, options);
+  return hashes;
+}
+
+/** A server without data founds an empty cluster unless it joins, so each start depends on the command before it. */
+function stepsOf(backup: string, token: TokenPlan, { kind, root }: HandoverOptions): NextStep[] {
   const unit = argument(RANCHER_UNITS[kind]);
   const server = rancherServerDirectory(root, kind);
-  const directory = argument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));
+  const db = argument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));
   const place = root.isForeign ? `the server that boots from ${root.path}` : 'this server';
   // The flags of the unit do not apply to a command in a shell.
   const unitFlags = IDENTITY_SETTINGS.map((name) => {
@@ -116,72 +131,39 @@ export async function planHandover(
     return setting?.isOfUnit ? joinedOption(name, setting.text) : '';
   });
   const joins = readRancherSetting(root, kind, 'server');
-  const reset = sh`${argument(kind)} server --cluster-reset --cluster-reset-restore-path=${argument(realPathOf(plainPath))} ${[sh`--etcd-s3=false`, unitFlags]}${flag}`;
+  const reset = sh`${argument(kind)} server --cluster-reset --cluster-reset-restore-path=${argument(realPathOf(backup))} ${[sh`--etcd-s3=false`, unitFlags, token.flag]}`;
   // Stopping the unit of RKE2 leaves its etcd running.
-  const stopPods = kind === 'rke2' ? sh` && rke2-killall.sh` : '';
-  return new RefusedError(
-    'restore.handover',
-    `nothing was restored: ${kind} must do that itself. ${path} is a good backup${version ? ` of etcd ${version}` : ''}, and fits the token in ${source}`,
-    {
-      steps: [
-        ...(joins
-          ? [
-              {
-                text: `remove the setting server here, or ${kind} refuses the reset`,
-                command: sh`vi ${argument(joins.source)}`,
-              },
-            ]
-          : []),
-        ...tokenSteps,
-        ...(canUnpack ? [{ text: 'unpack the backup', command: unpack }] : []),
-        { text: 'stop every server', command: sh`systemctl stop ${unit}${stopPods}` },
-        { text: `restore on ${place}`, command: reset },
-        { text: `start ${place}`, command: sh`systemctl start ${unit}` },
-        {
-          text: 'on each other server, which needs the token in its settings, and the URL of this one as server',
-          command: sh`mv ${directory} ${directory}.old-$(date +%s) && systemctl start ${unit}`,
-        },
-      ],
-    },
-  );
-}
-
-/** Returns the refusal of a backup that must be written for another version first. */
-function planConversion(
-  path: string,
-  version: Version,
-  { kind, targetVersion, hostVersion }: HandoverOptions,
-): RefusedError | undefined {
-  const wanted = targetVersion ?? (hostVersion && isTooOld(hostVersion, version) ? hostVersion : version);
-  if (wanted === version) return undefined;
-  const [directory, file] = [`for-${wanted}.etcd`, `for-${wanted}.db`];
-  const reason = targetVersion
-    ? `${kind} cannot change its version`
-    : `this server has last run etcd ${wanted}`;
-  return new RefusedError('restore.handover', `${path} is a backup of etcd ${version}, and ${reason}`, {
-    steps: [
-      {
-        text: `write it for etcd ${wanted}`,
-        command: sh`etcdkit restore ${argument(path)} --target-version ${argument(wanted)} --data-dir ${argument(directory)} > /dev/null`,
-      },
-      {
-        text: 'make a backup of that',
-        command: sh`${recoverCommand(directory, undefined)} -o ${argument(file)}`,
-      },
-      { text: 'show the remaining steps', command: sh`etcdkit restore ${argument(file)}` },
-    ],
-  });
+  const stop = sh`systemctl stop ${unit}${kind === 'rke2' ? sh` && rke2-killall.sh` : ''}`;
+  const reload = sh`systemctl daemon-reload`;
+  const check = sh`case $(etcdkit doctor --json --installation ${argument(kind)}) in *'"initialClusterState":"existing"'*) ;; *) echo 'not known to join: run etcdkit doctor, and check server, token and cluster-init' >&2; false ;; esac`;
+  return [
+    step('stop every server', [stop]),
+    ...(joins
+      ? [
+          step(`remove the setting server here, or ${kind} refuses the reset`, [
+            sh`vi ${argument(joins.source)}`,
+          ]),
+        ]
+      : []),
+    ...token.steps,
+    step(`restore and start ${place}`, [sh`${reset} && ${reload} && systemctl start ${unit}`]),
+    step('on each other server, set server to the URL of this one, set the token, and remove cluster-init'),
+    step(
+      'on each other server, check those settings, move the old data aside, and join; this needs etcdkit there',
+      [sh`${reload} && ${check} && ${stop} && mv ${db} ${db}.old-$(date +%s) && systemctl start ${unit}`],
+    ),
+  ];
 }
 
 /**
- * Checks the token, and returns its place and how the reset gets it. The service must have the right token too, because
+ * Checks the token, and returns how the reset gets it. The service must have the right token too, because
  * it starts after the reset. The key of the bootstrap data is named after the hash of the token.
  */
 function planToken(
   path: string,
   hashes: readonly string[],
   { kind, root, environment }: HandoverOptions,
-): { source: string; flag: ShellPart; steps: HintStep[] } {
+): TokenPlan {
   if (hashes.length === 0)
     throw new RefusedError(
       'restore.token',
@@ -208,15 +190,13 @@ function planToken(
     });
   }
   const isMissing = configured?.isOfUnit === true && !fits(inShell.text);
-  const enter = {
-    text: `enter the token from ${source}, which applies only to the unit`,
-    command: sh`read -rs ${argument(variable)}`,
-  };
+  const enter = step(`enter the token from ${source}, which applies only to the unit`, [
+    sh`read -rs ${argument(variable)}`,
+  ]);
   // sudo drops the variable, but keeps a flag.
   const needsFlag = isMissing || (inShell === exported && configured?.isOfUnit !== false);
   return {
-    source,
-    flag: needsFlag ? sh` --token="$${argument(variable)}"` : '',
+    flag: needsFlag ? sh`--token="$${argument(variable)}"` : '',
     steps: isMissing ? [enter] : [],
   };
 }

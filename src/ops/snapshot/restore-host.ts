@@ -15,7 +15,6 @@ import {
   describeUnmanaged,
   type Host,
   hostWalDirOf,
-  isRancher,
   selectorOf,
   settingPath,
 } from '../../host/host.ts';
@@ -33,7 +32,7 @@ import { settingText } from '../../host/settings/launch.ts';
 import type { Context } from '../../input/context.ts';
 import { formatMinor, knownVersion, type Version } from '../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
-import type { RestoreOptions } from './restore.ts';
+import { type RestoreOptions, type RestoreReport, restoreSnapshot } from './restore.ts';
 import type { HostService } from './restore/next-steps.ts';
 
 const TIMEOUT_MS = 2000;
@@ -41,10 +40,26 @@ const TIMEOUT_MS = 2000;
 type Options = RestoreOptions & HostOptions & Pick<HandoverOptions, 'environment'>;
 
 /**
- * Returns the installations of the host whose settings are known. For k3s and RKE2 it throws `restore.handover`, unless
- * the target is a data directory of its own elsewhere.
+ * Restores with the steps of this host. For k3s and RKE2 it writes a backup instead, unless the target is a data directory
+ * of its own. Throws like `restoreSnapshot`, `restore.token`, and `restore.handover` for a target in their `server/db`.
  */
-export async function prepareHost(path: string, options: Options, context: Context): Promise<HostService[]> {
+export async function restoreOnHost(
+  path: string,
+  options: Options,
+  context: Context,
+): Promise<RestoreReport> {
+  const prepared = await prepareHost(options, context);
+  if (Array.isArray(prepared))
+    return await restoreSnapshot(path, { ...options, services: prepared }, context);
+  const { handOver } = await import('./handover.ts');
+  return await handOver(path, prepared, context);
+}
+
+/** Returns the installations of the host whose settings are known, or the options for k3s or RKE2. */
+export async function prepareHost(
+  options: Options,
+  context: Context,
+): Promise<HostService[] | HandoverOptions> {
   const root = openRoot(options.root);
   const all = ifReadable(() => listServices(root)) ?? [];
   const selected = all.filter((host) => matchesInstallation(host, options.installation));
@@ -58,26 +73,31 @@ export async function prepareHost(path: string, options: Options, context: Conte
   const { target } = options;
   const isAllMembers = 'allMembers' in target;
   const directory = isAllMembers ? target.allMembers : target.dataDir;
+  const folder = directory ?? '.';
   const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
   const isTarget = (kind: RancherKind): boolean =>
-    directory !== undefined &&
     [
       `/rancher/${kind}/server`,
       ...hosts.filter((host) => host.kind === kind).map((host) => realPathOf(join(host.source, '../../..'))),
-    ].some((server) => `${realPathOf(directory)}/`.includes(`${server}/db/`));
+    ].some((server) => `${realPathOf(folder)}/`.includes(`${server}/db/`));
   const isInstalled = (kind: RancherKind): boolean =>
     hosts.length === 0 ? hasServer(root, kind) : hosts.some((host) => host.kind === kind);
-  const kind =
-    kinds.find(isTarget) ?? (isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined);
+  const owner = kinds.find(isTarget);
+  if (owner !== undefined)
+    throw new RefusedError(
+      'restore.handover',
+      `cannot write to ${realPathOf(folder)}: ${owner} manages server/db itself`,
+      {
+        hint: 'restore with --all-members and a directory elsewhere, and follow the printed steps',
+      },
+    );
+  const kind = isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined;
   if (kind !== undefined) {
-    const { planHandover } = await import('./handover.ts');
-    const { targetVersion } = options;
     const host = hosts.find((one) => one.kind === kind);
     if (host) assertMounted(host);
-    const hostVersion = host && (await knownVersionOf(host));
-    if (options.bump)
-      context.notice?.(`--bump-revision has no effect, because ${kind} restores the backup itself`);
-    throw await planHandover(path, { ...options, kind, root, targetVersion, hostVersion }, context);
+    if (describesMembers(options))
+      context.notice?.(`the flags for members have no effect, because ${kind} creates its members itself`);
+    return { ...options, kind, root, folder, imageVersion: host && (await knownVersionOf(host)) };
   }
   if (!isAllMembers) for (const host of hosts) assertWalInPlace(host, target);
   if (root.isForeign) return [];
@@ -85,6 +105,11 @@ export async function prepareHost(path: string, options: Options, context: Conte
   if (other) context.notice?.(`${other.message}, which the printed steps do not fit: ${other.hint}`);
   const known = hosts.filter(({ unresolved, settings }) => !unresolved && settings.values.size > 0);
   return await Promise.all(known.map((host) => serviceOf(host, { isSelected: all.length > 1 })));
+}
+
+function describesMembers({ target, initialCluster, token, learners = [], owner }: Options): boolean {
+  const ofTarget = 'allMembers' in target ? [] : Object.values(target);
+  return [...ofTarget, initialCluster, token, ...learners, owner].some(Boolean);
 }
 
 /** The disk can have later data than the backup, and would hide the restored data. */
@@ -159,7 +184,6 @@ async function serviceOf(host: Host, { isSelected }: { isSelected: boolean }): P
       ...(root.path === '/' ? [] : [option('root', root.path)]),
       ...(isSelected ? [option('installation', selector)] : []),
     ],
-    restorer: isRancher(host) ? kind : undefined,
     isManaged: describeUnmanaged(host) === undefined,
     isControlPlane: kind === 'kubeadm',
     name: settingText(settings, 'name'),

@@ -25,7 +25,7 @@ import { recognise } from '../../member/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
-import { TRAITS, type Version } from '../../store/versions.ts';
+import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { checkFullBackup } from '../full-backup-check.ts';
 import { assertOutside } from '../output-path.ts';
 import { describeLosses, describeRecovery } from '../recover-summary.ts';
@@ -91,6 +91,10 @@ export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pic
   layout?: PageLayout | undefined;
   /** The installations of this host, for the revision and the next steps. */
   services?: readonly HostService[] | undefined;
+  /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
+  versionMax?: Version | undefined;
+  /** Leaves the members out of the report, because the caller uses only the database. */
+  isDatabaseOnly?: boolean;
   /** Owner of the created files. */
   owner?: Owner | undefined;
   /** Accepted for compatibility and only logged. etcdkit does not use mmap. */
@@ -283,7 +287,8 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
 
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
   const { database, cluster, facts, original } = start;
-  const { layout = 'packed', targetVersion = facts.version } = options;
+  const { layout = 'packed', versionMax = facts.version } = options;
+  const targetVersion = options.targetVersion ?? [facts.version, versionMax].sort(compareVersions)[0]!;
   const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoriesOf(start, options)];
   const requested = requestedBump(options);
   const isRaised =
@@ -393,14 +398,14 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     path,
     isDryRun: options.isDryRun ?? false,
     clusterId: cluster.id,
-    members: cluster.members.map(({ id, name, peerUrls, isLearner }) => {
+    members: (options.isDatabaseOnly ? [] : cluster.members).map(({ id, name, peerUrls, isLearner }) => {
       const target = locals.find((local) => local.member.id === id)?.target;
       const paths = target ? { dataDir: target.dataDir, walDir: walDirOf(target) } : {};
       return { id, name, peerUrls, isLearner, ...paths };
     }),
     snapshot: facts,
     token: plan.token,
-    oldMembers: plan.oldMembers,
+    oldMembers: options.isDatabaseOnly ? [] : plan.oldMembers,
     services: options.services,
     choices: {
       isAllMembers: 'allMembers' in options.target,

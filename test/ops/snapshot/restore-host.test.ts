@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { statSync, utimesSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { readdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { shellQuote } from '../../../src/bytes/text/shell.ts';
+import { verify } from '../../../src/check/verify.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { plainContext } from '../../../src/input/context.ts';
-import { prepareHost } from '../../../src/ops/snapshot/restore-host.ts';
-import type { RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
-import { buildDatabase, metaRows, put, sealed, text } from '../../store/database-builder.ts';
+import { prepareHost, restoreOnHost } from '../../../src/ops/snapshot/restore-host.ts';
+import type { RestoreOptions, RestoreReport, RestoreTarget } from '../../../src/ops/snapshot/restore.ts';
+import { BUMP_MARGIN } from '../../../src/ops/snapshot/restore/bump.ts';
+import type { HostService } from '../../../src/ops/snapshot/restore/next-steps.ts';
+import { buildDatabase, deletion, metaRows, put, sealed, text } from '../../store/database-builder.ts';
 import { zipOf } from '../../support/archives.ts';
 import { pod } from '../../support/doctor-facts.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
@@ -26,7 +28,6 @@ interface Case {
   name?: string;
   target?: (server: string) => RestoreTarget;
   environment?: Record<string, string>;
-  targetVersion?: '3.5' | '3.6';
   /** The files of a host on which the server has never run. */
   files?: Record<string, string>;
 }
@@ -45,89 +46,92 @@ for (const kind of ['k3s', 'rke2']) {
       backup = backupWith(`/bootstrap/${HASH}`),
       name = 'b.db',
       environment = {},
-      targetVersion,
     } = given;
     const root = hostTree(t, {
       ...(given.files ?? { [`${server}/db/etcd/config`]: 'name: a', [`${server}/token`]: token }),
       [name]: backup,
     });
-    const target = given.target?.(join(root, server)) ?? { allMembers: 'out' };
-    return await prepareHost(
-      join(root, name),
-      { root, target, environment, ...(targetVersion && { targetVersion }) },
-      plainContext(),
-    ).then(
-      () => 'restores',
-      (error: unknown) => {
-        assert.ok(error instanceof ToolError);
-        assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
-        const parts = {
-          ' with reset': `${kind} server --cluster-reset --cluster-reset-restore-path=${name === 'b.db' ? join(root, name) : shellQuote(resolve(`unpacked-${name}.db`))} `,
-          ', unpacking': `etcdkit recover ${root}/b.db.gz -o `,
-          ', unzipping': `etcdkit recover ${root}/b.db.zip -o `,
-          ', converting': 'etcdkit restore for-3.5.db',
-          ', edit': 'remove the setting server',
-          ', identity': ' --config=/c.yaml --node-ip=10.0.0.5',
-          ', flag': `--token="$${variable}"`,
-          ', prompt': `read -rs ${variable}`,
-        };
-        const shown = Object.entries(parts).filter(([, text]) => error.hint?.includes(text));
-        return error.code + shown.map(([name]) => name).join('');
-      },
-    );
+    const out = join(root, 'out');
+    const target = given.target?.(join(root, server)) ?? { allMembers: out };
+    const before = readdirSync(root);
+    let report: RestoreReport;
+    try {
+      report = await restoreOnHost(join(root, name), { root, target, environment }, plainContext());
+    } catch (error) {
+      assert.ok(error instanceof ToolError);
+      assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
+      assert.deepEqual(readdirSync(root), before);
+      return error.code;
+    }
+    if (report.backup === undefined) return 'restores';
+    assert.deepEqual(readdirSync(root), [...before, 'out'].sort());
+    assert.deepEqual(readdirSync(out), [basename(report.backup)]);
+    const { verdict, kind: form } = await verify(report.backup);
+    assert.deepEqual([verdict, form], ['GOOD', 'backup']);
+    const steps = report.nextSteps.flatMap((step) => [step.text, ...step.commands]).join('\n');
+    assert.doesNotMatch(steps, /hunter/);
+    const parts = {
+      reset: `${kind} server --cluster-reset --cluster-reset-restore-path=${report.backup} `,
+      edit: 'remove the setting server',
+      identity: ' --config=/c.yaml --node-ip=10.0.0.5',
+      flag: ` --token="$${variable}"`,
+      prompt: `read -rs ${variable}`,
+    };
+    return Object.entries(parts)
+      .flatMap(([part, text]) => (steps.includes(text) ? part : []))
+      .join(', ');
   }
 
   const CASES: ReadonlyArray<[title: string, Case, outcome: string]> = [
-    ['the right token', {}, 'restore.handover with reset'],
-    [
-      'a gzipped backup',
-      { name: 'b.db.gz', backup: gzipSync(backupWith(`/bootstrap/${HASH}`)) },
-      'restore.handover with reset, unpacking',
-    ],
+    ['the right token', {}, 'reset'],
+    ['a gzipped backup', { name: 'b.db.gz', backup: gzipSync(backupWith(`/bootstrap/${HASH}`)) }, 'reset'],
     [
       'a zipped backup',
       {
         name: 'b.db.zip',
         backup: zipOf({ token: text(PASSWORD), 'b.db': backupWith(`/bootstrap/${HASH}`) }),
       },
-      'restore.handover with reset, unzipping',
+      'reset',
     ],
     [
       'a target in its directory',
       { target: (server) => ({ dataDir: join(server, 'db/etcd') }) },
-      'restore.handover with reset',
+      'restore.handover',
     ],
-    ['a target elsewhere', { target: () => ({ dataDir: 'copy.etcd' }) }, 'restores'],
-    ['the version of the backup as target', { targetVersion: '3.6' }, 'restore.handover with reset'],
-    ['an older target version', { targetVersion: '3.5' }, 'restore.handover, converting'],
+    [
+      'all members in its directory',
+      { target: (server) => ({ allMembers: join(server, 'db') }) },
+      'restore.handover',
+    ],
+    ['a target elsewhere', { target: (server) => ({ dataDir: join(server, 'copy.etcd') }) }, 'restores'],
     ['another token', { token: 'hunter3' }, 'restore.token'],
     ['no token', { token: '' }, 'restore.token'],
     [
       'the right token in a variable',
       { token: 'hunter3', environment: { [variable]: PASSWORD } },
-      'restore.handover with reset, flag',
+      'reset, flag',
     ],
     [
       'a server that has joined another',
       { files: { ...unit(), [config]: `token: ${PASSWORD}\nserver: https://a:6443` } },
-      'restore.handover with reset, edit',
+      'reset, edit',
     ],
     [
       'an address and a configuration in the unit',
       { files: { ...unit('-i 10.0.0.5 --config /c.yaml'), 'c.yaml': `token: ${PASSWORD}` } },
-      'restore.handover with reset, identity',
+      'reset, identity',
     ],
     ['a new host without a token', { files: unit() }, 'restore.token'],
-    ['the token in a flag', { files: unit(`-t ${PASSWORD}`) }, 'restore.handover with reset, flag, prompt'],
+    ['the token in a flag', { files: unit(`-t ${PASSWORD}`) }, 'reset, flag, prompt'],
     [
       'the token in the environment file',
       { files: { ...unit(), env: `${variable}='${PASSWORD}'` } },
-      'restore.handover with reset, flag, prompt',
+      'reset, flag, prompt',
     ],
     [
       'the token in a file that the configuration names',
       { files: { ...unit(), [config]: 'token-file: /secret', secret: PASSWORD } },
-      'restore.handover with reset',
+      'reset',
     ],
     [
       'the right token in a variable, and another for the service',
@@ -141,32 +145,53 @@ for (const kind of ['k3s', 'rke2']) {
     test(`${kind} with ${title}: ${outcome}`, async (t) => assert.equal(await outcomeOf(t, given), outcome));
 }
 
-test('hands no backup over to an RKE2 whose etcd is too old for it', async (t) => {
-  const buckets = { meta: metaRows({ storageVersion: text('3.7.0') }) };
+/** Returns a server of RKE2 with this etcd, and a function that restores a backup of etcd 3.7 or 3.6 on it. */
+function serverWith(t: TestContext, image: string, storageVersion: string) {
+  const records = [put(2, `/bootstrap/${HASH}`), put(3, 'a key'), deletion(4, 'a key')];
+  const buckets = { meta: metaRows({ storageVersion: text(storageVersion) }) };
   const root = hostTree(t, {
     'var/lib/rancher/rke2/server/db/etcd/config': 'name: a',
-    'var/lib/rancher/rke2/agent/pod-manifests/etcd.yaml': podManifest({
-      args: [],
-      image: 'etcd:v3.6.4-k3s1',
-    }),
-    'b.db': sealed(buildDatabase({ records: [put(2, `/bootstrap/${HASH}`)], buckets })),
+    'var/lib/rancher/rke2/server/token': PASSWORD,
+    'var/lib/rancher/rke2/agent/pod-manifests/etcd.yaml': podManifest({ args: [], image }),
+    'b.db': sealed(buildDatabase({ records, buckets })),
   });
-  const options = { root, target: { allMembers: 'out' }, environment: {} };
-  await assert.rejects(prepareHost(join(root, 'b.db'), options, plainContext()), {
-    message: /backup of etcd 3\.7, and this server has last run etcd 3\.6/,
+  const base = { root, target: { allMembers: root }, environment: {} };
+  const restore = (options: Partial<RestoreOptions> = {}, context = plainContext()): Promise<RestoreReport> =>
+    restoreOnHost(join(root, 'b.db'), { ...base, ...options }, context);
+  return { root, restore };
+}
+
+for (const [server, given, targetVersion, written] of [
+  ['3.6', '3.7', undefined, '3.6'],
+  ['3.7', '3.6', undefined, '3.6'],
+  ['3.6', '3.6', '3.7', '3.7'],
+] as const)
+  test(`writes a backup of ${given} as ${written} for an RKE2 with etcd ${server}`, async (t) => {
+    const { restore } = serverWith(t, `etcd:v${server}.4-k3s1`, `${given}.0`);
+    const { backup } = await restore(targetVersion && { targetVersion });
+    assert.equal((await verify(backup!)).facts.storageVersion, `${written}.0`);
   });
+
+test('writes the wanted state and revision, each time to a new backup', async (t) => {
+  const { restore } = serverWith(t, 'etcd:v3.6.4', '3.6.0');
+  const reports = [await restore(), await restore({ bump: 0, until: { deletedKey: 'a key' } })];
+  const written = await Promise.all(reports.map(({ backup }) => verify(backup!)));
+  assert.deepEqual(
+    written.map(({ facts }) => facts.revision),
+    [4 + BUMP_MARGIN, 3],
+  );
 });
 
-test('keeps the wanted state in the command that precedes a hand-over', async (t) => {
-  const root = hostTree(t, {
-    'var/lib/rancher/k3s/server/db/etcd/config': 'name: a',
-    'b.db': backupWith('a key'),
-  });
-  const state = { until: { deletedKey: 'a key' }, keepsTail: true };
-  const options = { root, target: { allMembers: 'out' }, environment: {}, ...state };
-  await assert.rejects(prepareHost(join(root, 'b.db'), options, plainContext()), {
-    hint: /recover \S+ --until 'before-delete:a key' --keep-tail -o rescued.db$/,
-  });
+test('leaves no backup after a dry run, and reports flags without effect', async (t) => {
+  const { root, restore } = serverWith(t, 'etcd:v3.6.4', '3.6.0');
+  const notices: string[] = [];
+  const context = plainContext({ notice: (line) => void notices.push(line) });
+  const report = await restore(
+    { isDryRun: true, initialCluster: 'a=http://a:2380,b=http://b:2380' },
+    context,
+  );
+  assert.deepEqual([readdirSync(root), report.members, report.nextSteps], [['b.db', 'var'], [], []]);
+  assert.match(notices.join(), /the flags for members have no effect/);
 });
 
 test('does not take a later copy for the stopped manifest', async (t) => {
@@ -211,7 +236,7 @@ test("takes no steps from the service on another machine's disk", async (t) => {
     'etc/machine-id': 'another',
   });
   const options = { root, target: { allMembers: 'out' }, environment: {} };
-  assert.deepEqual(await prepareHost('b.db', options, plainContext()), []);
+  assert.deepEqual(await prepareHost(options, plainContext()), []);
 });
 
 for (const [listened, isMoved] of [
@@ -226,7 +251,7 @@ for (const [listened, isMoved] of [
     ];
     const root = hostTree(t, { 'etc/kubernetes/manifests/etcd.yaml': podManifest({ args }) });
     const options = { root, target: { allMembers: 'out' }, environment: {} };
-    const [service] = await prepareHost('b.db', options, plainContext());
+    const [service] = (await prepareHost(options, plainContext())) as HostService[];
     assert.equal(service!.peerUrls!.includes('http://127.0.0.1:2390'), isMoved);
   });
 
@@ -234,7 +259,7 @@ test('restores in place only together with the WAL of the host', async (t) => {
   const root = hostTree(t, pod('--wal-dir=/var/lib/etcd/w'));
   const dataDir = join(root, 'var/lib/etcd');
   const prepare = (target: RestoreTarget): Promise<unknown> =>
-    prepareHost('b.db', { root, target, environment: {} }, plainContext());
+    prepareHost({ root, target, environment: {} }, plainContext());
   await assert.rejects(prepare({ dataDir }), { code: 'restore.target-exists' });
   assert.ok(await prepare({ dataDir, walDir: join(dataDir, 'w') }));
   assert.ok(await prepare({ dataDir: join(root, 'new') }));
@@ -244,6 +269,6 @@ test('names the tool of another installation', async (t) => {
   const root = hostTree(t, { 'var/lib/k0s/x': '' });
   const notices: string[] = [];
   const context = plainContext({ notice: (line) => void notices.push(line) });
-  await prepareHost('b.db', { root, target: { allMembers: 'out' }, environment: {} }, context);
+  await prepareHost({ root, target: { allMembers: 'out' }, environment: {} }, context);
   assert.match(notices.join(), /k0s restore/);
 });

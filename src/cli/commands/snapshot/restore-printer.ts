@@ -10,12 +10,15 @@ import { dataLine, labeledLine as line, tookLine, wrapped } from '../../print/te
 
 /** Returns the text report. */
 export function restoreText(report: RestoreReport, { isVerbose }: { isVerbose: boolean }): string {
-  const { members, isDryRun } = report;
-  let text = `${isDryRun ? 'would restore' : 'restored'} ${escapeControls(report.path)} for etcd ${report.targetVersion}\n`;
-  text += line(
-    'cluster',
-    `${formatId(report.clusterId)}, ${members.length} member${members.length === 1 ? '' : 's'}, token ${report.token}`,
-  );
+  const { members, isDryRun, backup } = report;
+  const [planned, done] = backup ? ['would prepare', 'prepared'] : ['would restore', 'restored'];
+  let text = `${isDryRun ? planned : done} ${escapeControls(report.path)} for etcd ${report.targetVersion}\n`;
+  text += backup
+    ? line('output', `${backup}; the cluster is unchanged until the reset`)
+    : line(
+        'cluster',
+        `${formatId(report.clusterId)}, ${plural(members.length, 'member')}, token ${report.token}`,
+      );
   for (const { id, name, peerUrls, isLearner, dataDir } of members) {
     const parts = [formatId(id), name, peerUrls.join(','), ...(isLearner ? ['learner'] : [])];
     text += dataLine('', `${parts.join('  ')}${dataDir === undefined ? '' : ` → ${dataDir}`}`);
@@ -92,8 +95,9 @@ function describeTrimmed({ trimmedMembers, trimmedRemovedCount }: RestoreReport)
   return `${trimmedMembers.length} old member${trimmedMembers.length === 1 ? '' : 's'}${names ? `: ${names}` : ''}${removed}`;
 }
 
-/** Returns one entry per member for `table` and `fields`. */
+/** Returns one entry per member, or one for the backup, for `table` and `fields`. */
 export function restoreEntries(report: RestoreReport): ReportEntry[] {
+  if (report.backup) return [[{ field: 'Backup', column: 'backup', value: report.backup }]];
   return report.members.map(({ id, name, peerUrls, isLearner, dataDir }) => [
     { field: 'Cluster', value: formatId(report.clusterId) },
     { field: 'Token', value: report.token },

@@ -32,8 +32,6 @@ export interface HostService {
   selector: string;
   /** The flags with which a `member` command finds it. */
   flags: readonly ShellText[];
-  /** The program that must restore this etcd itself, if there is one. */
-  restorer?: string | undefined;
   /** Whether the `member` commands can stop and start it. */
   isManaged: boolean;
   /** Whether the API server of this host uses it. */
@@ -116,20 +114,13 @@ export function servicesOf(
 }
 
 /** Returns whether an etcd exits at a restore for a later version. One without storage versions does not notice. */
-export const isTooOld = (version: Version, restoredFor: Version): boolean =>
+const isTooOld = (version: Version, restoredFor: Version): boolean =>
   TRAITS[version].hasStorageVersion && compareVersions(version, restoredFor) < 0;
 
-const step = (text: string, commands: ShellText[] = []): NextStep => ({ text, commands });
+export const step = (text: string, commands: ShellText[] = []): NextStep => ({ text, commands });
 
 export function nextStepsOf(restored: Restored): NextStep[] {
-  const { members, services = [], isAllMembers, isTokenRandom, targetVersion } = restored;
-  const restorer = services.find((one) => one.restorer !== undefined)?.restorer;
-  if (restorer !== undefined)
-    return [
-      step(
-        `use this directory only as a copy; ${restorer} must restore its etcd itself, and a restore without --data-dir shows those steps`,
-      ),
-    ];
+  const { members, isAllMembers, isTokenRandom, targetVersion } = restored;
   if (members.some(({ peerUrls }) => POD_HOST.test(hostOf(peerUrls[0]!))))
     return [
       step('these members are pods of a StatefulSet; install them as in "etcdkit runbook statefulset"'),

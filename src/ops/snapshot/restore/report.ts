@@ -30,6 +30,8 @@ import type { SpaceNeed } from './target.ts';
 export interface RestoreReport {
   path: string;
   isDryRun: boolean;
+  /** The backup from which k3s or RKE2 creates the cluster. There are no members then, and the ids do not apply. */
+  backup?: string;
   clusterId: bigint;
   /** The `--initial-cluster-token` from which the ids are derived. */
   token: string;

@@ -75,7 +75,6 @@ test('finds the host of a member without a name by its peer URL', () => {
 });
 
 const OBSTACLES: Record<string, Partial<Restored>> = {
-  'a service that restores itself': { services: [serviceOf('b', { restorer: 'k3s' })] },
   'a service that is too old': { services: [serviceOf('b', { version: '3.6' })] },
   'a service that cannot be stopped': { services: [serviceOf('b', { isManaged: false })] },
   'a namesake in another cluster': { services: [serviceOf('b', { peerUrls: ['http://staging:2380'] })] },
