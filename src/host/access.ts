@@ -7,7 +7,7 @@ import { type Stats, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { entryAt, nearestExisting } from '../bytes/disk/directory.ts';
 import { identityIfVisible } from '../bytes/disk/open-file-holders.ts';
-import { listSharedEntries, type SharedEntry } from '../bytes/disk/resolution.ts';
+import { listSharedEntries, passesProc, type SharedEntry } from '../bytes/disk/resolution.ts';
 import { dataPlaceOf, type Host, listMemberPaths } from './host.ts';
 import type { Account } from './root.ts';
 
@@ -73,8 +73,9 @@ function listAuthors(host: Host, files: ReadonlyArray<string | undefined>): Auth
 
 const listServiceFiles = ({ service }: Host): string[] => service?.files.map(({ path }) => path) ?? [];
 
-/** Returns whether a user could create or rename a path. */
+/** Returns whether a user could create or rename a path, wherever it leads later. */
 function canChangeName(host: Host, account: Account, path: string): boolean {
+  if (passesProc(path)) return false;
   const directory = nearestExisting(dirname(path));
   const { uid, mode } = statSync(directory);
   const isOfOtherUser = (entryAt(path)?.uid ?? account.uid) !== account.uid;
@@ -98,7 +99,7 @@ export function findUntrustedPath(host: Host): string | undefined {
   }
   // The other files name the configuration file, which a replacement edits.
   const author = listAuthors(host, listServiceFiles(host)).find(
-    ({ account }) => file !== undefined && !isGranted(file, account, 'w'),
+    ({ account }) => file !== undefined && (passesProc(file) || !isGranted(file, account, 'w')),
   );
   return author && `${author.description}, but could not edit ${file}`;
 }

@@ -1,14 +1,25 @@
 /** Lets another user change the settings of etcd, and checks which of their paths root would change. */
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, lchownSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  lchownSync,
+  mkdirSync,
+  openSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { realDisk } from '../../src/bytes/disk/disk.ts';
 import { findUntrustedPath } from '../../src/host/access.ts';
 import { findHost } from '../../src/host/find.ts';
+import type { Host } from '../../src/host/host.ts';
+import { Root } from '../../src/host/root.ts';
 import { readForEdit, writeFiles } from '../../src/ops/member/host-files.ts';
 import { hostTree, UNIT_TEXT } from '../support/host-trees.ts';
-import { NEEDS_ROOT } from '../support/needs.ts';
+import { NEEDS_ROOT, needsLinux } from '../support/needs.ts';
 
 const [ETCD, OTHER] = [4001, 4002];
 const VARIABLES = 'etc/default/etcd';
@@ -92,6 +103,22 @@ describe('settings that another user can change', NEEDS_ROOT, () => {
       const root = rootWith(t, variables, change);
       assert.equal(findUntrustedPath(findHost({ root }))?.replaceAll(root, ''), reason);
     });
+
+  test('rejects a path through /proc, which the user can redirect after the check', needsLinux(), (t) => {
+    const root = rootWith(t, '', ofEtcd);
+    const host = findHost({ root });
+    const fd = openSync(join(root, 'var/lib/etcd'), 'r');
+    t.after(() => closeSync(fd));
+    const hostAt = (outside: string): Host => ({
+      ...host,
+      view: { ...host.view, root: new Root(), mounts: [{ inside: '/var/lib/etcd', outside }] },
+    });
+    assert.equal(findUntrustedPath(hostAt(join(root, 'var/lib/etcd'))), undefined);
+    assert.match(
+      findUntrustedPath(hostAt(`/proc/${process.pid}/fd/${fd}`))!,
+      /could not create or rename \/proc/,
+    );
+  });
 
   test("neither reads nor edits a file of root through that user's link", (t) => {
     const path = join(rootWith(t, '', owned('etc/default', ETCD)), VARIABLES);

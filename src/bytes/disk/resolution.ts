@@ -82,13 +82,20 @@ export interface SharedEntry {
 
 /** Returns the entries through which other users can change a file: the directories on the way to it, and the file. */
 export function listSharedEntries(path: string): SharedEntry[] {
+  const { passed, file } = trace(path);
+  return [...passed.shared, ...(file && !isWritableOnlyByRoot(file.stat) ? [file] : [])];
+}
+
+/** Returns whether a path passes `/proc`, whose links lead wherever a process wants, at any moment. */
+export const passesProc = (path: string): boolean => trace(path).passed.hasProc;
+
+/** Walks as far as a path leads. There is no `file` if it is missing, or behind a refused link. */
+function trace(path: string): { passed: Resolution['passed']; file?: Entry } {
   using resolution = new Resolution();
   try {
-    const file = resolution.walk(resolve(path));
-    return [...resolution.shared, ...(isWritableOnlyByRoot(file.stat) ? [] : [file])];
+    return { passed: resolution.passed, file: resolution.walk(resolve(path)) };
   } catch {
-    // The file is gone or behind a refused link, so the entries up to there decide.
-    return resolution.shared;
+    return { passed: resolution.passed };
   }
 }
 
@@ -109,8 +116,8 @@ const startAt = (path: '/' | '.'): Entry => ({
 
 /** The descriptors that the addresses of one path depend on. */
 class Resolution implements Disposable {
-  /** The directories on the way that other users can write to. */
-  readonly shared: Entry[] = [];
+  /** The directories on the way that other users can write to, and whether `/proc` was on the way. */
+  readonly passed = { shared: [] as Entry[], hasProc: false };
   readonly #descriptors: number[] = [];
   #linkCount = 0;
 
@@ -138,12 +145,15 @@ class Resolution implements Disposable {
   #step(directory: Entry, child: string): Entry {
     const address = directory.address === '/' ? `/${child}` : `${directory.address}/${child}`;
     const name = join(directory.name, child);
-    const isShared = !isWritableOnlyByRoot(directory.stat);
-    if (isShared) this.shared.push(directory);
-    const stat = fs.lstatSync(address);
-    if (isShared && !isReplaceable(directory.stat, stat)) this.shared.pop();
+    const isInProc = BigInt(directory.stat.dev) === PROC_DEVICE;
+    this.passed.hasProc ||= isInProc;
+    const found = fs.lstatSync(address, { throwIfNoEntry: false });
+    const isShared = found ? isReplaceable(directory.stat, found) : !isWritableOnlyByRoot(directory.stat);
+    if (isShared) this.passed.shared.push(directory);
+    // This throws for a missing entry.
+    const stat = found ?? fs.lstatSync(address);
     // Only the kernel knows where a link such as /proc/PID/root leads.
-    if (BigInt(directory.stat.dev) === PROC_DEVICE) return this.#open(address, name, { follows: true });
+    if (isInProc) return this.#open(address, name, { follows: true });
     if (isReplaceable(directory.stat, stat)) {
       const entry = this.#open(address, name, { follows: false });
       return entry.stat.isSymbolicLink() ? this.#followReplaceable(directory, { ...entry, address }) : entry;

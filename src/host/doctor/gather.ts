@@ -3,26 +3,30 @@
  * fails without a local fault, and the hashes. It changes nothing.
  */
 import { setMaxListeners } from 'node:events';
+import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isFile } from '../../bytes/disk/directory.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { parseId } from '../../format/ids.ts';
+import { formatId, parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../input/context.ts';
 import { findUntrustedPath } from '../access.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editSettings } from '../edit.ts';
 import {
+  dataDirOf,
   dataPlaceOf,
   describeUnmanaged,
   type Host,
   settingPath,
   settingsPlace,
   stopRecordPath,
+  writtenMsOf,
 } from '../host.ts';
 import { advertisedUrlsOf, listensForPeersAt, movedUrlsOf } from '../listeners.ts';
 import { isBridged, readMachine } from '../machine.ts';
 import { findMountPoint } from '../mounts.ts';
+import { STOP_MS_MAX } from '../readers/static-pod.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
 import { type DoctorFacts, type LocalFault, parseStopRecord } from './facts.ts';
 import { compactTime } from './gather/nearby.ts';
@@ -151,7 +155,7 @@ function hostFactsOf(seen: Observation): DoctorFacts['host'] {
     settingsPlace: settingsPlace(seen.editedHost ?? host),
     ...dataPlaceOf(host),
     control: host.service?.control,
-    stop: readStopRecord(seen.editedHost ?? host),
+    stop: readStopRecord(seen),
     inactiveUnits: inactiveUnits.map(({ name, hasFailed }) => ({ name, hasFailed })),
     freeBytes: freeBytes.length > 0 ? Math.min(...freeBytes) : 0,
     obstacle: findObstacle(host),
@@ -159,11 +163,15 @@ function hostFactsOf(seen: Observation): DoctorFacts['host'] {
   };
 }
 
-function readStopRecord({ root, service }: Host): DoctorFacts['host']['stop'] {
-  if (!service) return undefined;
-  const path = stopRecordPath(root, service.control);
-  const json = isFile(path) ? root.read(path) : undefined;
-  return json === undefined ? undefined : { ...parseStopRecord(json), path };
+function readStopRecord({ host, editedHost, data }: Observation): DoctorFacts['host']['stop'] {
+  const { root, service } = editedHost ?? host;
+  const path = service && stopRecordPath(root, service.control);
+  if (path === undefined || !isFile(path)) return undefined;
+  const record = parseStopRecord(root.read(path) ?? '');
+  // A restore was given up if etcd has since run on other data. To finish it would drop those writes.
+  const hasOtherData = data.clusterId !== undefined && formatId(data.clusterId) !== record.clusterId;
+  const isGivenUp = hasOtherData && writtenMsOf(dataDirOf(host)) > statSync(path).mtimeMs + STOP_MS_MAX;
+  return isGivenUp ? { purpose: 'stop', policy: record.policy, path } : { ...record, path };
 }
 
 function settingsOf(seen: Observation): DoctorFacts['settings'] {

@@ -124,6 +124,13 @@ export function assertUnwritten(place: DataPlace, restored: RestoredDirectory, p
     throw nothingRestored('its cluster has taken writes since');
 }
 
+/** Throws if the data in that place has run in the restored cluster, as after a replacement of this member. */
+export function assertNotOfSameCluster(place: DataPlace, restored: RestoredDirectory): void {
+  const { wal, clusterId } = readSummaryAt(place);
+  if (wal === 'used' && formatId(clusterId!) === restored.clusterId)
+    throw nothingRestored(`${place.dataDir} has later data of its cluster`);
+}
+
 /** Throws if the old data is that of another member of the restored cluster, as after a mix-up of two volumes. */
 export function assertNotOfOtherMember(place: DataPlace, { own, others }: RestoredDirectory): void {
   const old = findOldData(place);
@@ -248,9 +255,10 @@ export function assertPeersReady(
         'Run etcdkit member stop on its host. All hosts must install the directories of one restore.',
       );
     // Raft panics if a member has lost entries that it has acknowledged.
-    if (members.some(({ id, hasStarted }) => id === restored.memberId && hasStarted))
+    const isAwaited = members.some(({ id, hasStarted }) => id === restored.memberId && !hasStarted);
+    if (members.length > 0 && !isAwaited)
       throw refuse(
-        `it has already run in the restored cluster, according to ${name}`,
+        `the restored cluster no longer waits for it, according to ${name}`,
         'Run etcdkit member replace.',
       );
     const isKnown = reach === 'answers' || problem === REFUSED_CONNECTION;

@@ -14,6 +14,7 @@ import type { ControlReport } from './control.ts';
 import { copyBeside, moveDataAside, putInPlace } from './exchange.ts';
 import {
   assertNotOfOtherMember,
+  assertNotOfSameCluster,
   assertRevisionHolds,
   assertRoom,
   assertUnwritten,
@@ -22,7 +23,7 @@ import {
   type RestoredDirectory,
 } from './install-checks.ts';
 import { ALREADY_INSTALLED, exchangeStepsOf, type InstallOptions } from './install-plan.ts';
-import { carryOut, lockOutOthers, refusal } from './local-member.ts';
+import { carryOut, LOCK_DIRECTORY, lockOutOthers, refusal } from './local-member.ts';
 
 const NOT_CHECKED = [
   'not checked: whether all old members are stopped, and whether the others get this same restore',
@@ -59,6 +60,7 @@ export async function installInDirectory(
       return report;
     }
     assertNotOfOtherMember(place, restored);
+    assertNotOfSameCluster(place, restored);
     assertRoom(place, restored);
     if (!options.allowsLowerRevision) assertRevisionHolds(old, restored);
     return report;
@@ -73,7 +75,10 @@ export async function installInDirectory(
     putInPlace(place, context.disk);
     return { ...report, keptPaths };
   };
-  return await carryOut({ lock: () => lockOutOthers(dataDir), plan, run }, options, context);
+  // In a pod, there is no host to lock.
+  const isOnHost = process.getuid?.() === 0 && isDirectory(LOCK_DIRECTORY);
+  const lock = (): Promise<Disposable> => lockOutOthers(isOnHost ? LOCK_DIRECTORY : dataDir);
+  return await carryOut({ lock, plan, run }, options, context);
 }
 
 /** A mistyped path would put the data on no volume, and one of another level would leave etcd on its old data. */

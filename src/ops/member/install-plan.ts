@@ -15,7 +15,7 @@ export interface InstallOptions extends ControlOptions {
   allowsLowerRevision: boolean;
 }
 
-export const ALREADY_INSTALLED = 'it is already installed';
+export const ALREADY_INSTALLED = 'this directory was installed before';
 
 export const exchangeStepsOf = ({ dataDir }: DataPlace, { revision }: RestoredDirectory) =>
   ({

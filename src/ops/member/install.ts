@@ -24,6 +24,7 @@ import {
 import { copyBeside, putInPlace } from './exchange.ts';
 import {
   assertHostFits,
+  assertNotOfSameCluster,
   assertPeersReady,
   assertQuota,
   assertRevisionHolds,
@@ -104,8 +105,11 @@ class Installation {
   /** Plans for data that is already in place. Only an unfinished run may start it. */
   async #planSecondRun(): Promise<ControlReport> {
     const [member, restored] = [this.#member, this.#restored];
-    const model = await this.#look({ isQuick: false });
-    const { facts } = model;
+    const { facts } = await this.#look({ isQuick: false });
+    // A restore that has never had a leader is unfinished too, unless a member command has stopped it.
+    if (!facts.isRunning && facts.store.wal === 'unused' && !facts.host.stop)
+      member.assumeRecord({ purpose: 'install', clusterId: restored.clusterId });
+    const { model } = member;
     const isUnfinished = isExpectedData(facts) && facts.host.stop!.purpose === 'install';
     // The others can have begun to serve while this host was unfinished.
     const revisions =
@@ -131,7 +135,8 @@ class Installation {
       start: () => this.#start(),
     };
     member.setDeadline(this.#options.deadlineMs);
-    this.#record();
+    // A member that runs is recorded only at its stop, so that an abandoned copy leaves no record.
+    if (!member.model.facts.isRunning) this.#record();
     for (const step of this.#steps) {
       this.#options.onStep(step);
       await actions[step.id]();
@@ -142,7 +147,7 @@ class Installation {
     return { ...report, absent: report.absent.map((one) => names.get(one) ?? one) };
   }
 
-  /** Records the restore before its first step, so that `doctor` can print the command that finishes it. */
+  /** Records the restore, so that `doctor` can print the command that finishes it. */
   #record(): void {
     const { path, gone, allowsLowerRevision } = this.#options;
     const isLocal = isDirectory(path) || isFile(path);
@@ -159,9 +164,11 @@ class Installation {
 
   async #assertReplaceable(): Promise<void> {
     const { facts } = this.#member.model;
-    if (!this.#options.allowsLowerRevision)
-      assertRevisionHolds(await readOldData(dataPlaceOf(this.#member.host), this.#context), this.#restored);
+    const place = dataPlaceOf(this.#member.host);
+    assertNotOfSameCluster(place, this.#restored);
     assertPeersReady(facts, this.#restored, this.#options.gone);
+    if (!this.#options.allowsLowerRevision)
+      assertRevisionHolds(await readOldData(place, this.#context), this.#restored);
   }
 
   async #copy(): Promise<void> {
@@ -175,6 +182,7 @@ class Installation {
 
   /** Until its stop, the member can take further writes, and a peer can return. */
   async #stop(): Promise<void> {
+    this.#record();
     await this.#member.stop('install');
     await this.#look();
     await this.#assertReplaceable();

@@ -34,7 +34,7 @@ const POLL_MS = 500;
 const POD_SETTLE_MS = 3000;
 /** Just after a stop, the peers can still list their connections to this member, or be in an election. */
 const GATE_SETTLE_MS = 10_000;
-const LOCK_DIRECTORY = '/run/etcdkit';
+export const LOCK_DIRECTORY = '/run/etcdkit';
 const CONTINUE = 'the same command continues from here; if it does not get further, run: etcdkit doctor';
 const API_HINT =
   'etcd serves, so read the log of the API server in /var/log/pods; etcdkit member start waits again';
@@ -209,6 +209,13 @@ export class LocalMember {
     writeFiles(this.#context.disk, new Map([[stopRecordPath(root, control), json]]));
   }
 
+  /** Lets the gate judge a plan as if the record were already written. The next {@link look} undoes that. */
+  assumeRecord(record: StopRecord): void {
+    const { facts } = this.model;
+    facts.host.stop = { ...record, path: stopRecordPath(this.host.root, this.host.service!.control) };
+    this.model = modelOf(facts);
+  }
+
   /**
    * Stops etcd, also for the next reboot. It hands its leadership to another member. Except for a replacement, the
    * control plane stops too. `member install` writes its {@link record} itself.
@@ -247,13 +254,16 @@ export class LocalMember {
     const { host, lastError: oldError } = this.model.facts;
     this.makeDataDirectory();
     await runServiceCommands(startCommands(this.host.service!.control, host));
-    if (host.stop) this.#context.disk.remove(host.stop.path);
+    // A restore is unfinished until etcd has run on its data.
+    const isRestore = host.stop?.purpose === 'install';
+    if (host.stop && !isRestore) this.#context.disk.remove(host.stop.path);
     await this.waitFor(async () => {
       const model = await this.look({ isQuick: true });
       const { isRunning, lastError = oldError } = model.facts;
       if (isRunning) return describeUnstarted(model);
       return lastError === oldError ? 'etcd has not started yet' : `etcd has ended: ${lastError}`;
     });
+    if (isRestore) this.#context.disk.remove(host.stop!.path);
   }
 
   /** Returns why kubectl fails on a host of kubeadm whose etcd could serve the API server. */

@@ -190,7 +190,7 @@ export const installKilled: Scenario = {
     await stop(operator, h2, h3);
     for (const step of ['copy', 'stop', 'move-aside', 'put-in-place', 'start']) {
       await operator.enter(h1, `kill_at ${step} KILL ${installOf(h1, 'out')}`);
-      await operator.expectCause(h1, 'restore-unfinished');
+      if (step !== 'copy' && step !== 'stop') await operator.expectCause(h1, 'restore-unfinished');
     }
     await expectSuccess(operator, h1, `${(await operator.consult(h1)).script} --yes`);
     await operator.enter(h3, `kill_at stop KILL ${installOf(h3, 'out')}`);
@@ -227,6 +227,28 @@ export const earlierRestore: Scenario = {
     }
     for (const host of [h2, h3]) await install(operator, host, 'second');
     assert.equal(await h3.run('ctl get /probe --print-value-only | grep -c ruined || true'), '0\n');
+  },
+};
+
+export const installAgain: Scenario = {
+  name: 'install-again',
+  title: 'finishes after a failed start, and refuses the directory of a member that was replaced since',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    const dropIn = '/etc/systemd/system/etcd.service.d/fail.conf';
+    await saveBackup(cluster);
+    await restore(cluster, 'out');
+    await stop(operator, h2, h3);
+    await h1.run(`printf '[Unit]\\nAssertPathExists=/absent\\n' | install -D -m 644 /dev/stdin ${dropIn}`);
+    const failed = await operator.enter(h1, `etcdkit member ${installOf(h1, 'out')} --yes --deadline 20s`);
+    assert.equal(failed.status, 1);
+    await h1.run(`rm ${dropIn}`);
+    await operator.expectCause(h1, 'restore-unfinished');
+    await install(operator, h1, 'out');
+    await h1.run('stop_etcd');
+    for (const host of cluster.hosts) await install(operator, host, 'out');
+    await expectSuccess(operator, h2, 'etcdkit member replace --copy-from h1 --yes');
+    await expectNothingRestored(operator, h2, 'out');
   },
 };
 

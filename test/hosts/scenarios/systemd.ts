@@ -15,6 +15,7 @@ import { defragCluster, nightlyBackup } from './guides.ts';
 import { replaceHangup } from './hangup.ts';
 import {
   earlierRestore,
+  installAgain,
   installKilled,
   installRefused,
   lostQuorum,
@@ -132,6 +133,7 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   installRefused,
   installKilled,
   earlierRestore,
+  installAgain,
   wayBack,
   settingsOfEtcd,
   defragCluster,

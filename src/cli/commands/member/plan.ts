@@ -59,14 +59,18 @@ export async function runControl(
 ): Promise<void> {
   const print = choosePrinter(call);
   const context = await call.context();
-  const planText = ({ name, steps, notes }: ControlReport): string =>
-    `${wrapped('', `Plan to ${verb} ${name}:`)}${numberedSteps(steps)}${notes.map((note) => labeledLine('note', note)).join('')}`;
+  const planText = (plan: ControlReport): string =>
+    wrapped('', `Plan to ${verb} ${plan.name}:`) + numberedSteps(plan.steps) + notesText(plan);
   const report = await operate(planOptionsOf(call, context, planText), context);
   const isPlan = call.flags['dry-run'] && report.steps.length > 0;
   if (formatOf(call) !== 'simple') print({ entries: [entryOf(report)] });
   else if (isPlan) writeReport(`${planText(report)}Nothing was changed.\n`);
+  else if (report.steps.length === 0) writeReport(wrapped('', stateText(report)) + notesText(report));
   else writeReport(wrapped('', stateText(report)) + keptDataText(report.keptPaths));
 }
+
+const notesText = ({ notes }: ControlReport): string =>
+  notes.map((note) => labeledLine('note', note)).join('');
 
 function stateText({ name, state, absent, revision }: ControlReport): string {
   const texts = {
