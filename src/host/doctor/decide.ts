@@ -117,11 +117,12 @@ function proveMissingRestore({ facts, data, entry, peers }: ClusterModel): strin
   const { stop } = facts.host;
   if (stop?.purpose === 'install')
     return !isExpectedData(facts) && [`member install was interrupted, according to ${stop.path}`];
-  const isListedByRestore = entry !== undefined && entry.name !== '' && !entry.hasStarted;
   return (
     stop?.purpose === 'stop' &&
     data === 'foreign' &&
-    isListedByRestore && [`the new cluster ${peers[0]!.clusterId} on ${namesOf(peers)} waits for this member`]
+    entry?.hasStarted === false && [
+      `the new cluster ${peers[0]!.clusterId} on ${namesOf(peers)} waits for this member`,
+    ]
   );
 }
 

@@ -193,8 +193,6 @@ export const installKilled: Scenario = {
       if (step !== 'copy' && step !== 'stop') await operator.expectCause(h1, 'restore-unfinished');
     }
     await expectSuccess(operator, h1, `${(await operator.consult(h1)).script} --yes`);
-    await operator.enter(h3, `kill_at stop KILL ${installOf(h3, 'out')}`);
-    await expectSuccess(operator, h3, `cd /; ${(await operator.consult(h3)).script} --yes`);
     // No kill can hit the moment between the two renames with certainty.
     await h2.run('mv "$DATA_DIR/member" "$DATA_DIR/member.old-99999999T999999"');
     await h2.cutPower();
@@ -202,6 +200,8 @@ export const installKilled: Scenario = {
     await h2.waitUntil('systemctl is-active multi-user.target');
     assert.equal((await operator.enter(h2, 'etcdkit member start --yes')).status, EXIT_REFUSED);
     await h2.run('is_down; test ! -e "$DATA_DIR/member"');
+    await operator.enter(h3, `kill_at stop KILL ${installOf(h3, 'out')}`);
+    await expectSuccess(operator, h3, `cd /; ${(await operator.consult(h3)).script} --yes`);
     await install(operator, h2, 'out');
   },
 };
