@@ -13,10 +13,10 @@ import type { Account } from './root.ts';
 
 const PERMISSION_BITS = { r: 4, w: 2, x: 1 };
 const [WRITABLE_BY_GROUP, WRITABLE_BY_ALL, STICKY] = [0o020, 0o002, 0o1000];
-/** The id of the user and the group `nobody`, which stand for any user. */
+/** The id of an account without files or rights, which stands for any user. */
 const ANY_USER = 65534;
 
-export type Permission = keyof typeof PERMISSION_BITS;
+export type FilePermission = keyof typeof PERMISSION_BITS;
 
 /** A user who can change a file with settings of etcd. */
 interface Author {
@@ -28,7 +28,7 @@ interface Author {
 export const statIfVisible = (path: string): Stats | undefined => identityIfVisible(path) && statSync(path);
 
 /** Returns whether the mode or the ACL of a file gives the permission. A file that this process cannot see gives all. */
-export function isGranted(path: string, account: Account, permission: Permission): boolean {
+export function isGranted(path: string, account: Account, permission: FilePermission): boolean {
   const stat = statIfVisible(path);
   if (!stat) return true;
   const shift = stat.uid === account.uid ? 6 : account.gids.includes(stat.gid) ? 3 : 0;

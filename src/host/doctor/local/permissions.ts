@@ -4,7 +4,13 @@ import { dirname, join } from 'node:path';
 import { isDirectory, isReadDenied, listNames } from '../../../bytes/disk/directory.ts';
 import { identityIfVisible } from '../../../bytes/disk/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../../format/datadir.ts';
-import { hasSettingsOfRoot, isGranted, listParents, type Permission, statIfVisible } from '../../access.ts';
+import {
+  hasSettingsOfRoot,
+  isGranted,
+  listParents,
+  type FilePermission,
+  statIfVisible,
+} from '../../access.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../../host.ts';
 import { type Account, linkAt, type UntrustedLink } from '../../root.ts';
 import type { LocalFix } from '../facts.ts';
@@ -12,13 +18,13 @@ import type { Observation } from '../gather/observation.ts';
 import type { LocalCheck } from './check.ts';
 
 const LINES_MAX = 4;
-const VERBS: Record<Permission, string> = { r: 'read', w: 'write', x: 'enter' };
+const VERBS: Record<FilePermission, string> = { r: 'read', w: 'write', x: 'enter' };
 
 interface Denial {
   path: string;
   /** `parent` is a directory on the way to the data or to a file of the settings. */
   part: 'data' | 'file' | 'parent';
-  permission: Permission;
+  permission: FilePermission;
   stat: Stats;
 }
 
@@ -42,7 +48,7 @@ function listDenials({ host, pairs }: Observation, account: Account): Denial[] {
     .concat(settings.file)
     .flatMap((path) => (path === undefined || credentialFiles.includes(path) ? [] : path));
   const parents = [dataDir, walDir, ...files].flatMap((path) => listParents(host, path));
-  const needs: Array<readonly [Denial['part'], Permission[], string[]]> = [
+  const needs: Array<readonly [Denial['part'], FilePermission[], string[]]> = [
     ['parent', ['x'], parents.filter((path) => !directories.includes(path))],
     // A new volume belongs to root, and etcd must create its directory there.
     ['parent', ['w'], host.kind === 'docker' && !statIfVisible(dataDir) ? [dirname(dataDir)] : []],

@@ -165,8 +165,8 @@ function installSteps(restored: Restored): NextStep[] {
   const copies = others
     .filter(({ service }) => !service)
     .map(({ host, member }) => copyOverSsh(host, member.dataDir!, copyName));
-  const repeat = step('restart the API server of this host, which has waited for the quorum', [
-    installAt(first),
+  const finish = step('wait for the API server of this host, which had no quorum at its start', [
+    commandAt(first, sh`start`),
   ]);
   return [
     ...(copies.length > 0
@@ -177,7 +177,7 @@ function installSteps(restored: Restored): NextStep[] {
       others.map((place) => commandAt(place, sh`stop`)),
     ),
     step('install each directory; the first member waits for the next ones', places.map(installAt)),
-    ...(first.service!.isControlPlane ? [repeat] : []),
+    ...(first.service!.isControlPlane ? [finish] : []),
   ];
 }
 
