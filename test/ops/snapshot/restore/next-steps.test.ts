@@ -54,9 +54,9 @@ test('stops the other hosts, and installs on this one first', () => {
   ]);
 });
 
-test('repeats the first install on a control plane, unless it is the only member', () => {
+test('ends with member start on a control plane, unless it is the only member', () => {
   const services = [serviceOf('b', { isControlPlane: true })];
-  assert.equal(commandsOf({ services }).at(-1), 'etcdkit member install out/b.etcd');
+  assert.equal(commandsOf({ services }).at(-1), 'etcdkit member start');
   assert.deepEqual(commandsOf({ services, members: [memberAt('b')] }), ['etcdkit member install out/b.etcd']);
 });
 
