@@ -11,6 +11,7 @@ import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { confChange, entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
 import { requestOf } from '../format/proto/request.ts';
 import type { WalSnapshot } from '../format/proto/walpb.ts';
+import { isKeyRequest } from '../format/wal/quick-request.ts';
 import { quickEntry } from '../format/wal/entry.ts';
 import { RECORD_TYPE } from '../format/wal/layout.ts';
 import {
@@ -35,6 +36,8 @@ export interface WalEntry extends CommittedEntry {
 export interface EntryRange {
   after: number;
   upTo: number;
+  /** Leaves out the puts, deletes and transactions, and reads no part of the WAL that has only those. */
+  skipsKeys?: boolean;
 }
 
 interface ScanOptions {
@@ -68,6 +71,8 @@ interface Run {
   firstIndex: number;
   lastIndex: number;
   term: number;
+  /** Whether all entries are puts, deletes or transactions. */
+  hasOnlyKeys: boolean;
 }
 
 const RUN_BYTES = 256 << 10;
@@ -250,15 +255,23 @@ export class EffectiveWal {
     this.#runs = [];
   }
 
-  *#read(all: readonly Run[], { after, upTo }: EntryRange, direction: string): Generator<WalEntry> {
-    const runs = all.filter(({ firstIndex, lastIndex }) => lastIndex > after && firstIndex <= upTo);
+  *#read(
+    all: readonly Run[],
+    { after, upTo, skipsKeys }: EntryRange,
+    direction: string,
+  ): Generator<WalEntry> {
+    const runs = all
+      .filter(({ firstIndex, lastIndex }) => lastIndex > after && firstIndex <= upTo)
+      .filter(({ hasOnlyKeys }) => !(skipsKeys && hasOnlyKeys));
     if (direction === 'backward') runs.reverse();
     const segments = new Map(this.segments.map((segment) => [segment.path, segment]));
     const window = new Uint8Array(runs.reduce((size, { start, end }) => Math.max(size, end - start), 0));
     for (const run of runs) {
       const entries = readRun(segments.get(run.file)!, run, window);
       if (direction === 'backward') entries.reverse();
-      for (const entry of entries) if (entry.index > after && entry.index <= upTo) yield entry;
+      for (const entry of entries)
+        if (entry.index > after && entry.index <= upTo && !(skipsKeys && isKeyRequest(entry.data)))
+          yield entry;
     }
   }
 
@@ -326,11 +339,21 @@ export class EffectiveWal {
     // A run must not include damaged bytes, because it is read again without checks.
     const run = index > lastIndex && !this.isEndDamaged ? this.#runs.at(-1) : undefined;
     this.isEndDamaged = false;
+    const hasOnlyKeys = isKeyRequest(data);
     if (run?.term === term && run.file === at.file && end - run.start <= RUN_BYTES) {
       run.lastIndex = index;
       run.end = end;
+      run.hasOnlyKeys &&= hasOnlyKeys;
     } else
-      this.#runs.push({ file: at.file, start: at.offset, end, firstIndex: index, lastIndex: index, term });
+      this.#runs.push({
+        file: at.file,
+        start: at.offset,
+        end,
+        firstIndex: index,
+        lastIndex: index,
+        term,
+        hasOnlyKeys,
+      });
   }
 
   /** Returns whether the lost records before an entry can have replaced the uncommitted entries before those records. */

@@ -93,6 +93,8 @@ export interface ExaminedWal {
   isDamaged: boolean;
   /** The reason why entries may be missing at the end. */
   endLoss: string | undefined;
+  findings: readonly Finding[];
+  badSectorCount: number;
 }
 
 /** Bytes after the last record that must be readable to show that no record follows. */
@@ -102,12 +104,13 @@ const END_PROBE_BYTES = 8192;
 export async function examineWal(files: readonly Segment[], pacer: Pacer): Promise<ExaminedWal> {
   const sectors = files.map(() => new BadSectors());
   const segments = files.map((file, i) => ({ ...file, open: () => sectors[i]!.wrap(file.open()) }));
-  let isDamaged = false;
-  const sink = (finding: Finding): void => void (isDamaged ||= finding.severity !== 'note');
-  const wal = await scanWal(segments, sink, pacer, { readsPastTear: true });
+  const findings: Finding[] = [];
+  const wal = await scanWal(segments, (finding) => findings.push(finding), pacer, { readsPastTear: true });
   // The entries are read again without their checksums, so a new read error must not yield zeros.
   for (const file of sectors) file.isLenient = false;
-  return { wal, isDamaged, endLoss: endLossOf(wal, sectors.at(-1)!) };
+  const isDamaged = findings.some(({ severity }) => severity !== 'note');
+  const badSectorCount = sectors.reduce((sum, { count }) => sum + count, 0);
+  return { wal, isDamaged, endLoss: endLossOf(wal, sectors.at(-1)!), findings, badSectorCount };
 }
 
 /** Returns whether the last segment is full and trimmed. etcd trims a segment only when it begins the next one. */

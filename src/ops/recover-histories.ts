@@ -3,6 +3,7 @@ import type { Pacer } from '../bytes/work/pacer.ts';
 import { RefusedError } from '../errors.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { listMemberFiles } from '../input/member-files.ts';
+import { InputFacts } from '../recovery/facts.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
 import type { DifferentHistories } from '../recovery/pages/record-set.ts';
 import { planRecovery, type RecoveryOptions } from '../recovery/plan.ts';
@@ -18,7 +19,8 @@ export async function planHistories(
   pacer: Pacer,
 ): Promise<InputHistory[]> {
   const plan = async (group: readonly OpenedInput[]): Promise<InputHistory> => {
-    using inputs = await RecoveryInputs.read(group, pacer);
+    using facts = new InputFacts(pacer);
+    const inputs = await RecoveryInputs.read(group, facts);
     const { rows, revision } = await planRecovery(inputs, { keepsTail }, pacer);
     const keyCount = (await MvccStore.open(new Overlay(rows), pacer)).count({
       key: new Uint8Array(1),

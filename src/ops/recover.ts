@@ -26,6 +26,7 @@ import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
 import { isS3Url } from '../input/s3/url.ts';
 import { schemaOfView } from '../member/schema-reader.ts';
 import { type Audit, auditResult } from '../recovery/audit/audit.ts';
+import { InputFacts } from '../recovery/facts.ts';
 import { RecoveryInputs } from '../recovery/inputs/inputs.ts';
 import { DifferentHistories } from '../recovery/pages/record-set.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from '../recovery/plan.ts';
@@ -255,7 +256,11 @@ async function openOneHistory(
   const { signal, progress, disk } = context;
   const { unreadable = [], skipped = [] } = options;
   const pacer = new Pacer({ signal, progress: progress?.('reading') });
-  const recoveryInputs = await RecoveryInputs.read(inputs, pacer);
+  const facts = new InputFacts(pacer);
+  const recoveryInputs = await RecoveryInputs.read(inputs, facts).catch((error: unknown) => {
+    using _ = facts;
+    throw error;
+  });
   try {
     assertPlaceable(recoveryInputs, options);
     const point = inputs.every(({ isAtTime }) => isAtTime) ? undefined : options.until;
@@ -263,7 +268,7 @@ async function openOneHistory(
       recoveryInputs,
       inputs,
       { ...options, until: point },
-      { unreadable, pacer, disk },
+      { unreadable, facts, disk },
     );
     const { base, replay, revision, until, sources } = plan;
     const losses = mergeLosses(plan.losses, audit.losses);
@@ -333,12 +338,12 @@ async function openOneHistory(
       releaseKeys: plan.releaseKeys,
       write,
       assertUnchanged,
-      [Symbol.dispose]: () => recoveryInputs[Symbol.dispose](),
+      [Symbol.dispose]: () => facts[Symbol.dispose](),
     };
   } catch (error) {
-    using failed = recoveryInputs;
+    using _ = facts;
     // A concurrent writer explains any other error.
-    failed.assertUnchanged();
+    recoveryInputs.assertUnchanged();
     throw error;
   }
 }
@@ -366,7 +371,7 @@ async function planAndAudit(
   options: RecoveryOptions,
   context: Parameters<typeof auditResult>[2],
 ): Promise<{ plan: RecoveryPlan; audit: Audit }> {
-  const plan = await planRecovery(recoveryInputs, options, context.pacer);
+  const plan = await planRecovery(recoveryInputs, options, context.facts.pacer);
   const { claim, end, until } = plan;
   const audit = await auditResult(
     end === undefined ? claim : { ...claim, until: undefined },

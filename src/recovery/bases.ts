@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { compareBytes, fromLatin1, showBytes } from '../bytes/memory/order.ts';
 import { once } from '../bytes/work/once.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
-import { checkAgreement, foreignWal } from '../check/agreement.ts';
+import { foreignWal } from '../check/agreement.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import type { Subject } from '../check/agreement/subject.ts';
@@ -237,7 +237,7 @@ async function isUsable(
     (isContradiction(database.damage) && !isOnWal)
   )
     return false;
-  if (await database.damageOf(tree.source, pacer)) return false;
+  if (await database.factsOf(tree).findDamage()) return false;
   return (await findDisagreement(database, tree, readable)) === undefined;
 }
 
@@ -254,24 +254,20 @@ async function findWalContradiction(
   // A partial recovery lacks writes of the WAL, and its origin record says so.
   if (database.origin?.isLossy && !database.member) return undefined;
   // If the term does not fit, the consistent index may be the damaged field, which only the records show.
-  const { source } = tree;
-  const schema = {
-    ...tree.schema,
-    term: tree.index === undefined ? tree.schema.term : termOf(database, tree, wals),
-  };
-  const index = schema.consistentIndex ?? 0;
+  const term = tree.index === undefined ? tree.schema.term : termOf(database, tree, wals);
+  const index = tree.schema.consistentIndex ?? 0;
   const own = database.member?.wal;
   const others = wals.filter(
     (one) => one !== own && one.wal.firstIndex <= index && index <= one.wal.lastIndex,
   );
   const isOwnEnough = own !== undefined && own.wal.spans().length <= 1;
   const usual = isOwnEnough ? [] : others.slice(0, 1);
-  const findings: Finding[] = [];
+  let findings: Finding[] = [];
   for (const witness of [own, ...(isDisputed ? others : usual)]) {
     const wal = witness?.wal.around(index);
     if (!wal?.spans().slice(-1).every(isCertainSpan)) continue;
-    const subject = { file: database.name, rows: new BoltView(source), schema, wal, pacer };
-    await checkAgreement({ ...subject, sink: (finding) => findings.push(finding) }).catch(ignoreDamage);
+    findings = findings.concat((await database.factsOf(tree).compareWith(witness!.wal, term)).findings);
+    const subject = { rows: new BoltView(tree.source), wal, pacer };
     const isDoubted = findings.length > 0 && database.digest === 'good';
     database.isOffWal = isDoubted && (endsInTail(tree, wals) || (await precedesRestore(subject)));
     if (database.isOffWal) return undefined;

@@ -395,7 +395,7 @@ async function mayBeLater(
   if (database.endsBeforeWal && name === base.path) return true;
   const hasLaterEntry = (live?.index ?? Infinity) > (point?.index ?? 0);
   if (isRootCertain && !database.damage && (!hasLaterEntry || (await database.check(pacer)))) return false;
-  const last = await database.lastPosition(pacer);
+  const last = await database.facts.lastPosition();
   return last.revision > revision || (last.revision === revision && last.index > (point?.index ?? 0));
 }
 

@@ -10,6 +10,7 @@ import type { Pacer } from '../bytes/work/pacer.ts';
 import { assertAgreement, foreignWal, viewForComparison } from '../check/agreement.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { walkDatabase } from '../check/database.ts';
+import type { HistoryCheck } from '../check/history.ts';
 import { checkSchema } from '../check/schema.ts';
 import {
   affectedBy,
@@ -180,7 +181,7 @@ function* fallbacks(
 /** Throws unless the candidate is undamaged and agrees with the WAL. */
 async function qualify(kind: BaseKind, database: Database<Source>, search: Search): Promise<Choice> {
   const { wal, olderDamage, pacer } = search;
-  const schema = await assertUndamaged(database.source, pacer);
+  const { schema } = await assertUndamaged(database.source, pacer);
   const { consistentIndex = 0 } = schema;
   if (olderDamage && consistentIndex + 1 < wal.firstIndex) throw olderDamage;
   assertContinues(wal, consistentIndex);
@@ -192,12 +193,16 @@ async function qualify(kind: BaseKind, database: Database<Source>, search: Searc
 }
 
 /** Checks every page and row of the live tree, and returns its schema. Throws `CorruptError`. */
-export async function assertUndamaged(source: Source, pacer: Pacer): Promise<SchemaState> {
+export async function assertUndamaged(
+  source: Source,
+  pacer: Pacer,
+): Promise<{ schema: SchemaState; history: HistoryCheck }> {
   const report: FindingSink = (finding) => {
     if (!isFreelistDamage(finding)) throwDamage(finding);
   };
   const sinks = { pages: report, history: report, schema: report };
-  return checkSchema(await walkDatabase(new BoltFile(source, { report }), sinks, pacer), report);
+  const walk = await walkDatabase(new BoltFile(source, { report }), sinks, pacer);
+  return { schema: checkSchema(walk, report), history: walk.history! };
 }
 
 /** Returns the error for a database that is lost and cannot be rebuilt, because the WAL is incomplete. */

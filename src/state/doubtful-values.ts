@@ -4,7 +4,7 @@
  * recovery PARTIAL, and never a database DAMAGED.
  */
 import { crc32c } from '../bytes/hash/crc32c.ts';
-import { compareBytes, fromLatin1, latin1, partitionPoint } from '../bytes/memory/order.ts';
+import { fromLatin1, latin1, partitionPoint } from '../bytes/memory/order.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { canFail, damageBetween, fitsRecord, flatten, isDamagedCopy } from '../check/agreement/writes.ts';
@@ -17,6 +17,7 @@ import type { BackendView } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { encodeRevision } from '../store/mvcc/record.ts';
+import { eachRecord } from '../store/mvcc/records.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { type Anchor, findAnchors } from './rebuild/anchors.ts';
@@ -77,6 +78,11 @@ export class PutDigests {
 
   has(key: Uint8Array, value: Uint8Array): boolean {
     return this.#includes(digestOf(key, value));
+  }
+
+  /** Returns whether a put has the key, and the size of the value. */
+  hasSize(key: Uint8Array, value: Uint8Array): boolean {
+    return this.#includes(shapeOf(key, value));
   }
 
   /** Returns whether a put has the key and the size of the value, or the value and the size of the key. */
@@ -254,18 +260,25 @@ export async function findDamagedCopies(
   pacer: Pacer,
 ): Promise<string[]> {
   if (spans.length === 0) return [];
-  const live = await MvccStore.open(new Overlay(rows), pacer);
-  const [altered, confirmed] = [new Set<string>(), new Set<string>()];
-  for (const span of spans)
+  const puts = await PutDigests.read(spans, pacer);
+  /** The live records that equal no put, although one has their key and size. */
+  const suspects = new Map<string, RecordPosition>();
+  await eachRecord(rows, { pacer }, (record, { value: bytes }) => {
+    const key = bytes.subarray(record.keyStart, record.keyEnd);
+    const value = bytes.subarray(record.valueStart, record.valueEnd);
+    if (!record.isTombstone && !record.isEmpty && puts.hasSize(key, value) && !puts.has(key, value))
+      suspects.set(latin1(key), { main: record.main, sub: record.sub });
+    else if (suspects.size > 0) suspects.delete(latin1(key));
+  });
+  const altered = new Set<string>();
+  for (const span of suspects.size > 0 ? spans : [])
     for (const { put } of putsIn(span, Infinity)) {
       if (pacer.isDue()) await pacer.yieldIfDue();
-      const [stored] = live.range({ key: put.key, end: undefined });
-      if (!stored) continue;
-      const value = valueOf(stored.bytes);
-      if (compareBytes(put.value, value) === 0) confirmed.add(stored.key);
-      else if (isDamagedCopy(put.value, value)) altered.add(stored.key);
+      const at = suspects.get(latin1(put.key));
+      if (at && isDamagedCopy(put.value, valueOf(rows.get('key', encodeRevision(at.main, at.sub))!)))
+        altered.add(latin1(put.key));
     }
-  return [...altered].filter((key) => !confirmed.has(key));
+  return [...altered];
 }
 
 function* putsIn(span: EntrySpan, upTo: number): Generator<LoggedPut> {
@@ -281,11 +294,12 @@ function digestOf(key: Uint8Array, value: Uint8Array): number {
   return crc32c(value, crc32c(key)) * 2 ** 20 + (crc32c(key, value.length) >>> 12);
 }
 
-/** Returns the digests that survive damage in the value, and damage in the key. They are negative, unlike that of a put. */
-function shapesOf(key: Uint8Array, value: Uint8Array): number[] {
-  const shapeOf = (intact: Uint8Array, other: Uint8Array): number =>
-    -1 - (crc32c(intact) * 2 ** 20 + (other.length % 2 ** 20));
-  return [shapeOf(key, value), shapeOf(value, key)];
+/** Returns the digests that survive damage in the value, and damage in the key. */
+const shapesOf = (key: Uint8Array, value: Uint8Array): number[] => [shapeOf(key, value), shapeOf(value, key)];
+
+/** Returns a digest that survives damage in `other`. It is negative, unlike that of a put. */
+function shapeOf(intact: Uint8Array, other: Uint8Array): number {
+  return -1 - (crc32c(intact) * 2 ** 20 + (other.length % 2 ** 20));
 }
 
 /** Returns whether a value begins like the written one, and then differs for half a sector, or up to the end of its last page. */

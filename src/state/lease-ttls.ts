@@ -17,10 +17,8 @@ export async function hasAlteredTtl(
   pacer: Pacer,
 ): Promise<boolean> {
   const [altered, confirmed, revoked] = [new Set<bigint>(), new Set<bigint>(), new Set<bigint>()];
-  for (const entry of certainEntries([wal], {
-    after: wal.lastForcedIndex,
-    upTo: wal.cluster.lastAccessEntry,
-  })) {
+  const range = { after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry, skipsKeys: true };
+  for (const entry of certainEntries([wal], range)) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { leaseGrant: grant, leaseRevoke, header } = v3RequestOf(entry) ?? {};
     // etcd 3.4 also logs a request without a user, and refuses it if authentication is enabled.

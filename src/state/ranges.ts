@@ -14,6 +14,8 @@ export function appendRange(ranges: RevisionRange[], first: number, last: number
   else ranges.push({ first, last });
 }
 
+export const ALL_REVISIONS: RevisionRange = { first: 0, last: Infinity };
+
 /** Returns the revisions of `ranges` that are not in `removed`. */
 export function subtractRanges(
   ranges: readonly RevisionRange[],

@@ -11,6 +11,7 @@ import { indexOf } from '../store/schema/rows.ts';
 import { findDeletion } from './deletion.ts';
 import { bracketTime, type DatedRevision } from './kube-clock.ts';
 import { canFollow, findAnchors, type Anchor } from './rebuild/anchors.ts';
+import { ALL_REVISIONS } from './ranges.ts';
 import { rebuildRecords } from './rebuild/records.ts';
 
 /** A point in the history: a revision, a WAL entry, the moment before a key was deleted, or a time. */
@@ -123,6 +124,7 @@ async function revisionAtIndex(wanted: number, subject: UntilSubject): Promise<n
   for await (const { steps } of rebuildRecords({
     rows,
     entries,
+    wanted: [ALL_REVISIONS],
     anchors,
     compactRevision,
     hasCompactedHoles: false,

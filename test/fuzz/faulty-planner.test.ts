@@ -57,7 +57,7 @@ const FAULTS: Record<string, Fault> = {
     }),
   'checks no database': (t) => t.mock.method(InputDatabase.prototype, 'check', () => Promise.resolve(true)),
   'overlooks all inputs but one database and one WAL': withInputs(({ databases, wals }) => {
-    for (const database of databases.splice(1)) database.close();
+    databases.splice(1);
     wals.splice(1);
   }),
   'takes a derived backup for an original': withInputs(({ databases, derived }) => {

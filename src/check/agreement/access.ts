@@ -54,9 +54,6 @@ interface Suspect extends Effect {
   period: Period;
 }
 
-/** The first byte of a put, a deletion and a transaction. Most entries are one of these, and need no decoding. */
-const KEY_REQUEST_TAGS = [0x22, 0x2a, 0x32];
-
 const ALARMS = 'the alarms';
 const VERSION = 'the cluster version';
 const AUTHENTICATION = 'authentication';
@@ -127,10 +124,11 @@ async function readAccessLog(subject: Subject, users: Users): Promise<AccessLog>
   const withoutEntry = new Set(isComplete ? storedItems(subject) : []);
   // etcd 3.4 can have applied entries beyond its consistent index.
   const upTo = schemaTraitsOf(schema).keepsBucketsCurrent ? consistentIndex : wal.lastIndex;
-  for (const entry of wal.entries({ after: wal.lastForcedIndex, upTo: Math.min(upTo, lastAccessEntry) })) {
+  const range = { after: wal.lastForcedIndex, upTo: Math.min(upTo, lastAccessEntry), skipsKeys: true };
+  for (const entry of wal.entries(range)) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { index } = entry;
-    const request = KEY_REQUEST_TAGS.includes(entry.data[0]!) ? undefined : v3RequestOf(entry);
+    const request = v3RequestOf(entry);
     if (!request) continue;
     const { header, alarm, authEnable, authDisable, leaseGrant, leaseRevoke } = request;
     if (alarm && alarm.action !== ALARM_ACTION.get && alarms.length === 0) changedAt.set(ALARMS, index);

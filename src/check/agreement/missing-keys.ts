@@ -128,7 +128,7 @@ export class MissingKeys {
 /** Returns the index of the last grant of each lease that the database has. */
 export function findLastGrants({ wal, rows }: Subject): Map<bigint, number> {
   const grants = new Map<bigint, number>();
-  for (const entry of wal.entries({ after: 0, upTo: wal.cluster.lastAccessEntry })) {
+  for (const entry of wal.entries({ after: 0, upTo: wal.cluster.lastAccessEntry, skipsKeys: true })) {
     const id = v3RequestOf(entry)?.leaseGrant?.id;
     if (id && rows.get('lease', leaseKey(id))) grants.set(id, entry.index);
   }

@@ -16,7 +16,7 @@ import {
   type RequestOp,
 } from '../../format/proto/rpcpb.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
-import { quickPut } from '../../format/wal/quick-put.ts';
+import { quickRequest } from '../../format/wal/quick-request.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
@@ -34,8 +34,8 @@ export const REVOCATION: RequestOp = {
  */
 export function v3RequestOf({ type, data, at }: WalEntry): InternalRaftRequest | undefined {
   if (type !== ENTRY_TYPE.normal) return undefined;
-  const put = quickPut(data);
-  if (put) return { id: 0n, put };
+  const quick = quickRequest(data);
+  if (quick) return quick;
   const found = requestOf(data, at);
   return found.kind === 'v3' ? found.request : undefined;
 }
@@ -64,10 +64,11 @@ export const OTHER_WRITES = [
   'authRoleRevokePermission',
 ] as const satisfies ReadonlyArray<keyof InternalRaftRequest>;
 
-/** Counts the entries that can change keys, leases, users or roles. An entry that does not decode has no effect. */
-export function countWrites(entries: Iterable<WalEntry>): number {
+/** Counts the entries that can change keys, leases, users or roles. Stops at `countMax`. An entry that does not decode has no effect. */
+export function countWrites(entries: Iterable<WalEntry>, countMax = Infinity): number {
   let count = 0;
   for (const entry of entries) {
+    if (count >= countMax) break;
     try {
       const request = v3RequestOf(entry);
       if (writeOf(request) || OTHER_WRITES.some((name) => request?.[name])) count++;
@@ -94,7 +95,9 @@ export function countPossibleRevisions(entries: Iterable<WalEntry>): number {
 
 /** Returns the puts, deletes and reads in all branches of an operation. */
 export function flatten(op: RequestOp): RequestOp[] {
-  return op.requestTxn ? [...op.requestTxn.success, ...op.requestTxn.failure].flatMap(flatten) : [op];
+  if (!op.requestTxn) return [op];
+  const ops = op.requestTxn.success.concat(op.requestTxn.failure);
+  return ops.some(({ requestTxn }) => requestTxn) ? ops.flatMap(flatten) : ops;
 }
 
 /** Returns the first key that an operation can write, for messages. */
@@ -225,10 +228,10 @@ function hasReplacedSectors(written: Uint8Array, stored: Uint8Array): boolean {
   const differs = (byte: number, i: number): boolean => byte !== stored[i];
   const [start, end] = [written.findIndex(differs), written.findLastIndex(differs) + 1];
   const size = end - start;
-  const isDense = start >= 0 && size >= SECTOR_SIZE / 2 && written.filter(differs).length > size / 2;
   const isWhole =
     (size + EQUAL_EDGE_MAX) % SECTOR_SIZE <= EQUAL_EDGE_MAX || written.length - end <= EQUAL_EDGE_MAX;
-  return isDense && isWhole && written.length - size >= SECTOR_SIZE;
+  if (start < 0 || size < SECTOR_SIZE / 2 || !isWhole || written.length - size < SECTOR_SIZE) return false;
+  return written.filter(differs).length > size / 2;
 }
 
 /** Returns whether `stored` differs from `written` as only a flipped bit, zeros or a stale page can make it. */

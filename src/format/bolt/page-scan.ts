@@ -105,7 +105,7 @@ function isSizeCertain(page: Page, count: number, file: PagedFile): boolean {
   return pagesNeeded(page, count, file) === page.overflow + 1;
 }
 
-/** Returns the page with the overflow pages that its elements need, as far as the file has them. */
+/** Returns a page of a scan with the overflow pages that its elements need, as far as the file has them. It is valid as long as `page`. */
 export function withOverflow(page: Page, count: number, file: PagedFile): Page {
   const { source, pageSize } = file;
   const wanted = Math.max(pagesNeeded(page, count, file), page.overflow + 1) * pageSize;
@@ -116,15 +116,27 @@ export function withOverflow(page: Page, count: number, file: PagedFile): Page {
   while (size + HEADER_SIZE <= sizeMax && !isPageStart(source, page.offset + size, pageSize))
     size += pageSize;
   size = Math.min(size, sizeMax);
+  const whole = new Page();
+  whole.offset = page.offset;
+  if (isInWindow(page, size, pageSize)) {
+    whole.place(page.bytes, page.words, page.start, size);
+    return whole;
+  }
   const bytes = new Uint8Array(Math.ceil(size / 8) * 8);
   source.readInto(page.offset, bytes.subarray(0, size));
   // An overflow page with a header of its own is stale or reused, and counts as zeroed.
   for (let at = pageSize; at + HEADER_SIZE <= size; at += pageSize)
     if (hasOwnId(bytes, at, (page.offset + at) / pageSize)) bytes.fill(0, at, at + pageSize);
-  const whole = new Page();
   whole.place(bytes, new Uint32Array(bytes.buffer), 0, size);
-  whole.offset = page.offset;
   return whole;
+}
+
+/** Returns whether the scan has already read all pages of a leaf, and none of them needs to be zeroed. */
+function isInWindow({ bytes, start, offset }: Page, size: number, pageSize: number): boolean {
+  if (start + size > bytes.length) return false;
+  for (let at = pageSize; at + HEADER_SIZE <= size; at += pageSize)
+    if (hasOwnId(bytes, start + at, (offset + at) / pageSize)) return false;
+  return true;
 }
 
 /** Returns whether a page begins at `offset`. If an overflow page was reused, it has a header of its own. */

@@ -27,6 +27,7 @@ import { schemaOfView } from '../../member/schema-reader.ts';
 import { describeV2Keys } from '../../member/v2-data.ts';
 import { auditResult } from '../../recovery/audit/audit.ts';
 import { claimedSource } from '../../recovery/claim.ts';
+import { InputFacts } from '../../recovery/facts.ts';
 import { type Base, openBase } from '../../state/base.ts';
 import { groupByUncertainty } from '../../state/losses.ts';
 import {
@@ -229,7 +230,8 @@ async function openMember(
     assertEditable(base, input);
     const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });
     const claim = { rows, source: claimedSource(base.kind, base.database.source.name), keepsTail: true };
-    const audit = await auditResult(claim, [input], { pacer, disk: input.context.disk });
+    using facts = new InputFacts(pacer);
+    const audit = await auditResult(claim, [input], { facts, disk: input.context.disk });
     const unproven = describeLosses({ ...audit, affected: groupByUncertainty(audit.keys) });
     const members = (await readFinalCluster(base.schema, input.files, pacer))?.members ?? base.schema.members;
     const former = base.schema.members.filter(({ id }) => members.every((member) => member.id !== id));

@@ -8,7 +8,6 @@ import type { Pacer } from '../../bytes/work/pacer.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { flatten, isInRange } from '../../check/agreement/writes.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { scanLastPosition } from '../../state/last-position.ts';
 import { findAnchors } from '../../state/rebuild/anchors.ts';
 import { writeIn } from '../../state/shared-history.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
@@ -44,8 +43,8 @@ export async function* auditAbsentWrites(audit: AuditCase, source: ProvenSource 
   }
   if (!doubtful || result.revision < source.revision) return;
   // Free pages can hold later revisions of an unfinished commit, but the WAL then leads to them too.
-  const { name, source: file, metas } = source.witness!;
-  const { revision } = await scanLastPosition({ source: file, pageSize: metas!.pageSize, pacer });
+  const { name, facts } = source.witness!;
+  const { revision } = await facts.lastPosition();
   if (revision > result.revision && !audit.claim.until) {
     const message = `${name} lacks the write of entry ${doubtful.index}, and its free pages reach revision ${revision}`;
     yield lossOf('entries', message);

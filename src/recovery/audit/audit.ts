@@ -1,17 +1,15 @@
 /**
- * Decides what a recovery may claim. The verdict is PARTIAL unless every step of the proof succeeds. This folder reads the
- * inputs itself and imports nothing from the planner, so a mistake there can cost data, but cannot hide the loss.
+ * Decides what a recovery may claim. The verdict is PARTIAL unless every step of the proof succeeds. This folder judges
+ * the facts itself and imports nothing from the planner, so a mistake there can cost data, but cannot hide the loss.
  * `../README.md` explains the proof.
  */
-import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
-import { FileSource } from '../../bytes/disk/source.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { placeState } from '../../state/comparison.ts';
 import type { AffectedKey, Loss } from '../../state/losses.ts';
 import type { RevisionRange } from '../../state/ranges.ts';
 import type { RecoveryClaim } from '../claim.ts';
+import type { InputFacts } from '../facts.ts';
 import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';
 import {
   type AuditCase,
@@ -72,9 +70,9 @@ const NO_SOURCE: Loss = {
 export async function auditResult(
   claim: RecoveryClaim,
   inputs: readonly OpenedInput[],
-  context: Pick<AuditCase, 'pacer' | 'disk'> & { unreadable?: readonly string[] },
+  context: Pick<AuditCase, 'disk'> & { facts: InputFacts; unreadable?: readonly string[] },
 ): Promise<Audit> {
-  const { unreadable = [], pacer } = context;
+  const { unreadable = [], facts } = context;
   // A merged backup has such a gap in its origin record, which a salvage may not get.
   const gaps = inputs
     .flatMap(({ damage }) => (claim.source ? [] : damage))
@@ -83,16 +81,16 @@ export async function auditResult(
   // One damaged file cannot confirm or contradict what was salvaged from it.
   const isAlone = !claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0;
   const audit = isAlone
-    ? await auditAlone(claim, inputs[0]!, pacer)
+    ? await auditAlone(claim, inputs[0]!, facts)
     : await auditInputs(claim, inputs, context);
   return { ...audit, losses: [...gaps, ...audit.losses] };
 }
 
-async function auditAlone(claim: RecoveryClaim, input: OpenedInput, pacer: Pacer): Promise<Audit> {
+async function auditAlone(claim: RecoveryClaim, input: OpenedInput, facts: InputFacts): Promise<Audit> {
+  const { pacer } = facts;
   const record = new AuditRecord();
   const path = input.damage.some(countsAsDamage) ? undefined : claim.salvagedFrom;
-  using file = path === undefined ? undefined : new FileSource(path);
-  const located = file && (await locateDamage(new BadSectors().wrap(file), pacer));
+  const located = path === undefined ? undefined : await locateDamage(facts.database(path).source, pacer);
   await record.take(auditZeroedValues(claim.rows, [], pacer));
   const uncoveredCount = await record.take(
     auditSalvage(located, { claim, result: placeState(claim.rows, 'the result'), pacer }),
@@ -112,11 +110,11 @@ async function auditAlone(claim: RecoveryClaim, input: OpenedInput, pacer: Pacer
 async function auditInputs(
   claim: RecoveryClaim,
   inputs: readonly OpenedInput[],
-  { unreadable = [], pacer, disk }: Parameters<typeof auditResult>[2],
+  { unreadable = [], facts, disk }: Parameters<typeof auditResult>[2],
 ): Promise<Audit> {
-  using witnesses = await Witnesses.read(inputs, pacer);
+  const witnesses = await Witnesses.read(inputs, facts);
   witnesses.unreadable.push(...unreadable);
-  const setting = { witnesses, pacer, disk };
+  const setting = { witnesses, pacer: facts.pacer, disk };
   const { source: _, ...audit } = (await auditFilled(claim, setting)) ?? (await auditClaim(claim, setting));
   return audit;
 }

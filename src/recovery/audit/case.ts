@@ -2,14 +2,15 @@
 import type { Disk } from '../../bytes/disk/disk.ts';
 import { fromLatin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { checkAgreement } from '../../check/agreement.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { OTHER_WRITES } from '../../check/agreement/writes.ts';
-import { affectedBy, type Finding, ignoreDamage } from '../../errors.ts';
+import { affectedBy, type Finding } from '../../errors.ts';
 import { certainEntries, type EntryRange, isCertainSpan } from '../../member/effective-wal.ts';
-import type { PlacedState } from '../../state/comparison.ts';
+import { type PlacedState, placeState } from '../../state/comparison.ts';
 import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../../state/losses.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { RecoveryClaim } from '../claim.ts';
+import { compareWithWal, type TreeFacts, type WalComparison } from '../facts.ts';
 import type { LocatedDamage } from './located-damage.ts';
 import type { DatabaseWitness, WalWitness, Witnesses } from './witnesses.ts';
 
@@ -28,7 +29,7 @@ export interface AuditCase {
 }
 
 /** The state that the result is derived from. */
-export interface ProvenSource extends PlacedState {
+export interface ProvenSource extends StoredState {
   /** Undefined for the empty database. */
   witness: DatabaseWitness | undefined;
   /** The damage of its file, if that is located outside of the rows that the source has taken from there. */
@@ -101,34 +102,28 @@ export function databasesBeside({ member }: WalWitness, { witnesses }: AuditCase
 
 export const isIntact = ({ damage }: DatabaseWitness): boolean => damage === undefined;
 
-/**
- * Returns the first contradiction between a state and a WAL that holds its last entry. Adds the writes that may be lost,
- * or may have failed, to `absentWrites`. Passes the revisions of the live values that the WAL does not confirm to `onUncovered`.
- */
-export async function findContradiction(
-  { rows, schema, index, term }: PlacedState,
-  { wal: whole, name }: WalWitness,
+/** A state, and the facts about it if it is the tree of a file. */
+export type StoredState = PlacedState & { tree?: TreeFacts | undefined };
+
+/** Reads the position of a file's tree. */
+export const placeTree = (tree: TreeFacts): StoredState => ({
+  ...placeState(new BoltView(tree.source), tree.source.name),
+  tree,
+});
+
+/** Compares a state with a WAL. Returns undefined unless that WAL holds its last entry. */
+export async function compareState(
+  { rows, schema, index, term, tree }: StoredState,
+  { wal, name }: WalWitness,
   pacer: Pacer,
-  {
-    absentWrites,
-    onUncovered,
-  }: { absentWrites?: AbsentWrite[] | undefined; onUncovered?: (revisions: number[]) => void } = {},
-): Promise<Finding | undefined> {
-  const wal = whole.around(index);
-  const walTerm = wal.termAt(index);
-  const last = wal.spans().at(-1);
-  if (walTerm === undefined || !isCertainSpan(last!)) return undefined;
+): Promise<(WalComparison & { contradiction: Finding | undefined }) | undefined> {
+  const part = wal.around(index);
+  const walTerm = part.termAt(index);
+  if (walTerm === undefined || !isCertainSpan(part.spans().at(-1)!)) return undefined;
   if (walTerm !== (term ?? walTerm) && index > wal.lastForcedIndex) return undefined;
-  let first: Finding | undefined;
-  const sink = (finding: Finding): void => {
-    if (affectedBy(finding) === 'base') first ??= finding;
-  };
-  const onAbsentWrite = absentWrites && ((write: AbsentWrite): void => void absentWrites.push(write));
-  const subject = { file: name, rows, schema, wal, sink, onAbsentWrite, pacer };
-  const comparison = await checkAgreement(subject).catch(ignoreDamage);
-  if (comparison?.hasComparedAllKeys) absentWrites?.splice(0);
-  if (comparison) onUncovered?.(comparison.uncoveredRevisions);
-  return first;
+  const comparison = await (tree?.compareWith(wal, schema.term) ??
+    compareWithWal({ file: name, rows, schema, wal, pacer }));
+  return { ...comparison, contradiction: comparison.findings.find((one) => affectedBy(one) === 'base') };
 }
 
 /** Names the keys that the entries of some WALs can write. */

@@ -13,19 +13,17 @@ import {
   findDifferentRow,
   findDisputedKeys,
   type PlacedState,
-  placeState,
 } from '../../state/comparison.ts';
 import type { Loss, Uncertainty } from '../../state/losses.ts';
 import { lastWritesOf, leadsTo, requestIn, shareMember } from '../../state/shared-history.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   type AuditCase,
-  findContradiction,
+  compareState,
   hasOwnWal,
   isIntact,
   lossOf,
@@ -33,7 +31,9 @@ import {
   nameKeysOf,
   type Objection,
   type Objections,
+  placeTree,
   type ProvenSource,
+  type StoredState,
 } from './case.ts';
 import { comparePuts, FOREIGN_RECORDS_MIN, hasForeignRecords } from './foreign-records.ts';
 import { linkedEntries, linkEntries } from './links.ts';
@@ -141,7 +141,7 @@ async function findForeignRecords(
 /** An undamaged database, and how it differs from the result. */
 interface Comparison {
   database: DatabaseWitness;
-  state: PlacedState;
+  state: StoredState;
   /** The `latin1` keys whose records contradict each other. */
   conflicts: ReadonlySet<string>;
   /** The contradiction in the leases, users or roles. */
@@ -157,7 +157,7 @@ async function* agrees(
   source: ProvenSource,
 ): Objections<boolean> {
   const { result, pacer, disk } = audit;
-  const state = placeState(new BoltView(database.source), database.name);
+  const state = placeTree(database.facts.live);
   const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
   const isLaterLossy = later === result && source.witness?.origin?.isLossy;
   const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
@@ -369,7 +369,7 @@ async function isAltered(
 /** Returns how the database contradicts an entry with a valid CRC, if it is of the result's history. */
 async function findRefutation(
   { member, isSealed }: DatabaseWitness,
-  state: PlacedState,
+  state: StoredState,
   { ownWals, pacer }: AuditCase,
 ): Promise<Finding | undefined> {
   const lastWrites = lastWritesOf(state.rows, state.revision);
@@ -378,7 +378,7 @@ async function findRefutation(
       one === member?.wal || (isSealed && isFromStart(one.wal)) || leadsTo(one.wal, lastWrites, state);
     // Without a term, the database may have applied the entries that have replaced a tail.
     const isComparable = state.term !== undefined || state.index <= one.wal.commit;
-    const found = isTied && isComparable ? await findContradiction(state, one, pacer) : undefined;
+    const found = isTied && isComparable ? (await compareState(state, one, pacer))?.contradiction : undefined;
     // etcd 3.4 can have changed its leases after the end of another copy of the WAL.
     const mayBeLater = one !== member?.wal && !schemaTraitsOf(state.schema).keepsBucketsCurrent;
     if (found && !(mayBeLater && found.where.key === undefined)) return found;

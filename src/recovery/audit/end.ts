@@ -7,7 +7,6 @@ import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { snapIndexOf } from '../../input/member-files.ts';
 import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
 import type { PlacedState } from '../../state/comparison.ts';
-import { scanLastPosition } from '../../state/last-position.ts';
 import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import {
@@ -303,14 +302,8 @@ async function findEndLoss(
 }
 
 /** Returns whether any page has a later revision than the result. A stale meta page leaves such pages outside of the tree. */
-async function hasLaterPage(
-  databases: readonly DatabaseWitness[],
-  { result, pacer }: AuditCase,
-): Promise<boolean> {
-  for (const { source, metas } of databases) {
-    const { revision } = await scanLastPosition({ source, pageSize: metas!.pageSize, pacer });
-    if (revision > result.revision) return true;
-  }
+async function hasLaterPage(databases: readonly DatabaseWitness[], { result }: AuditCase): Promise<boolean> {
+  for (const { facts } of databases) if ((await facts.lastPosition()).revision > result.revision) return true;
   return false;
 }
 

@@ -84,6 +84,8 @@ export async function findSuspectRecords(audit: AuditCase): Promise<Map<number, 
   const suspects = new Map<number, string>();
   for (const database of audit.witnesses.databases) {
     if (database.damage === undefined || (database.isTreeIntact && database.hasBadDigest)) continue;
+    // The source has taken the intact pages of its own file as they are.
+    if (audit.claim.source?.kind === 'filled' && audit.claim.source.path === database.name) continue;
     const [equal, altered] = [new Set<number>(), new Map<number, string>()];
     await comparePuts(database, audit, 0, ({ key, record, revision, own, isEqual }) => {
       if (isEqual) equal.add(revision);

@@ -4,7 +4,7 @@ import type { Pacer } from '../../bytes/work/pacer.ts';
 import { certainEntries, type WalEntry } from '../../member/effective-wal.ts';
 import { placeState } from '../../state/comparison.ts';
 import { appendRange, describeRanges, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
-import { canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
+import { canFollow, findAnchors, walFloor } from '../../state/rebuild/anchors.ts';
 import { rebuildRecords } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -34,17 +34,19 @@ export async function fillHoles(
   const index = schema?.consistentIndex;
   if (!wal || !intactRows || index === undefined || buckets.length > 0) return undefined;
   const { revision, compactRevision } = placeState(intactRows, member.name);
-  // A compaction has removed the records that the versions in such a hole follow from.
-  if (holes.some(({ first }) => first <= compactRevision)) return undefined;
-  const entries = (): Iterable<WalEntry> =>
-    certainEntries([wal], { after: wal.lastForcedIndex, upTo: index });
   const isOpen = holes.at(-1)?.last === Infinity;
-  const found = await findAnchors(intactRows, entries(), pacer);
   const end = { index, revision };
+  const floor = isOpen ? 0 : walFloor(end, wal.spans()[0]?.firstIndex ?? 0);
+  // A compaction has removed the records that the versions in a hole below it follow from.
+  if (holes.some(({ first }) => first <= Math.max(compactRevision, floor))) return undefined;
+  const entries = (after: number): Iterable<WalEntry> =>
+    certainEntries([wal], { after: Math.max(after, wal.lastForcedIndex), upTo: index });
+  const found = await findAnchors(intactRows, entries(0), pacer, floor);
   const anchors = isOpen ? found : [...found.filter((anchor) => canFollow(anchor, end)), end];
   const job = {
     rows: intactRows,
     entries,
+    wanted: holes,
     anchors,
     openEnd: isOpen ? index : undefined,
     compactRevision,

@@ -26,13 +26,14 @@ import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   ACCOUNT_WRITES,
   type AuditCase,
-  findContradiction,
+  compareState,
   hasOwnWal,
   isIntact,
   lossOf,
   nameKeys,
   type Objection,
   type Objections,
+  placeTree,
   type ProvenSource,
   type SourceGaps,
 } from './case.ts';
@@ -103,9 +104,9 @@ async function deriveFromPeer(audit: AuditCase, source: ProvenSource): Promise<D
     (one) =>
       one.name !== source.witness?.name && isIntact(one) && hasOwnWal(one, audit) && one.index < result.index,
   );
-  for (const { name, source: file, member, index } of peers.sort((a, b) => a.index - b.index)) {
-    const stored = placeState(new BoltView(file), name);
-    if (await findContradiction(stored, member!.wal!, pacer)) continue;
+  for (const { name, facts, member, index } of peers.sort((a, b) => a.index - b.index)) {
+    const stored = placeTree(facts.live);
+    if ((await compareState(stored, member!.wal!, pacer))?.contradiction) continue;
     if ((await findZeroedValues(stored.rows, [member!.wal!.wal], pacer)).length > 0) continue;
     const state = await deriveFrom(stored, audit, { after: index });
     if (state) return { name, state };

@@ -5,7 +5,6 @@ import { listNames } from '../../bytes/disk/directory.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { withOlderMeta } from '../../format/bolt/meta.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
@@ -13,7 +12,6 @@ import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.t
 import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
 import { type PlacedState, placeState } from '../../state/comparison.ts';
 import { writeIn } from '../../state/shared-history.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
@@ -25,15 +23,17 @@ import {
   lossOf,
   nameKeysOf,
   type Objections,
+  placeTree,
   type ProvenSource,
   type SourceGaps,
+  type StoredState,
 } from './case.ts';
 import { fillHoles } from './holes.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
 import { replayAndCompare } from './outcomes.ts';
 import { findWeakTie } from './restores.ts';
 import { tieWals } from './ties.ts';
-import { type DatabaseWitness, findDamage, type WalWitness } from './witnesses.ts';
+import type { DatabaseWitness, WalWitness } from './witnesses.ts';
 
 export const EMPTY_NAME = 'an empty database';
 
@@ -107,14 +107,13 @@ async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promi
   const witness = witnesses.databases.find(({ name }) => name === source?.path);
   if (!witness?.metas) return 'the result has no undamaged source';
   const kind = source!.kind;
-  const rows = await readSourceRows(kind, witness, pacer);
-  if (!rows) return `${witness.name} is damaged: ${witness.damage}`;
+  const state = await readSourceState(kind, witness, pacer);
+  if (!state) return `${witness.name} is damaged: ${witness.damage}`;
   const original = witnesses.databases.find((other) => mayBeCopyOf(other, witness));
   const damage =
     witness.damage ??
     (original && `it may be a copy of ${original.name}, which fails its SHA-256`) ??
     (kind === 'live' ? undefined : 'its last commit is unusable');
-  const state = placeState(rows, witness.name);
   // etcd 3.4 stores no term, but a member applies only the entries of its own WAL.
   const term = state.term ?? witness.member?.wal?.wal.termAt(state.index);
   const locatedDamage = damage !== undefined && !original ? await witness.locate() : undefined;
@@ -122,19 +121,18 @@ async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promi
 }
 
 /** Returns undefined if that state of the file is damaged. */
-async function readSourceRows(
+async function readSourceState(
   kind: 'live' | 'older' | 'filled',
   witness: DatabaseWitness,
   pacer: Pacer,
-): Promise<BackendView | undefined> {
-  const { source, metas, isTreeIntact } = witness;
-  if (kind === 'live') return isTreeIntact ? new BoltView(source) : undefined;
+): Promise<StoredState | undefined> {
   if (kind === 'filled') {
     const located = await witness.locate();
-    return located && (await fillHoles(witness, located, pacer).catch(ignoreDamage));
+    const rows = located && (await fillHoles(witness, located, pacer).catch(ignoreDamage));
+    return rows && placeState(rows, witness.name);
   }
-  const older = withOlderMeta(source, metas!);
-  return older && !(await findDamage(older, pacer)) ? new BoltView(older) : undefined;
+  const tree = witness.facts[kind];
+  return tree && !(await tree.findDamage()) ? placeTree(tree) : undefined;
 }
 
 /** Returns whether a file without a SHA-256 holds the same commit as one that fails its own. */

@@ -13,7 +13,7 @@ import { startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   type AuditCase,
-  findContradiction,
+  compareState,
   lossOf,
   nameKeys,
   type Objection,
@@ -45,21 +45,17 @@ export async function* tieWals(
   const ties = witnesses.wals.map((witness) => tieOf(witness, { ...source, lastWrites }, witnesses));
   const tied = ties.filter(({ isTied }) => isTied).map(({ witness }) => witness);
   const continued = startsHistory(database?.origin) ? [] : tied;
-  const absentWrites = new Map(
-    database?.isSealed === false ? tied.map((one) => [one, [] as AbsentWrite[]]) : [],
-  );
+  const absentWrites = new Map<WalWitness, readonly AbsentWrite[]>();
   let uncoveredRevisions: Set<number> | undefined;
-  const onUncovered = (revisions: number[]): void => {
-    uncoveredRevisions = new Set(revisions.filter((one) => uncoveredRevisions?.has(one) ?? true));
-  };
   for (const tie of database ? ties : []) {
     const { witness } = tie;
     if (tie.isOwn) yield* auditTerm(source, witness);
-    if (!isCompared(tie, source, audit)) continue;
-    const found = await findContradiction(source, witness, pacer, {
-      absentWrites: absentWrites.get(witness),
-      onUncovered,
-    });
+    const comparison = isCompared(tie, source, audit) && (await compareState(source, witness, pacer));
+    if (!comparison) continue;
+    const { contradiction: found, uncoveredRevisions: uncovered } = comparison;
+    if (tie.isTied && !database!.isSealed) absentWrites.set(witness, comparison.absentWrites);
+    if (uncovered)
+      uncoveredRevisions = new Set(uncovered.filter((one) => uncoveredRevisions?.has(one) ?? true));
     if (!found || mayHaveLaterLeases(found, tie, source, audit)) continue;
     yield lossOf(
       continued.includes(witness) ? 'unproven' : 'history',

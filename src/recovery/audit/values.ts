@@ -14,12 +14,12 @@ import {
 } from '../../state/doubtful-values.ts';
 import { hasAlteredTtl } from '../../state/lease-ttls.ts';
 import type { AffectedKey, Uncertainty } from '../../state/losses.ts';
+import { walFloor } from '../../state/rebuild/anchors.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
-import { Overlay } from '../../store/backend/overlay.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
+import { KeyTable } from '../../store/mvcc/key-table.ts';
+import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
-import { MvccStore } from '../../store/mvcc/store.ts';
 import {
   type AuditCase,
   type CheckedSource,
@@ -33,6 +33,8 @@ import {
 import { findSuspectRecords } from './foreign-records.ts';
 import type { WalWitness } from './witnesses.ts';
 
+/** Layout of a key's record: two words of its hash, and one float. */
+const [KEY_WORDS, MOD_REVISION] = [4, 1];
 const PAGE_SIZE = 4096;
 /** Number of zeros that a value may have next to a zeroed page by chance. */
 const ADJACENT_ZEROS_MAX = 8;
@@ -96,26 +98,48 @@ function spansOfSource({ witnesses, ownWals }: AuditCase, { index }: ProvenSourc
     );
 }
 
+/** Returns a revision up to which no entry has written. The indexes in the WAL of another history give no bound. */
+function floorOfSource({ witnesses, ownWals }: AuditCase, source: ProvenSource): number {
+  if (witnesses.wals.some((one) => !ownWals.has(one))) return 0;
+  const firstIndexes = witnesses.wals.flatMap(({ wal }) => wal.spans().map(({ firstIndex }) => firstIndex));
+  return walFloor(source, Math.min(...firstIndexes));
+}
+
+/** Returns a test of whether a record has the mod revision that its key has in these rows. */
+async function indexLiveRecords(
+  rows: BackendView,
+  pacer: Pacer,
+): Promise<(record: RecordView, bytes: Uint8Array) => boolean> {
+  const keys = new KeyTable(KEY_WORDS);
+  await eachRecord(rows, { pacer }, ({ main, isEmpty, isTombstone, keyStart, keyEnd }, { value }) => {
+    if (!isEmpty && keys.find(value, keyStart, keyEnd))
+      keys.floats[(keys.at >>> 1) + MOD_REVISION] = isTombstone ? 0 : main;
+  });
+  return ({ main, keyStart, keyEnd }, bytes) =>
+    keys.find(bytes, keyStart, keyEnd, false) && keys.floats[(keys.at >>> 1) + MOD_REVISION] === main;
+}
+
 async function readLiveRecords(
   puts: PutDigests,
   audit: AuditCase,
   source: CheckedSource,
 ): Promise<LiveRecords> {
   const { result, pacer } = audit;
-  const live = await MvccStore.open(new Overlay(result.rows), pacer);
+  const isLive = await indexLiveRecords(result.rows, pacer);
+  const floor = floorOfSource(audit, source);
   const suspects = await findSuspectRecords(audit);
   const found: LiveRecords = { uncoveredCount: 0, disputedCount: 0, unmatched: [], keys: [] };
   const visit: TakeRecord = (record, { value }) => {
     const { main, sub } = record;
+    if (record.isEmpty || record.isTombstone || !isLive(record, value)) return;
     const key = value.subarray(record.keyStart, record.keyEnd);
-    if (record.isEmpty || record.isTombstone || live.heads({ key, end: undefined })[0]?.modRevision !== main)
-      return;
     const name = (doubt: Uncertainty, named: Uint8Array = key.slice()): unknown =>
       found.keys.push({ key: named, doubt, revision: main });
     if (record.hasLease && !result.rows.get('lease', leaseKey(record.lease))) name('missing-lease');
     if (main <= source.confirmedRevision) return;
     const content = value.subarray(record.valueStart, record.valueEnd);
-    const isLogged = puts.has(key, content);
+    const isZeroed = hasZeroPages(content);
+    const isLogged = (main > floor || isZeroed || suspects.has(main)) && puts.has(key, content);
     // The put may have failed or been overwritten. Only the comparison with the WAL tells.
     if (!isLogged || (source.uncoveredRevisions?.has(main) ?? true)) found.uncoveredCount++;
     if (isLogged) return;
@@ -123,8 +147,8 @@ async function readLiveRecords(
       found.disputedCount++;
       for (const one of new Set([latin1(key), suspects.get(main)!])) name('conflict', fromLatin1(one));
     }
-    if (puts.hasSimilar(key, content)) found.unmatched.push({ main, sub });
-    if (hasZeroPages(content)) name('zero-sector');
+    if (main > floor && puts.hasSimilar(key, content)) found.unmatched.push({ main, sub });
+    if (isZeroed) name('zero-sector');
   };
   await eachRecord(source.rows, { pacer }, visit, { to: encodeRevision(source.revision + 1, 0) });
   return found;

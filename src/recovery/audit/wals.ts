@@ -52,7 +52,7 @@ export async function placeWal(
 ): Promise<'placed' | 'unrefuted' | 'unplaced'> {
   const { result, ownWals, pacer } = audit;
   const entries = (): Iterable<WalEntry> => one.wal.entries({ after: 0, upTo: result.index });
-  if (ownWals.has(one) || countWrites(entries()) === 0) return 'placed';
+  if (ownWals.has(one) || countWrites(entries(), 1) === 0) return 'placed';
   const committed = isProven ? await replayMember(one, one.wal.commit, audit) : undefined;
   if (committed && !(await isEarlier(committed, audit))) return 'unplaced';
   const anchors = (await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage)) ?? [];

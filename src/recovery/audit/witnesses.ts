@@ -1,19 +1,16 @@
-/** Reads the inputs of a recovery again, and records what each of them shows on its own. Damage is never an error. */
+/** Records what each input of a recovery shows on its own, from the shared facts. Damage is never an error. */
 import { resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import { isFile } from '../../bytes/disk/directory.ts';
-import { FileSource, type Source } from '../../bytes/disk/source.ts';
-import { startSha256 } from '../../bytes/hash/sha256.ts';
-import { ascending, compareBytes } from '../../bytes/memory/order.ts';
+import type { Source } from '../../bytes/disk/source.ts';
+import { ascending } from '../../bytes/memory/order.ts';
 import { once } from '../../bytes/work/once.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
-import { CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
+import { ignoreDamage } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
-import { type Metas, readMetas } from '../../format/bolt/meta.ts';
-import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import type { Metas } from '../../format/bolt/meta.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import {
   holdsDatabase,
@@ -25,14 +22,14 @@ import {
 import type { EffectiveWal } from '../../member/effective-wal.ts';
 import { schemaOfBolt } from '../../member/schema-reader.ts';
 import { readSnapDirectory } from '../../member/snap-reader.ts';
-import { type ExaminedWal, examineWal } from '../../member/wal-reading.ts';
-import { assertUndamaged } from '../../state/base.ts';
-import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
+import type { ExaminedWal } from '../../member/wal-reading.ts';
+import { endsBeforeCompaction, type LastPosition } from '../../state/last-position.ts';
 import { hasStaleRoot } from '../../state/stale-root.ts';
 import { holdsSecondDatabase, readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
+import type { DatabaseFacts, InputFacts } from '../facts.ts';
 import { locateDamage, type LocatedDamage } from './located-damage.ts';
 
 /** A data directory or a member directory. */
@@ -52,6 +49,7 @@ export interface WalWitness extends ExaminedWal {
 export interface DatabaseWitness {
   name: string;
   member: MemberWitness | undefined;
+  facts: DatabaseFacts;
   /** The file. Unreadable sectors are zeros. */
   source: Source;
   metas: Metas | undefined;
@@ -74,7 +72,7 @@ export interface DatabaseWitness {
   index: number;
 }
 
-export class Witnesses implements Disposable {
+export class Witnesses {
   readonly members: MemberWitness[] = [];
   readonly wals: WalWitness[] = [];
   /** Segments that etcd or an operator has set aside, each on its own. */
@@ -86,35 +84,24 @@ export class Witnesses implements Disposable {
   readonly snapIndexes: number[] = [];
   /** One sentence for each input, or part of one, that was not read and may hide any file. */
   readonly unreadable: string[] = [];
-  readonly #files: FileSource[] = [];
 
-  static async read(inputs: readonly OpenedInput[], pacer: Pacer): Promise<Witnesses> {
+  static async read(inputs: readonly OpenedInput[], facts: InputFacts): Promise<Witnesses> {
     const witnesses = new Witnesses();
-    try {
-      const sorted = inputs.toSorted((a, b) => ascending(a.name, b.name));
-      for (const input of sorted) await witnesses.#add(input, pacer);
-      const holdsInput = (path: string): boolean =>
-        inputs.some((input) => (resolve(input.path) + sep).startsWith(resolve(path) + sep));
-      for (const path of sorted.flatMap(listUnusedData)) {
-        if (holdsInput(path)) continue;
-        using file = isFile(path) ? new FileSource(path) : undefined;
-        const found = file && (await examineDatabase(file, undefined, pacer));
-        if (found) witnesses.unused.set(path, { index: found.index, revision: found.revision });
-        if (!holdsDatabase(path) || found!.isOpen)
-          witnesses.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
-      }
-      return witnesses;
-    } catch (error) {
-      witnesses[Symbol.dispose]();
-      throw error;
+    const sorted = inputs.toSorted((a, b) => ascending(a.name, b.name));
+    for (const input of sorted) await witnesses.#add(input, facts);
+    const holdsInput = (path: string): boolean =>
+      inputs.some((input) => (resolve(input.path) + sep).startsWith(resolve(path) + sep));
+    for (const path of sorted.flatMap(listUnusedData)) {
+      if (holdsInput(path)) continue;
+      const found = isFile(path) && (await examineDatabase(facts.database(path), undefined, facts.pacer));
+      if (found) witnesses.unused.set(path, { index: found.index, revision: found.revision });
+      if (!holdsDatabase(path) || (found && found.isOpen))
+        witnesses.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
     }
+    return witnesses;
   }
 
-  [Symbol.dispose](): void {
-    for (const file of this.#files) file.close();
-  }
-
-  async #add(input: OpenedInput, pacer: Pacer): Promise<void> {
+  async #add(input: OpenedInput, facts: InputFacts): Promise<void> {
     const { name, damage } = input;
     const { code, message: outerDamage } = damage.find(countsAsDamage) ?? {};
     const state = code === 'delta.gap' ? 'lacks deltas' : 'is damaged';
@@ -124,20 +111,19 @@ export class Witnesses implements Disposable {
       snapDir === undefined ? undefined : { name, input, snapDir, walDir };
     if (member) this.members.push(member);
     if (segments.length > 0) {
-      const wal = { ...(await examineWal(segments, pacer)), name: walDir, member };
+      const wal = { ...(await facts.wal(segments)), name: walDir, member };
       if (outerDamage !== undefined) wal.endLoss ??= 'may lack its last segments';
       if (member) member.wal = wal;
       this.wals.push(wal);
     }
     for (const segment of listRenamedSegments(walDir))
-      this.renamed.push({ ...(await examineWal([segment], pacer)), name: segment.path });
+      this.renamed.push({ ...(await facts.wal([segment])), name: segment.path });
     if (input.isFile && databases.length + segments.length === 0) {
       this.snapIndexes.push(snapIndexOf(input.path)!);
       this.unreadable.push(`${name} is a raft snapshot without its data directory`);
     }
     for (const path of databases) {
-      this.#files.push(new FileSource(path));
-      const database = await examineDatabase(this.#files.at(-1)!, member, pacer);
+      const database = await examineDatabase(facts.database(path), member, facts.pacer);
       const { source, metas } = database;
       if (metas && readFileParts(source, metas).mayHoldMore)
         this.unreadable.push(`${name} continues after its SHA-256, perhaps with a later backup`);
@@ -154,29 +140,26 @@ export class Witnesses implements Disposable {
 }
 
 async function examineDatabase(
-  file: FileSource,
+  facts: DatabaseFacts,
   member: MemberWitness | undefined,
   pacer: Pacer,
 ): Promise<DatabaseWitness> {
-  const checked = await checkFile(file, member, pacer);
-  const { source, metas } = checked;
+  const checked = await checkFile(facts, member);
+  const { source } = facts;
   const schema = orUndefined(() => schemaOfBolt(new BoltFile(source)));
   const treeRevision = orUndefined(() => newestRevision(new BoltFile(source)));
   const wal = member?.wal?.wal;
-  const scan = once(() =>
-    scanLastPosition({ source, pageSize: metas?.pageSize ?? guessPageSize(source), pacer }),
-  );
-  const tree = { ...checked, schema, treeRevision, wal, scan };
+  const tree = { ...checked, schema, treeRevision, wal };
   const damage = checked.damage ?? (await findStalePage(tree, pacer));
   const stored = { revision: treeRevision ?? 0, index: schema?.consistentIndex ?? 0 };
   const { revision, index } = damage ? await placeDamaged(tree) : stored;
   return {
     ...checked,
-    name: file.name,
+    name: facts.file.name,
     member,
     damage,
     locate: once(() => locateDamage(source, pacer)),
-    isOpen: !hasBothMetas(metas) || schema === undefined || treeRevision === undefined,
+    isOpen: !facts.hasBothMetas || schema === undefined || treeRevision === undefined,
     schema,
     origin: schema && !wal?.isRestored ? originOf(schema, treeRevision) : undefined,
     revision: Math.max(EMPTY_STORE_REVISION, revision),
@@ -186,7 +169,7 @@ async function examineDatabase(
 
 type CheckedFile = Pick<
   DatabaseWitness,
-  'source' | 'metas' | 'damage' | 'isTreeIntact' | 'isSealed' | 'hasBadDigest'
+  'facts' | 'source' | 'metas' | 'damage' | 'isTreeIntact' | 'isSealed' | 'hasBadDigest'
 >;
 
 interface ReadTree extends CheckedFile, Pick<DatabaseWitness, 'schema'> {
@@ -194,54 +177,41 @@ interface ReadTree extends CheckedFile, Pick<DatabaseWitness, 'schema'> {
   treeRevision: number | undefined;
   /** The WAL in the same directory. */
   wal: EffectiveWal | undefined;
-  /** Returns the highest position in any page, including the free ones. */
-  scan: () => Promise<LastPosition>;
 }
 
-const hasBothMetas = (metas: Metas | undefined): boolean =>
-  metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
-
-/** Checks the live tree, the SHA-256 and the meta pages. */
-async function checkFile(
-  file: FileSource,
-  member: MemberWitness | undefined,
-  pacer: Pacer,
-): Promise<CheckedFile> {
-  const sectors = new BadSectors();
-  const source = sectors.wrap(file);
-  const metas = orUndefined(() => readMetas(source));
+/** Judges the live tree, the SHA-256 and the meta pages. */
+async function checkFile(facts: DatabaseFacts, member: MemberWitness | undefined): Promise<CheckedFile> {
+  const { source, metas } = facts;
   const backup = metas && readFileParts(source, metas);
-  using digest = backup?.digest && startSha256({ path: file.name, length: backup.databaseSize });
-  const treeDamage =
-    (await findDamage(source, pacer)) ?? (sectors.count > 0 ? 'it has unreadable sectors' : undefined);
-  const isTreeIntact = treeDamage === undefined;
-  const isSealed = isTreeIntact && digest !== undefined && (await matches(digest.result, backup!.digest!));
-  const hasBadDigest = digest ? !isSealed : backup?.damage !== undefined && !member;
-  const digestDamage = digest ? 'its SHA-256 does not match' : 'its SHA-256 is cut off';
-  const metaDamage = hasBothMetas(metas) ? undefined : 'a meta page is invalid';
-  const damage = treeDamage ?? (hasBadDigest ? digestDamage : metaDamage);
-  return { source, metas, damage, isTreeIntact, isSealed, hasBadDigest };
+  const { damage: treeDamage, digest } = await facts.check();
+  const isSealed = digest === 'good';
+  const hasBadDigest = backup?.digest ? !isSealed : backup?.damage !== undefined && !member;
+  const digestDamage = backup?.digest ? 'its SHA-256 does not match' : 'its SHA-256 is cut off';
+  const metaDamage = facts.hasBothMetas ? undefined : 'a meta page is invalid';
+  const damage = treeDamage?.message ?? (hasBadDigest ? digestDamage : metaDamage);
+  return { facts, source, metas, damage, isTreeIntact: !treeDamage, isSealed, hasBadDigest };
 }
 
 /** Looks for a sign that a valid tree is of an earlier commit. */
 async function findStalePage(
-  { source, wal, isSealed, treeRevision, scan }: ReadTree,
+  { source, wal, isSealed, treeRevision, facts }: ReadTree,
   pacer: Pacer,
 ): Promise<string | undefined> {
   if (wal)
     return (await hasStaleRoot(source, wal, pacer))
       ? 'its previous commit has applied later entries'
       : undefined;
-  const isCut = !isSealed && endsBeforeCompaction(source) && (await scan()).revision > treeRevision!;
+  const isCut =
+    !isSealed && endsBeforeCompaction(source) && (await facts.lastPosition()).revision > treeRevision!;
   return isCut ? 'its records end before its compaction' : undefined;
 }
 
 /** Returns the highest position that a damaged database can have reached. */
 async function placeDamaged(tree: ReadTree): Promise<LastPosition> {
-  const { schema, metas, hasBadDigest, wal } = tree;
-  const scanned = await tree.scan();
+  const { schema, facts, hasBadDigest, wal } = tree;
+  const scanned = await facts.lastPosition();
   // The root page of a damaged file can be stale. But the free pages of a restored member hold the index of the cluster before.
-  const isIndexHidden = (!schema || !hasBothMetas(metas) || hasBadDigest) && !wal?.isRestored;
+  const isIndexHidden = (!schema || !facts.hasBothMetas || hasBadDigest) && !wal?.isRestored;
   return {
     revision: Math.max(scanned.revision, credibleRevisionOf(tree)),
     index: Math.max(schema?.consistentIndex ?? 0, isIndexHidden ? scanned.index : 0),
@@ -265,26 +235,6 @@ export async function isUndamaged({ input, snapDir }: MemberWitness): Promise<bo
 /** Returns whether two files hold the same commit of one database. */
 export function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
   return source.size === other?.source.size && isDeepStrictEqual(metas?.live, other.metas?.live);
-}
-
-/** Checks every page and row of the live tree. Returns the first damage. */
-export async function findDamage(source: Source, pacer: Pacer): Promise<string | undefined> {
-  try {
-    await assertUndamaged(source, pacer);
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof CorruptError)) throw error;
-    return error.message;
-  }
-}
-
-async function matches(digest: Promise<Uint8Array>, stored: Uint8Array): Promise<boolean> {
-  try {
-    return compareBytes(await digest, stored) === 0;
-  } catch (error) {
-    if (error instanceof ToolError && error.code === 'io.failed') return false;
-    throw error;
-  }
 }
 
 function orUndefined<T>(read: () => T): T | undefined {

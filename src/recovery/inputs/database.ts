@@ -1,20 +1,15 @@
-/** A database file or a backup that may be damaged, truncated or on a failing disk. */
+/** An input database, with the planner's conclusions about it. */
 import { fstatSync } from 'node:fs';
-import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
-import { FileSource, type Source } from '../../bytes/disk/source.ts';
-import { startSha256 } from '../../bytes/hash/sha256.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
-import { plural } from '../../bytes/text/humanize.ts';
+import type { FileSource, Source } from '../../bytes/disk/source.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { affectedBy, CorruptError, ignoreDamage, ToolError } from '../../errors.ts';
-import { type Metas, readMetas, withOlderMeta } from '../../format/bolt/meta.ts';
-import { guessPageSize } from '../../format/bolt/page-scan.ts';
+import { affectedBy, CorruptError, ignoreDamage, type ToolError } from '../../errors.ts';
+import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { kindOfPath } from '../../format/datadir.ts';
-import { assertUndamaged } from '../../state/base.ts';
-import { endsBeforeCompaction, type LastPosition, scanLastPosition } from '../../state/last-position.ts';
+import { endsBeforeCompaction } from '../../state/last-position.ts';
 import { hasStaleRoot } from '../../state/stale-root.ts';
 import { readFileParts } from '../../store/file-parts.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
+import { type DatabaseFacts, describeBadSectors, type InputFacts, type TreeFacts } from '../facts.ts';
 import type { RecordOrigin } from '../pages/found-record.ts';
 import { findMisplacedMeta, scanRoots } from '../pages/page-scan.ts';
 import { readLeaves, type TreeLeaves } from '../pages/tree-leaves.ts';
@@ -29,9 +24,9 @@ export interface OwnWal {
 
 export class InputDatabase {
   readonly name: string;
+  readonly facts: DatabaseFacts;
   /** The file. Reads fail on unreadable sectors. */
   readonly file: FileSource;
-  readonly sectors = new BadSectors();
   /** A view in which unreadable sectors are zeros. */
   readonly lenient: Source;
   /** Undefined if the file was given on its own. */
@@ -56,45 +51,34 @@ export class InputDatabase {
   /** Whether damage is expected. The check then collects the records, which saves a salvage one pass over the file. */
   isSuspect = false;
   #liveLeaves: TreeLeaves | undefined;
-  #metas: Metas | undefined;
-  #lastPosition: Promise<LastPosition> | undefined;
   #isChecked = false;
 
-  private constructor(path: string, member: OwnWal | undefined) {
-    this.name = path;
-    this.file = new FileSource(path);
-    this.lenient = this.sectors.wrap(this.file);
+  private constructor(facts: DatabaseFacts, member: OwnWal | undefined) {
+    this.facts = facts;
+    this.name = facts.file.name;
+    this.file = facts.file;
+    this.lenient = facts.source;
     this.member = member;
+    this.damage = facts.metaDamage;
   }
 
-  /** Opens the file and reads its small buckets. The caller closes it. */
-  static async open(path: string, member: OwnWal | undefined, pacer: Pacer): Promise<InputDatabase> {
-    const database = new InputDatabase(path, member);
-    try {
-      await database.#readTrees(pacer);
-      await database.#findOrigin(pacer);
-      return database;
-    } catch (error) {
-      database.close();
-      throw error;
-    }
+  /** Reads the small buckets of a file. */
+  static async open(path: string, member: OwnWal | undefined, facts: InputFacts): Promise<InputDatabase> {
+    const database = new InputDatabase(facts.database(path), member);
+    await database.#readTrees(facts.pacer);
+    await database.#findOrigin(facts.pacer);
+    return database;
   }
 
   async #readTrees(pacer: Pacer): Promise<void> {
-    try {
-      this.#metas = readMetas(this.lenient);
-    } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
-      this.damage = error;
-      return;
-    }
+    const { metas, older } = this.facts;
+    if (!metas) return;
     this.live = await readStateTree(this.lenient, pacer).catch(ignoreDamage);
     // Both meta pages of a backup point to one tree, which is checked only once.
-    const { slots, live } = this.#metas;
+    const { slots, live } = metas;
     if (slots.every(({ meta }) => meta?.root === live.root && meta.highWaterMark === live.highWaterMark))
       return;
-    const older = withOlderMeta(this.lenient, this.#metas);
-    this.older = older && (await readStateTree(older, pacer).catch(ignoreDamage));
+    this.older = older && (await readStateTree(older.source, pacer).catch(ignoreDamage));
   }
 
   async #findOrigin(pacer: Pacer): Promise<void> {
@@ -106,25 +90,27 @@ export class InputDatabase {
   }
 
   get pageSize(): number {
-    return this.#metas?.pageSize ?? guessPageSize(this.lenient);
+    return this.facts.pageSize;
   }
 
   /** Whether the file ends in a SHA-256. */
   get hasDigest(): boolean {
-    return this.#metas !== undefined && readFileParts(this.lenient, this.#metas).digest !== undefined;
+    const { metas } = this.facts;
+    return metas !== undefined && readFileParts(this.lenient, metas).digest !== undefined;
   }
 
   /** Whether the live tree is certainly the newest one. A damaged or stale meta page may have pointed to a newer tree. */
   get isRootCertain(): boolean {
-    const hasBothMetas = this.#metas?.slots.every(({ meta }) => meta !== undefined) ?? false;
-    return this.live !== undefined && hasBothMetas && !this.endsBeforeWal;
+    return this.live !== undefined && this.facts.hasBothMetas && !this.endsBeforeWal;
   }
 
   /** Whether the structure of the root page is damaged, so that a part of it may be stale. It is set by {@link check}. */
   get hasBrokenRoot(): boolean {
     const { damage } = this;
     return (
-      damage !== undefined && affectedBy(damage) === 'tree' && damage.where?.page === this.#metas?.live.root
+      damage !== undefined &&
+      affectedBy(damage) === 'tree' &&
+      damage.where?.page === this.facts.metas?.live.root
     );
   }
 
@@ -133,38 +119,26 @@ export class InputDatabase {
     return (this.live?.index ?? Infinity) + 1 < (this.member?.wal?.wal.firstIndex ?? 0);
   }
 
-  /** Returns the highest revision and consistent index in any page. */
-  lastPosition(pacer: Pacer): Promise<LastPosition> {
-    return (this.#lastPosition ??= scanLastPosition({
-      source: this.lenient,
-      pageSize: this.pageSize,
-      pacer,
-    }));
+  /** Returns the facts about {@link live} or {@link older}. */
+  factsOf(tree: StateTree): TreeFacts {
+    return tree === this.live ? this.facts.live : this.facts.older!;
   }
 
   /** Checks the live tree and the SHA-256, once. Returns whether the tree can be used as it is. */
   async check(pacer: Pacer): Promise<boolean> {
-    if (!this.#isChecked && this.#metas) await this.#checkOnce(this.#metas, pacer);
+    if (!this.#isChecked && this.facts.metas) await this.#checkOnce(pacer);
     if (!this.#isChecked && !this.isRootCertain) await this.#findMisplacedMeta(pacer);
     this.#isChecked = true;
     return this.damage === undefined;
   }
 
-  async #checkOnce(metas: Metas, pacer: Pacer): Promise<void> {
+  async #checkOnce(pacer: Pacer): Promise<void> {
     if (this.isSuspect) this.damage ??= await this.#findPageDamage(pacer);
     if (this.damage) return;
-    const { databaseSize: length, digest: stored } = readFileParts(this.lenient, metas);
-    using digest = stored && startSha256({ path: this.name, length });
-    this.damage = await this.damageOf(this.lenient, pacer);
-    if (!digest) this.damage ??= await this.#findStaleEnd(pacer);
-    if (this.damage || !digest) return;
-    const computed = await digest.result.catch((error: unknown) => {
-      if (error instanceof ToolError && error.code === 'io.failed') return new Uint8Array();
-      throw error;
-    });
-    this.digest = compareBytes(computed, stored!) === 0 ? 'good' : 'wrong';
-    if (this.digest === 'wrong')
-      this.damage = new CorruptError('backup.digest', 'its SHA-256 does not match');
+    const { damage, digest } = await this.facts.check();
+    this.digest = digest ?? 'absent';
+    this.damage = damage ?? (digest ? undefined : await this.#findStaleEnd(pacer));
+    if (digest === 'wrong') this.damage = new CorruptError('backup.digest', 'its SHA-256 does not match');
   }
 
   /** A WAL that holds the last entry shows lost writes. Without one, only later records in other pages can. */
@@ -176,7 +150,7 @@ export class InputDatabase {
       return new CorruptError('agreement.lost-write', 'its previous commit has applied later entries');
     if (!live || !(wal ? (live.index ?? 0) > wal.lastIndex : endsBeforeCompaction(this.lenient)))
       return undefined;
-    const isStale = (await this.lastPosition(pacer)).revision > live.revision;
+    const isStale = (await this.facts.lastPosition()).revision > live.revision;
     const problem = wal ? 'other pages hold later records' : 'its records end before its compaction';
     return isStale ? new CorruptError('agreement.lost-write', problem) : undefined;
   }
@@ -195,25 +169,7 @@ export class InputDatabase {
     if (!leaves?.damage) return undefined;
     this.#liveLeaves = leaves;
     const { code, message, where } = leaves.damage;
-    return this.#sectorDamage() ?? new CorruptError(code, message, { where });
-  }
-
-  /** Checks every page and row of one tree of this file. Returns the first damage. */
-  async damageOf(tree: Source, pacer: Pacer): Promise<ToolError | undefined> {
-    try {
-      await assertUndamaged(tree, pacer);
-      return this.#sectorDamage();
-    } catch (error) {
-      if (!(error instanceof CorruptError)) throw error;
-      return this.#sectorDamage() ?? error;
-    }
-  }
-
-  #sectorDamage(): ToolError | undefined {
-    const { count } = this.sectors;
-    return count > 0
-      ? new CorruptError('io.failed', `it has ${plural(count, 'unreadable sector')}`)
-      : undefined;
+    return describeBadSectors(this.facts.sectors) ?? new CorruptError(code, message, { where });
   }
 
   /** Clears what a comparison with other inputs has found. It has an effect only on a backup that its SHA-256 confirms. */
@@ -232,8 +188,8 @@ export class InputDatabase {
   }
 
   newOrigin(by: RecordOrigin['by']): RecordOrigin {
-    const { name: path, file: source, sectors, digest } = this;
-    return { path, by, source, sectors, digest };
+    const { name: path, file: source, facts, digest } = this;
+    return { path, by, source, sectors: facts.sectors, digest };
   }
 
   /** Returns an empty set of pages, with one byte per page. */
@@ -243,15 +199,11 @@ export class InputDatabase {
 
   /** Returns a view in which the older tree is the live one, and in which reads fail on unreadable sectors. */
   strictOlder(): Source {
-    return withOlderMeta(this.file, this.#metas!)!;
+    return withOlderMeta(this.file, this.facts.metas!)!;
   }
 
   isUnchanged(): boolean {
     const { size, mtimeNs } = fstatSync(this.file.fd, { bigint: true });
     return Number(size) === this.file.size && mtimeNs === this.file.modifiedNs;
-  }
-
-  close(): void {
-    this.file.close();
   }
 }

@@ -1,13 +1,12 @@
 /** Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here. */
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { BadSectors } from '../../bytes/disk/bad-sectors.ts';
 import type { Source } from '../../bytes/disk/source.ts';
 import { ascending } from '../../bytes/memory/order.ts';
 import { plural } from '../../bytes/text/humanize.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import { type Finding, UsageError } from '../../errors.ts';
+import { UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Segment } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
@@ -16,15 +15,15 @@ import { listMemberFiles } from '../../input/member-files.ts';
 import { assertStopped, runningMember } from '../../member/assert-stopped.ts';
 import { fingerprintOf } from '../../member/fingerprint.ts';
 import { memberAround } from '../../member/locate.ts';
-import { scanWal } from '../../member/wal-reading.ts';
 import { compareWals } from '../../state/shared-history.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { isEdited, type Origin, startsHistory } from '../../store/schema/origin.ts';
+import type { InputFacts } from '../facts.ts';
 import { DifferentHistories } from '../pages/record-set.ts';
 import { InputDatabase } from './database.ts';
 import type { InputWal } from './merged-wal.ts';
 
-export class RecoveryInputs implements Disposable {
+export class RecoveryInputs {
   readonly databases: InputDatabase[] = [];
   readonly wals: InputWal[] = [];
   /** The derived backups that were set aside, because the other inputs are of the history that they left. */
@@ -36,26 +35,21 @@ export class RecoveryInputs implements Disposable {
   readonly #fingerprints: Array<{ name: string; isUnchanged: () => boolean }> = [];
 
   /** Reads every WAL, and the small buckets of every database. Throws `lock.held` if etcd is running on an input. */
-  static async read(inputs: readonly OpenedInput[], pacer: Pacer): Promise<RecoveryInputs> {
+  static async read(inputs: readonly OpenedInput[], facts: InputFacts): Promise<RecoveryInputs> {
     const recoveryInputs = new RecoveryInputs();
     const walDirs = inputs.flatMap((input) => (input.isFile ? [] : resolve(input.walFiles.walDir)));
-    try {
-      // Ties are decided by name, so that the order of the arguments does not change the result.
-      for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name))) {
-        const count = recoveryInputs.databases.length;
-        await recoveryInputs.#add(input, walDirs, pacer);
-        for (const added of recoveryInputs.databases.slice(count))
-          added.hasDamagedArchive = input.damage.some(countsAsDamage);
-      }
-      await recoveryInputs.#dropCopies(pacer);
-      assertOneCluster(recoveryInputs.wals);
-      assertOneLog(recoveryInputs.wals);
-      recoveryInputs.#setAsideDerived();
-      return recoveryInputs;
-    } catch (error) {
-      recoveryInputs[Symbol.dispose]();
-      throw error;
+    // Ties are decided by name, so that the order of the arguments does not change the result.
+    for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name))) {
+      const count = recoveryInputs.databases.length;
+      await recoveryInputs.#add(input, walDirs, facts);
+      for (const added of recoveryInputs.databases.slice(count))
+        added.hasDamagedArchive = input.damage.some(countsAsDamage);
     }
+    await recoveryInputs.#dropCopies(facts.pacer);
+    assertOneCluster(recoveryInputs.wals);
+    assertOneLog(recoveryInputs.wals);
+    recoveryInputs.#setAsideDerived();
+    return recoveryInputs;
   }
 
   /** Size of the databases and of the WAL records in bytes. */
@@ -79,10 +73,6 @@ export class RecoveryInputs implements Disposable {
       (one) => !one.isUnchanged(),
     );
     if (changed) throw changedWhileRead({ source: changed });
-  }
-
-  [Symbol.dispose](): void {
-    for (const database of [...this.databases, ...this.derived]) database.close();
   }
 
   /** Sets a derived backup aside if another input may be of the history that it left, which must not be added to it. */
@@ -118,12 +108,12 @@ export class RecoveryInputs implements Disposable {
     )) {
       let isCopy = false;
       for (const other of kept) isCopy ||= await hasSameBytes(other.lenient, database.lenient, pacer);
-      if (isCopy) this.databases.splice(this.databases.indexOf(database), 1)[0]!.close();
+      if (isCopy) this.databases.splice(this.databases.indexOf(database), 1);
       else kept.push(database);
     }
   }
 
-  async #add(input: OpenedInput, walDirs: readonly string[], pacer: Pacer): Promise<void> {
+  async #add(input: OpenedInput, walDirs: readonly string[], facts: InputFacts): Promise<void> {
     const { path, name } = input;
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
     if (input.isFile && databases.length > 0) {
@@ -131,7 +121,7 @@ export class RecoveryInputs implements Disposable {
       const memberDir = memberAround(path);
       if (memberDir !== undefined && !walDirs.includes(resolve(memberDir, 'wal')))
         this.warnings.push(`only the file ${name} is read; pass its data directory to include the WAL`);
-      const file = await InputDatabase.open(path, undefined, pacer);
+      const file = await InputDatabase.open(path, undefined, facts);
       if (isNamedAsBackup(name) && file.live && !file.hasDigest)
         this.warnings.push(`${name} is named like a backup, but has lost its SHA-256`);
       const revision = file.live?.isOpenEnded === false ? file.live.revision : undefined;
@@ -139,12 +129,12 @@ export class RecoveryInputs implements Disposable {
       return void this.databases.push(file);
     }
     if (!input.isFile) this.#watch(input);
-    const wal = segments.length > 0 ? await this.#addWal(walDir, segments, pacer) : undefined;
+    const wal = segments.length > 0 ? await this.#addWal(walDir, segments, facts) : undefined;
     if (snapDir === undefined) return;
     this.#ends.push({ name, revision: undefined });
     if (input.walFiles.database === undefined) this.warnings.push(`${name} has no database`);
     const member = { wal, walDir };
-    for (const file of databases) this.databases.push(await InputDatabase.open(file, member, pacer));
+    for (const file of databases) this.databases.push(await InputDatabase.open(file, member, facts));
   }
 
   /** Throws if etcd runs on the directory. Otherwise remembers its files, so that a later change is noticed. */
@@ -160,19 +150,10 @@ export class RecoveryInputs implements Disposable {
     this.#fingerprints.push({ name, isUnchanged: () => fingerprintOf(files) === fingerprint });
   }
 
-  async #addWal(path: string, files: readonly Segment[], pacer: Pacer): Promise<InputWal> {
+  async #addWal(path: string, files: readonly Segment[], facts: InputFacts): Promise<InputWal> {
     // The database of a running member may be deleted, or not be among the inputs.
     assertStopped(files.at(-1)!.path);
-    const sectors = files.map(() => new BadSectors());
-    const segments = files.map((file, i) => ({ ...file, open: () => sectors[i]!.wrap(file.open()) }));
-    const findings: Finding[] = [];
-    const sink = (finding: Finding): void => {
-      if (countsAsDamage(finding) || finding.code === 'wal.torn') findings.push(finding);
-    };
-    const wal = await scanWal(segments, sink, pacer, { readsPastTear: true });
-    // The entries are read again without their checksums, so a new read error must not yield zeros.
-    for (const file of sectors) file.isLenient = false;
-
+    const { wal, findings, badSectorCount } = await facts.wal(files);
     const [first, ...more] = findings.filter(countsAsDamage);
     if (first) {
       const rest = more.length > 0 ? ` (and ${plural(more.length, 'more finding')})` : '';
@@ -180,8 +161,7 @@ export class RecoveryInputs implements Disposable {
         `${first.where.file ?? path} is damaged at offset ${first.where.offset ?? 0}: ${first.message}${rest}`,
       );
     }
-    const badCount = sectors.reduce((sum, { count }) => sum + count, 0);
-    if (badCount > 0) this.warnings.push(`${path} has ${plural(badCount, 'unreadable sector')}`);
+    if (badSectorCount > 0) this.warnings.push(`${path} has ${plural(badSectorCount, 'unreadable sector')}`);
     const { end } = wal.reader;
     if (end?.verdict === 'torn' && !wal.isEndDamaged)
       this.warnings.push(`the last write to ${end.file} is incomplete, as after a crash`);

@@ -32,6 +32,8 @@ interface InputSpan extends EntrySpan {
 export class MergedWal {
   /** Index of the last entry of the longest WAL, or 0. */
   readonly lastIndex: number;
+  /** Index of the first entry in any WAL, or Infinity. */
+  readonly firstIndex: number;
   /** Entries that a search has found, and that may be bytes of a value. They are never applied. */
   readonly uncertain: readonly EntrySpan[];
   /** Spans, with the longest WAL first. As in raft, a later term counts more than a higher index. */
@@ -49,6 +51,7 @@ export class MergedWal {
     const lastTerm = (span: EntrySpan): number => span.termAt(span.lastIndex)!;
     this.#spans = spans.sort((a, b) => lastTerm(b) - lastTerm(a) || b.lastIndex - a.lastIndex);
     this.lastIndex = this.#spans[0]?.lastIndex ?? 0;
+    this.firstIndex = spans.reduce((lowest, span) => Math.min(lowest, span.firstIndex), Infinity);
   }
 
   /** Whether the entries begin with an empty store. The WAL of a restored member begins with the keys of a backup. */

@@ -2,7 +2,7 @@
 import { READ_UNIT } from '../../bytes/disk/bad-sectors.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
+import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { type FoundRecord, readRecord } from './found-record.ts';
 import type { RecordList } from './record-list.ts';
 
@@ -57,6 +57,7 @@ export class FoundValueReader {
 export class RecordsView implements BackendView {
   readonly #records: RecordList;
   readonly #others: BackendView;
+  readonly #wanted = new RecordView();
 
   constructor(records: RecordList, others: BackendView) {
     this.#records = records;
@@ -65,7 +66,8 @@ export class RecordsView implements BackendView {
 
   get(bucket: string, key: Uint8Array): Uint8Array | undefined {
     if (bucket !== 'key') return this.#others.get(bucket, key);
-    const record = this.#records.get(this.#indexOf(key));
+    if (this.#wanted.decodeRevision(key, 0, key.length)) return undefined;
+    const record = this.#records.get(this.#records.indexOf(this.#wanted));
     return record && compareBytes(keyOf(record), key) === 0 ? readRecord(record) : undefined;
   }
 

@@ -37,6 +37,8 @@ export interface LossyHistory {
   anchors: readonly Anchor[];
   /** The last entry that the history reflects. */
   index: number;
+  /** A revision up to which no entry has written. */
+  floor: number;
 }
 
 /** Size above which a record continues in an overflow page. */
@@ -50,7 +52,7 @@ const mayBeAltered = (record: FoundRecord): boolean =>
 /** Returns one record for each key whose last write is probably lost. Its revision is one of the lost ones. */
 export async function estimateLostWrites(history: LossyHistory, job: LenientJob): Promise<Pair[]> {
   const { repaired, others, hasCurrentLeases, anchors } = history;
-  const holes = [...repaired.unknown, ...repaired.lost];
+  const holes = [...repaired.unknown, ...repaired.lost].filter(({ last }) => last > history.floor);
   const records: Pair[] = [];
   for (const [name, { index, isDelete, bytes }] of await lastChanges(holes, history, job)) {
     const next = partitionPoint(anchors, (anchor) => anchor.index < index);

@@ -14,7 +14,7 @@ import { affectedBy } from '../../errors.ts';
 import type { PagedFile } from '../../format/bolt/page-scan.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { EntryRange } from '../../member/effective-wal.ts';
-import { canFollow, findAnchors, type Anchor, anchorBefore } from '../../state/rebuild/anchors.ts';
+import { canFollow, findAnchors, type Anchor, anchorBefore, walFloor } from '../../state/rebuild/anchors.ts';
 import { rebuildRecords } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -33,7 +33,13 @@ import { COVERAGES_MAX, RecordSet } from '../pages/record-set.ts';
 import { RecordsView } from '../pages/records-view.ts';
 import { readLeaves } from '../pages/tree-leaves.ts';
 import { byRecency, type StateTree, withStaleMark } from '../pages/tree.ts';
-import { appendRange, describeRanges, includesRevision, type RevisionRange } from '../../state/ranges.ts';
+import {
+  ALL_REVISIONS,
+  appendRange,
+  describeRanges,
+  includesRevision,
+  type RevisionRange,
+} from '../../state/ranges.ts';
 import { estimateLostWrites, type LossyHistory, repairValues } from './lost-writes.ts';
 import {
   lostRevisions,
@@ -147,6 +153,7 @@ async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
     after: anchors.findLast((anchor) => anchor.revision < first)?.index ?? 0,
     upTo: anchors.find((anchor) => anchor.revision >= last)?.index ?? historyEnd.index ?? 0,
   });
+  const isInWal = ({ last }: RevisionRange): boolean => last > floorOf(historyEnd, job);
   const isCut = revision < historyEnd.revision;
   // The small buckets are those of the tree, which may have applied entries whose records are lost.
   const [index, treeIndex = 0] = [historyEnd.index, trees[0]?.index];
@@ -169,8 +176,8 @@ async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
       job.databases.every(({ origin }) => !origin) &&
       anchors.slice(-1).some((last) => revision - last.revision > job.wal.lastIndex - last.index),
     isTied: set.isTied,
-    unapplied: repaired.lost.map(entriesOf),
-    uncovered: repaired.unknown.map(entriesOf),
+    unapplied: repaired.lost.filter(isInWal).map(entriesOf),
+    uncovered: repaired.unknown.filter(isInWal).map(entriesOf),
     warnings,
     losses: [
       ...describeHoles(
@@ -199,12 +206,20 @@ async function repairWithEstimates(
   if (index === undefined || revision < historyEnd.revision || known.anchors.length === 0) return repaired;
   const rows = [
     ...repairValues(contradictedKeysOf(job), repaired, job.wal.entriesIn(0, index)),
-    ...(await estimateLostWrites({ ...known, found: set.records, repaired, index }, job)),
+    ...(await estimateLostWrites(
+      { ...known, found: set.records, repaired, index, floor: floorOf(historyEnd, job) },
+      job,
+    )),
   ];
   if (rows.length === 0) return repaired;
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   set.add(RecordList.of(rows.map((row) => ({ ...recordOfRow(row, origin), doubt: 'replayed' }))));
   return await repairHistory(repair);
+}
+
+/** Returns a revision up to which no entry of the WALs has written. */
+function floorOf({ index, revision, isOpenEnded }: HistoryEnd, { wal }: SalvageJob): number {
+  return isOpenEnded || index === undefined ? 0 : walFloor({ index, revision }, wal.firstIndex);
 }
 
 function contradictedKeysOf({ databases }: SalvageJob): Set<string> {
@@ -333,7 +348,7 @@ async function treesOf(
   const lacksWrites =
     isDisputed &&
     (damage.code === 'agreement.lost-write' ||
-      (await database.lastPosition(paged.pacer)).revision > live.revision);
+      (await database.facts.lastPosition()).revision > live.revision);
   const hasWrongKeys = isDisputed && damage.where?.key !== undefined && live.compactRevision > 0;
   const marked = live && damage ? withStaleMark(live, older, { lacksWrites, hasWrongKeys }) : live;
   const brokenHistory = hasWrongKeys && damage.code === 'mvcc.history' ? damage.where : undefined;
@@ -387,7 +402,9 @@ async function fillFromWal(
   for (const record of stored)
     if (record.main <= compactRevision && !set.hasSurvived(record, compactRevision))
       doubtful.add(record.main);
-  const allAnchors = await findAnchors(rows, wal.entriesIn(0, wal.lastIndex), pacer);
+  const { floor, wanted } = planReplay(job, found, { stored, doubtful });
+  if (wanted.length === 0) return { confirmed, historyEnd: found.historyEnd, anchors: [] };
+  const allAnchors = await findAnchors(rows, wal.entriesIn(0, wal.lastIndex), pacer, floor);
   const historyEnd = placeEnd(found.historyEnd, allAnchors, job);
   const { index = wal.lastIndex, revision, isOpenEnded } = historyEnd;
   const end = historyEnd.index === undefined || isOpenEnded ? [] : [{ index, revision }];
@@ -411,7 +428,8 @@ async function fillFromWal(
   let reached: Anchor | undefined = anchors.at(-1);
   const windows = rebuildRecords({
     rows,
-    entries: () => wal.entriesIn(0, index),
+    entries: (after) => wal.entriesIn(after, index),
+    wanted,
     anchors,
     openEnd: isOpenEnded ? historyEnd.index : undefined,
     compactRevision,
@@ -446,6 +464,34 @@ async function fillFromWal(
   const last = isOpenEnded ? anchors.at(-1) : undefined;
   const isResumed = last && wal.reach({ ...last, term: undefined }) - last.index >= revision - last.revision;
   return { confirmed, anchors, historyEnd: isResumed ? { ...last, isOpenEnded: false } : historyEnd };
+}
+
+/**
+ * Returns the revisions to replay. If only pages are unreadable, those are the holes and the doubtful records that an entry
+ * can reach. After any other damage, every record may be wrong.
+ */
+function planReplay(
+  job: SalvageJob,
+  { set, compactRevision, historyEnd }: Found,
+  { stored, doubtful }: { stored: RecordList; doubtful: ReadonlySet<number> },
+): { floor: number; wanted: RevisionRange[] } {
+  const { revision, index, isOpenEnded } = historyEnd;
+  const isLocal = job.databases.every(({ damage }) => !damage || damage.code.startsWith('bolt.page.'));
+  if (!isLocal || isOpenEnded || index === undefined) return { floor: 0, wanted: [ALL_REVISIONS] };
+  const floor = floorOf(historyEnd, job);
+  const needed = [
+    ...unknownRevisions(set, compactRevision, []),
+    ...lostRevisions(set.records, compactRevision, revision),
+    ...partialRevisions(set, compactRevision, revision),
+  ].filter(({ last }) => last > floor);
+  for (const { main, doubt } of stored)
+    if ((doubt || doubtful.has(main)) && Math.max(main, compactRevision) > floor)
+      needed.push({ first: main, last: main });
+  const wanted: RevisionRange[] = [];
+  // Below the compaction, any entry can have made a record, or replaced it.
+  for (const { first, last } of needed.sort((a, b) => a.first - b.first))
+    appendRange(wanted, first > compactRevision ? first : 0, Math.max(last, compactRevision));
+  return { floor, wanted };
 }
 
 /** Moves the end back to the last anchor if its index is unknown or wrong, so that the WAL can continue from there. */

@@ -7,6 +7,7 @@ import type { Pacer } from '../../bytes/work/pacer.ts';
 import { flatten, mustWrite } from '../../check/agreement/writes.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
+import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { writeIn } from '../shared-history.ts';
 
@@ -20,11 +21,20 @@ const AMBIGUOUS = -1;
 /** Factor that combines a 32-bit hash and a 20-bit hash into one exact number. */
 const HASH_SCALE = 2 ** 20;
 
-/** Returns the anchors in ascending order of index and revision. */
+/**
+ * Returns the floor of a WAL: a revision up to which none of its entries has written, because each adds at most one. `end`
+ * is the end of a state, and `firstIndex` the first entry of the WAL.
+ */
+export function walFloor(end: Anchor, firstIndex: number): number {
+  return firstIndex > end.index ? 0 : Math.max(0, end.revision - (end.index - firstIndex + 1));
+}
+
+/** Returns the anchors in ascending order of index and revision. It reads no record up to `floor`. */
 export async function findAnchors(
   rows: BackendView,
   entries: Iterable<WalEntry>,
   pacer: Pacer,
+  floor = 0,
 ): Promise<Anchor[]> {
   const writers = new Map<number, number>();
   for (const entry of entries) {
@@ -50,6 +60,7 @@ export async function findAnchors(
       if (index === undefined || index === AMBIGUOUS) return;
       revisions.set(index, (revisions.get(index) ?? main) === main ? main : AMBIGUOUS);
     },
+    floor > 0 ? { from: encodeRevision(floor + 1, 0) } : {},
   );
   const anchors = Array.from(revisions, ([index, revision]) => ({ index, revision }));
   return consistentAnchors(anchors.filter(({ revision }) => revision !== AMBIGUOUS));

@@ -6,17 +6,19 @@
  * the records that exist in between. If the state lacks keys, the speculative replay makes assumptions. The revision
  * proves them only if two errors cannot cancel out.
  */
-import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1, partitionPoint } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { v3RequestOf } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
+import { isKeyRequest } from '../../format/wal/quick-request.ts';
 import type { WalEntry } from '../../member/effective-wal.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { valueOf } from '../../store/mvcc/key-value.ts';
 import { encodeRevision, RecordView, REVISION_SIZE } from '../../store/mvcc/record.ts';
+import type { RevisionRange } from '../ranges.ts';
 import type { Anchor } from './anchors.ts';
 import {
   type Certainty,
@@ -28,8 +30,10 @@ import {
 export interface RebuildJob {
   /** The surviving records, and the leases at the end. */
   rows: BackendView;
-  /** Returns the committed entries in order. There may be gaps. */
-  entries: () => Iterable<WalEntry>;
+  /** Returns the committed entries after an index, in order. There may be gaps. */
+  entries: (after: number) => Iterable<WalEntry>;
+  /** The revisions to rebuild, in order. Only the windows that hold one of them are replayed. */
+  wanted: readonly RevisionRange[];
   anchors: readonly Anchor[];
   /** Index of the last entry that the database applied, if its revision is unknown. */
   openEnd?: number | undefined;
@@ -64,20 +68,26 @@ const SPECULATED_ENTRIES_MAX = 2000;
 
 /** Yields the confirmed windows in order. */
 export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<ConfirmedWindow> {
-  const { anchors, openEnd = 0, pacer } = job;
-  const history = new History(job, await firstLeases(job));
+  const { wanted, openEnd = 0, pacer } = job;
+  const start = job.anchors.findLastIndex(({ revision }) => revision < (wanted[0]?.first ?? 0));
+  const anchors = job.anchors.slice(Math.max(0, start));
+  const after = start > 0 ? anchors[0]!.index - 1 : 0;
+  const history = new History({ ...job, anchors }, await firstLeases(job, after));
   let next = anchors[0]?.index === 0 ? 1 : 0;
   let steps = anchors.slice(0, next);
   let speculation: SpeculativeReplay | undefined;
   let speculationEnd = 0;
   const certainties = new Set<Certainty>();
-  for (const entry of job.entries()) {
+  for (const entry of job.entries(after)) {
     const { index } = entry;
     while (next < anchors.length && anchors[next]!.index < index) next++;
     const anchor = anchors[next];
     if (!anchor && index > openEnd) return;
     if (steps.at(-1)?.index !== index - 1) [steps, speculation] = [[], undefined];
     const request = v3RequestOf(entry);
+    const hole = wanted[partitionPoint(wanted, ({ last }) => last <= (steps[0]?.revision ?? 0))];
+    if (!hole) return;
+    if (hole.first > (anchor?.revision ?? Infinity)) [steps, speculation] = [[], undefined];
     if (steps.length > 0) {
       if (!speculation) speculationEnd = index + SPECULATED_ENTRIES_MAX;
       speculation ??= new SpeculativeReplay(history, steps[0]!.revision);
@@ -112,11 +122,11 @@ function isProvable(certainties: ReadonlySet<Certainty>): boolean {
 }
 
 /** Returns the leases before the first entry, by undoing the first grant or revocation of each. */
-async function firstLeases({ rows, entries, pacer }: RebuildJob): Promise<Set<bigint>> {
+async function firstLeases({ rows, entries, pacer }: RebuildJob, after: number): Promise<Set<bigint>> {
   const leases = new Set(Array.from(rows.scan('lease'), ({ value }) => leaseMessage.decode(value).id));
   const seen = new Set<bigint>();
-  for (const entry of entries()) {
-    const { leaseGrant, leaseRevoke } = v3RequestOf(entry) ?? {};
+  for (const entry of entries(after)) {
+    const { leaseGrant, leaseRevoke } = (isKeyRequest(entry.data) ? undefined : v3RequestOf(entry)) ?? {};
     const id = (leaseGrant ?? leaseRevoke)?.id;
     if (pacer.isDue()) await pacer.yieldIfDue();
     if (id === undefined || seen.has(id)) continue;
