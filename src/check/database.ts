@@ -5,6 +5,7 @@
 import type { Source } from '../bytes/disk/source.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { affectedBy, CorruptError, findingOf, type FindingSink, throwDamage } from '../errors.ts';
+import type { KeyBounds } from '../format/bolt/check.ts';
 import type { BoltFile, Bucket } from '../format/bolt/file.ts';
 import { checkFreelist } from '../format/bolt/freelist.ts';
 import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
@@ -50,10 +51,13 @@ interface LeafHandler {
 /** Callbacks that gather further figures from the walk of `verify`, so that the file is read only once. */
 export interface WalkFollower {
   /** Called before the first leaf. It is called again if the file changed and the walk is repeated. */
-  begin(bolt: BoltFile): void;
-  leaf(bucket: Bucket, leaf: Page): void;
+  begin?(bolt: BoltFile): void;
+  /** Called after the findings about the leaf. `bounds` are the keys that its parent allows. */
+  leaf(bucket: Bucket, leaf: Page, bounds: KeyBounds): void;
+  /** Called for each page that cannot be read, between the leaves around it. */
+  lost?(bucket: Bucket, bounds: KeyBounds): void;
   /** Called after the last leaf. `isIntact` is false if there was a finding about the pages. */
-  end(isIntact: boolean): void;
+  end?(isIntact: boolean): void;
 }
 
 export interface DatabaseWalkOptions {
@@ -96,14 +100,14 @@ export async function walkDatabase(
     lostBuckets: new Set(),
   };
 
-  follower?.begin(bolt);
+  follower?.begin?.(bolt);
   let pagesDone = 0;
   for (const bucket of bolt.buckets()) {
     if (bucket.sequence !== 0n) reportSequence(bolt, bucket, sinks);
     if (skipsRecords && bucket.label === 'key') continue;
     const handler = handlerOf(bucket, walk);
     rowHash?.bucket(bucket.name);
-    const leaves = bolt.leaves(bucket);
+    const leaves = bolt.leaves(bucket, { onLost: (bounds) => follower?.lost?.(bucket, bounds) });
     let lost = 0;
     for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
       if (leaves.lostPageCount > lost) handler.lost?.();
@@ -112,7 +116,7 @@ export async function walkDatabase(
       if (!leaf.isSparse) handler.leaf(leaf);
       if (bucket.label !== 'key' && !leaf.isSparse) reportNested(bolt, leaf, bucket);
       rowHash?.leaf(leaf);
-      follower?.leaf(bucket, leaf);
+      follower?.leaf(bucket, leaf, leaves.bounds);
       walk.recordCount += leaf.count;
       pagesDone += leaf.overflow + 1;
       if (pacer.isDue()) await pacer.yieldIfDue(pagesDone * bolt.live.pageSize, bolt.sizeBytes);

@@ -287,7 +287,7 @@ class Pass {
     if (!this.#input.memberDir && sinks.schema && !bolt.isRootLost && !this.#hasPageDamage())
       assertEtcdBuckets(bolt);
     const walk = await walkDatabase(bolt, sinks, pacer, { rowHash, follower });
-    follower?.end(
+    follower?.end?.(
       this.#findings
         .layers()
         .every((one) => one.layer !== 'pages' || one.fatal + one.lossy + one.notes === 0),

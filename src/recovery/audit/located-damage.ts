@@ -5,7 +5,7 @@
 import { readAt, type Source } from '../../bytes/disk/source.ts';
 import { compareBytes } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { walkDatabase } from '../../check/database.ts';
+import { walkDatabase, type WalkFollower } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
 import { affectedBy, type ErrorCode, type Finding, ignoreDamage } from '../../errors.ts';
 import type { KeyBounds } from '../../format/bolt/check.ts';
@@ -57,26 +57,24 @@ export async function locateDamage(source: Source, pacer: Pacer): Promise<Locate
 
 async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | undefined> {
   const findings: Finding[] = [];
+  const unreadable = new Set<number>();
   const report = (finding: Finding): void => {
-    const isHarmless = finding.severity === 'note' || ['freelist', 'meta'].includes(affectedBy(finding));
+    const { severity, code, where } = finding;
+    const isHarmless = severity === 'note' || ['freelist', 'meta'].includes(affectedBy(finding));
     // The walk counts the pages that a cut has taken as lost.
     const isCutOff =
-      finding.code === 'bolt.page.bounds' &&
-      source.size < bolt.sizeBytes &&
-      finding.where.offset! < bolt.sizeBytes;
-    if (!isHarmless && !isCutOff) findings.push(finding);
+      code === 'bolt.page.bounds' && source.size < bolt.sizeBytes && where.offset! < bolt.sizeBytes;
+    if (isHarmless || isCutOff) return;
+    findings.push(finding);
+    if (UNREADABLE.has(code) && where.page !== undefined) unreadable.add(where.page);
   };
   const bolt: BoltFile = new BoltFile(source, { report });
-  /** The leaves of bucket `key` with a zeroed overflow page. */
-  const zeroed = new Set<number>();
-  const leaf = ({ label }: Bucket, page: Page): unknown =>
-    label === 'key' && hasZeroedOverflow(page, bolt.live.pageSize) && zeroed.add(page.id);
-  const follower = { begin() {}, leaf, end() {} };
+  const follower = new HoleFinder(unreadable, bolt.live.pageSize);
   const walk = await walkDatabase(bolt, { pages: report, history: report, schema: report }, pacer, {
     follower,
   });
   if (!walk.incomplete.has('schema')) checkSchema(walk, report);
-  const unreadable = findings.flatMap(({ code, where }) => (UNREADABLE.has(code) ? (where.page ?? []) : []));
+  const { holes, zeroed } = follower;
   const pages = new Set([...unreadable, ...zeroed]);
   if (!findings.every(({ where }) => pages.has(where.page!))) return undefined;
   const invalidMetas = [0, 1].filter((id) => bolt.metas.slots[id]!.meta === undefined);
@@ -92,46 +90,55 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
   const isRootDamaged =
     bolt.isRootLost || pages.has(bolt.live.root) || findings.some(({ where }) => !where.bucket);
   if (isRootDamaged) return { intactRows: undefined, holes: [], buckets: [] };
-  const holes = await findHoles(source, pages, { compactRevision: compactRevisionOf(walk.marks), pacer });
+  if (!bolt.bucket('key') || follower.missingRevision > Math.max(0, compactRevisionOf(walk.marks)))
+    return undefined;
   const buckets = [...new Set([...findings.map(({ where }) => where.bucket!), ...walk.lostBuckets])].filter(
     (name) => name !== 'key',
   );
-  if (!holes || holes.length + buckets.length + invalidMetas.length === 0) return undefined;
+  if (holes.length + buckets.length + invalidMetas.length === 0) return undefined;
   return { intactRows: new IntactRows(source, holes), holes, buckets };
 }
 
-/** Returns undefined if revisions are missing between two intact leaves. The history check stops at the first hole. */
-async function findHoles(
-  source: Source,
-  damagedPages: ReadonlySet<number>,
-  { compactRevision, pacer }: { compactRevision: number; pacer: Pacer },
-): Promise<Hole[] | undefined> {
-  const bolt = new BoltFile(source, { report() {} });
-  const bucket = bolt.bucket('key');
-  if (!bucket) return undefined;
-  const holes: Hole[] = [];
-  let before: Uint8Array | undefined;
-  const openHole = (): Hole | undefined => (holes.at(-1)?.after ? undefined : holes.at(-1));
-  const onLost = ({ low }: KeyBounds): void => {
-    const first = before && low ? positionOf(low).main : EMPTY_STORE_REVISION + 1;
-    if (!openHole()) holes.push({ first, last: Infinity, before, after: undefined });
-  };
-  const leaves = bolt.leaves(bucket, { onLost });
-  for (let leaf = leaves.next(); leaf; leaf = leaves.next()) {
-    if (pacer.isDue()) await pacer.yieldIfDue();
-    if (damagedPages.has(leaf.id)) {
-      onLost(leaves.bounds);
-      continue;
-    }
-    if (leaf.count === 0) continue;
-    const [after, hole] = [keyAt(leaf, 0), openHole()];
-    const { main, sub } = positionOf(after);
-    if (hole) Object.assign(hole, { after, last: sub === 0 ? main - 1 : main });
-    else if (main > Math.max(before ? positionOf(before).main : EMPTY_STORE_REVISION, compactRevision) + 1)
-      return undefined;
-    before = keyAt(leaf, leaf.count - 1);
+/** Collects the holes of bucket `key` during a walk. */
+class HoleFinder implements WalkFollower {
+  readonly holes: Hole[] = [];
+  /** The leaves with a zeroed overflow page. */
+  readonly zeroed = new Set<number>();
+  /** The highest revision that is missing between two intact leaves. The history check stops at the first hole. */
+  missingRevision = 0;
+  readonly #unreadable: ReadonlySet<number>;
+  readonly #pageSize: number;
+  #before: Uint8Array | undefined;
+
+  /** `unreadable` grows during the walk. */
+  constructor(unreadable: ReadonlySet<number>, pageSize: number) {
+    this.#unreadable = unreadable;
+    this.#pageSize = pageSize;
   }
-  return holes;
+
+  lost({ label }: Bucket, { low }: KeyBounds): void {
+    if (label !== 'key' || this.#openHole) return;
+    const first = this.#before && low ? positionOf(low).main : EMPTY_STORE_REVISION + 1;
+    this.holes.push({ first, last: Infinity, before: this.#before, after: undefined });
+  }
+
+  leaf(bucket: Bucket, leaf: Page, bounds: KeyBounds): void {
+    if (bucket.label !== 'key') return;
+    if (hasZeroedOverflow(leaf, this.#pageSize)) this.zeroed.add(leaf.id);
+    if (this.zeroed.has(leaf.id) || this.#unreadable.has(leaf.id)) return this.lost(bucket, bounds);
+    if (leaf.count === 0) return;
+    const after = keyAt(leaf, 0);
+    const { main, sub } = positionOf(after);
+    if (this.#openHole) Object.assign(this.#openHole, { after, last: sub === 0 ? main - 1 : main });
+    else if (main > (this.#before ? positionOf(this.#before).main : EMPTY_STORE_REVISION) + 1)
+      this.missingRevision = Math.max(this.missingRevision, main - 1);
+    this.#before = keyAt(leaf, leaf.count - 1);
+  }
+
+  get #openHole(): Hole | undefined {
+    const last = this.holes.at(-1);
+    return last?.after ? undefined : last;
+  }
 }
 
 const isZeros = (bytes: Uint8Array): boolean => bytes.every((byte) => byte === 0);

@@ -56,7 +56,8 @@ interface LiveRecords {
 export async function* auditValues(audit: AuditCase, source: CheckedSource): Objections<number> {
   const { witness, confirmedRevision, revision } = source;
   if (!witness || (witness.isSealed && isIntact(witness))) return 0;
-  const spans = spansOfSource(audit, source);
+  // Another database that has every record is a better copy than the WAL.
+  const spans = confirmedRevision >= revision ? [] : spansOfSource(audit, source);
   const puts = await PutDigests.read(spans, audit.pacer);
   const { uncoveredCount, disputedCount, unmatched, keys } = await readLiveRecords(puts, audit, source);
   const { name, damage } = witness;
@@ -127,7 +128,8 @@ async function readLiveRecords(
   const { result, pacer } = audit;
   const isLive = await indexLiveRecords(result.rows, pacer);
   const floor = floorOfSource(audit, source);
-  const suspects = await findSuspectRecords(audit);
+  const isConfirmed = source.confirmedRevision >= source.revision;
+  const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit);
   const found: LiveRecords = { uncoveredCount: 0, disputedCount: 0, unmatched: [], keys: [] };
   const visit: TakeRecord = (record, { value }) => {
     const { main, sub } = record;
