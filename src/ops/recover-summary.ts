@@ -13,7 +13,7 @@ import {
   LOSS_KINDS,
   UNCERTAINTIES,
 } from '../state/losses.ts';
-import { countRevisions, type RevisionRange, subtractRanges } from '../state/ranges.ts';
+import { appendRange, countRevisions, type RevisionRange, subtractRanges } from '../state/ranges.ts';
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
 
@@ -117,17 +117,10 @@ export function describeVerdict({
   const head = `${verdict} up to revision ${revision}`;
   const facts = [...(walEnds ? [describeWalEnds(walEnds)] : []), ...limits];
   if (verdict === 'CONSISTENT') return facts.length > 0 ? `${head} (${facts.join('; ')})` : head;
-  const rangesOf = (kind: Loss['kind']): RevisionRange[] =>
-    losses.flatMap((loss) => (loss.kind === kind ? loss.revisions! : []));
-  const [lost, inPages] = [rangesOf('revisions'), rangesOf('lost-pages')];
-  const uncertainCount = countRevisions(subtractRanges(inPages, lost));
-  const revisionCount = countRevisions(lost) + uncertainCount;
   const entryCount = countRevisions(losses.flatMap(({ entries = [] }) => entries));
   const keyCount = affected.reduce((sum, { count }) => sum + count, 0);
   const amounts = [
-    ...(revisionCount > 0
-      ? [`${uncertainCount > 0 ? 'up to ' : ''}${plural(revisionCount, 'revision')} lost`]
-      : []),
+    ...describeLostPages(losses.filter(isOfPages)),
     ...(entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : []),
     ...(keyCount > 0 ? [`${plural(keyCount, 'key')} uncertain`] : []),
   ];
@@ -136,11 +129,41 @@ export function describeVerdict({
   return `${head} (${amounts.join(', ')}${besidesKeys})`;
 }
 
-function describeWalEnds({ endedCount, voterCount }: WalEnds): string {
-  if (endedCount === 0) return 'no WAL of a voter is known to end here';
+/** Kinds of loss under which the planner and the audit name the revisions of the same damaged pages. */
+const PAGE_LOSSES: ReadonlyArray<Loss['kind']> = ['revisions', 'compacted-keys', 'lost-pages'];
+
+/** Returns whether a loss names the revisions of damaged pages. A range from revision 1, which no page holds, stands for any key. */
+export function isOfPages({ kind, revisions }: Loss): boolean {
+  return PAGE_LOSSES.includes(kind) && (revisions?.[0]?.first ?? 1) > 1;
+}
+
+/** Returns the union of the revisions of some losses. */
+export function revisionsIn(losses: readonly Loss[]): RevisionRange[] {
+  const union: RevisionRange[] = [];
+  const sorted = losses.flatMap(({ revisions = [] }) => revisions).sort((a, b) => a.first - b.first);
+  for (const { first, last } of sorted) appendRange(union, first, last);
+  return union;
+}
+
+/** Returns the amount of the loss: in records if the pages prove their number, and otherwise in revisions. */
+function describeLostPages(losses: readonly Loss[]): string[] {
+  if (losses.length === 0) return [];
+  const all = revisionsIn(losses);
+  const isWithin = (some: readonly Loss[]): boolean => subtractRanges(all, revisionsIn(some)).length === 0;
+  const counted = losses.filter(({ recordCountMax }) => recordCountMax !== undefined);
+  const recordCount = counted.reduce((sum, { recordCountMax }) => sum + recordCountMax!, 0);
+  if (isWithin(counted)) return [`up to ${plural(recordCount, 'record')} lost`];
+  const isCertain = isWithin(losses.filter(({ kind }) => kind === 'revisions'));
+  return [`${isCertain ? '' : 'up to '}${plural(countRevisions(all), 'revision')} lost`];
+}
+
+function describeWalEnds({ endedCount, voterCount, committedIndex }: WalEnds): string {
+  const where =
+    committedIndex === undefined ? 'here' : `at entry ${committedIndex}, apart from uncommitted entries`;
+  if (endedCount === 0) return `no WAL of a voter is known to end ${where}`;
   const voters = `${endedCount} of ${plural(voterCount, 'voter')}`;
-  if (endedCount !== 1) return `the WALs of ${voters} end here`;
-  return `the WAL of ${voterCount === 1 ? 'the only voter' : voters} ends here`;
+  if (endedCount !== 1) return `the WALs of ${voters} end ${where}`;
+  return `the WAL of ${voterCount === 1 ? 'the only voter' : voters} ends ${where}`;
 }
 
 /** Returns whether `--keep-tail` would avoid every loss. */

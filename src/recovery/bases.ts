@@ -339,7 +339,7 @@ async function findDisagreement(
       equal < Math.max(different, 1) ||
       (isChecksummed && other.digest === 'good' && readable.wals.length === 0) ||
       differentAtEnd >= (isChecksummed && isNewer ? 1 : 2);
-    const isDamage = different === 1 && altered === 1 && isChecksummed && !other.hasDigest;
+    const isDamage = different === 1 && altered === 1 && isChecksummed;
     if (isFork && !isDamage) throw new DifferentHistories(database.name, other.name);
     other.damage = await findWalContradiction(other, other.live!, readable, { isDisputed: true });
     if (isChecksummed || other.damage) continue;

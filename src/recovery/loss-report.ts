@@ -188,9 +188,9 @@ function describeGap({ after, missing }: BehindGap): Loss {
 /** Doubts about the bytes of a record. They matter even if the key has a later record. */
 const DAMAGE_UNCERTAINTIES: ReadonlyArray<Uncertainty | undefined> = ['zero-sector', 'conflict', 'history'];
 
-/** Yields the records that may be damaged, and the live keys whose newest record is not certain. */
+/** Yields the records that may be damaged, and the live keys whose newest record has an uncertain origin. */
 function* uncertainKeys(
-  { keys, newest, records, revision, lost, partial, contradictedRevision, isOpenEnded }: Salvaged,
+  { keys, newest, records, revision }: Salvaged,
   databases: ReadableInputs['databases'],
 ): Generator<AffectedKey> {
   const contradicted = new Set(databases.flatMap(({ contradictedKeys }) => [...contradictedKeys]));
@@ -206,11 +206,9 @@ function* uncertainKeys(
     (contradicted.has(latin1(keys.keyOf(id))) || missing.some((key) => damageBetween(key, keys.keyOf(id))));
   for (const record of records.filter(({ doubt }) => DAMAGE_UNCERTAINTIES.includes(doubt)))
     yield { key: keyValue.decode(readRecord(record)).key, doubt: record.doubt!, revision: record.main };
-  const lastHole = Math.max(lost.at(-1)?.last ?? 0, partial.at(-1)?.last ?? 0);
-  const lastLost = isOpenEnded ? revision : Math.max(lastHole, contradictedRevision);
   for (let id = 0; id < keys.idCount; id++) {
     if (!keys.seek(id) || keys.main > revision) continue;
-    const { main, size, doubt = main <= lastLost ? 'may-be-old' : undefined } = newest.get(id)!;
+    const { main, size, doubt } = newest.get(id)!;
     if (doubt && !DAMAGE_UNCERTAINTIES.includes(doubt) && size !== 0)
       yield { key: keys.keyOf(id), doubt, revision: main };
     else if (!doubt && isContradicted(id)) yield { key: keys.keyOf(id), doubt: 'conflict', revision: main };

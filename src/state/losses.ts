@@ -3,7 +3,7 @@ import { latin1 } from '../bytes/memory/order.ts';
 import { flatten, REVOCATION } from '../check/agreement/writes.ts';
 import type { WalEntry } from '../member/effective-wal.ts';
 import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
-import type { RevisionRange } from './ranges.ts';
+import { describeRanges, type RevisionRange } from './ranges.ts';
 import { writeIn } from './shared-history.ts';
 
 /** Data that is lost or may be lost. */
@@ -37,6 +37,20 @@ export interface Loss {
   revisions?: readonly RevisionRange[];
   /** Indexes of the WAL entries that are lost. */
   entries?: readonly RevisionRange[];
+  /** Highest number of records that `revisions` can have lost, if the pages prove one. */
+  recordCountMax?: number;
+}
+
+/** Consequences of lost records. A finished compaction has left at most one record of each key, and no deletion. */
+const OUTCOMES = {
+  'compacted-keys': 'keys that were last written there may be missing',
+  'lost-pages': 'keys written there may be missing, outdated or back after a deletion',
+};
+
+/** Returns the loss of the records at some revisions, or nothing if there are no revisions. */
+export function lossesIn(kind: keyof typeof OUTCOMES, revisions: readonly RevisionRange[]): Loss[] {
+  const message = `${describeRanges(revisions)}: ${OUTCOMES[kind]}`;
+  return revisions.length > 0 ? [{ kind, message, revisions }] : [];
 }
 
 /** The kinds of loss, in words that name no file and no key. */
@@ -56,7 +70,6 @@ export const LOSS_KINDS: Readonly<Record<Loss['kind'], string>> = {
 
 /** Reasons why a key in the result may differ from the key in the cluster. */
 export const UNCERTAINTIES = {
-  'may-be-old': 'may be old or deleted, because a later write may be missing',
   'page-scan': 'may be old or deleted, because only the page scan found the record',
   'may-be-deleted': 'may be old or deleted, because only an older input has the record',
   rebuilt: 'rebuilt from the WAL, so the version and the create revision may differ',

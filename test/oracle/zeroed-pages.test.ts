@@ -10,7 +10,7 @@ import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
-import { includesRevision } from '../../src/state/ranges.ts';
+import { includesRevision, type RevisionRange } from '../../src/state/ranges.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { type Random, randomFor } from '../support/mutate.ts';
@@ -157,9 +157,14 @@ test('names or bounds what each zeroed page has lost', { skip: skipReason('3.6')
       (key) => live.get(key) !== truth.get(key)?.value,
     );
     const page = `page ${start / PAGE_SIZE}: ${losses.map(({ message }) => message).join('; ')}`;
-    const ranges = losses.flatMap(({ revisions = [] }) => revisions);
+    // Below a compaction, a range covers only a missing key.
+    const rangesFor = (key: string): RevisionRange[] =>
+      losses.flatMap(({ kind, revisions = [] }) =>
+        kind === 'compacted-keys' && live.has(key) ? [] : revisions,
+      );
     const isStated = (key: string): boolean =>
-      named.includes(`"${key}"`) || includesRevision(ranges, truth.get(key)?.revision ?? 0);
+      named.includes(`"${key}"`) ||
+      rangesFor(key).some((range) => includesRevision([range], truth.get(key)?.revision ?? 0));
     const isUnseen = (key: string): boolean =>
       live.get(key)?.length === truth.get(key)?.value?.length && !isVisiblyZeroed(live.get(key)!);
     assert.deepEqual(

@@ -85,8 +85,8 @@ export function assertTruthful(history: readonly Version[], { versions, revision
         rangeEnd === undefined ? key === name : key! <= name && (rangeEnd === '\0' || name < rangeEnd);
       return isNamed ? doubt! : [];
     });
-  const isInLostRange = (at: number): boolean =>
-    lost.some(({ first = 0, last = 0 }) => first <= at && at <= last);
+  const isInLostRange = (at: number, lines = lost): boolean =>
+    lines.some(({ first = 0, last = 0 }) => first <= at && at <= last);
 
   const existed = new Set(history.map(identityOf));
   const values = new Set(history.map(({ key, value }) => `${key} ${value}`));
@@ -117,8 +117,15 @@ export function assertTruthful(history: readonly Version[], { versions, revision
     const isRight = [truth, finalTruth].some(
       (live) => live.has(key) && identityOf(live.get(key)!) === identityOf(found),
     );
+    // Below a compaction, a range covers only a missing key.
+    const ranges = lost.filter(({ loss }) => loss !== 'compacted-keys');
+    const isStated = (): boolean =>
+      isInLostRange(
+        history.findLast((one) => one.key === key && one.revision <= revision)?.revision ?? -1,
+        ranges,
+      );
     assert.ok(
-      isRight || doubtsOf(key).length > 0 || hasLoss('values', 'entries'),
+      isRight || doubtsOf(key).length > 0 || isStated() || hasLoss('values', 'entries'),
       `old without a warning: ${key} at ${found.revision}`,
     );
   }

@@ -10,12 +10,14 @@ import {
   describeBase,
   describeHistory,
   describeVerdict,
+  isOfPages,
   lacksOnlyTail,
   type RecoverReport,
+  revisionsIn,
 } from '../../ops/recover-summary.ts';
 import { freeName } from '../../ops/verdict.ts';
-import { type AffectedGroup, type Loss, LOSS_KINDS, UNCERTAINTIES } from '../../state/losses.ts';
-import { appendRange, describeRanges, type RevisionRange } from '../../state/ranges.ts';
+import { type AffectedGroup, type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../state/losses.ts';
+import { subtractRanges } from '../../state/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
 import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../print/text.ts';
 
@@ -68,22 +70,20 @@ export function recoverText(
   return text + (isVerbose ? tookLine(report.tookMs) : '') + nextStep(report, { command, inputFlags });
 }
 
-/** Kinds of loss under which the planner and the audit name the revisions of the same damaged pages. */
-const PAGE_LOSSES: ReadonlyArray<Loss['kind']> = ['revisions', 'compacted-keys', 'lost-pages'];
-
-/** Replaces the overlapping ranges of damaged pages with one loss. The JSON keeps them apart. */
+/** Replaces the overlapping ranges of damaged pages with one loss for each outcome. The JSON keeps them apart. */
 function joinPageLosses(losses: readonly Loss[]): readonly Loss[] {
-  if (!losses.some(({ kind, revisions }) => kind === 'lost-pages' && revisions)) return losses;
-  // No page holds revision 1. A range that begins there stands for any key, and has a cause of its own.
-  const parts = losses.filter(
-    ({ kind, revisions }) => PAGE_LOSSES.includes(kind) && (revisions?.[0]?.first ?? 1) > 1,
+  const parts = losses.filter(isOfPages);
+  if (parts.every(({ kind }) => kind === 'revisions')) return losses;
+  const all = revisionsIn(parts);
+  const uncompacted = revisionsIn(parts.filter(({ kind }) => kind !== 'compacted-keys'));
+  const compacted = all.filter(({ first, last }) =>
+    uncompacted.every((one) => one.last < first || one.first > last),
   );
-  if (parts.length < 2) return losses;
-  const sorted = parts.flatMap(({ revisions }) => revisions!).sort((a, b) => a.first - b.first);
-  const revisions: RevisionRange[] = [];
-  for (const { first, last } of sorted) appendRange(revisions, first, last);
-  const message = `${describeRanges(revisions)}: keys written there may be missing or outdated, and deleted keys may be back`;
-  return [{ kind: 'lost-pages', message, revisions }, ...losses.filter((loss) => !parts.includes(loss))];
+  return [
+    ...lossesIn('compacted-keys', compacted),
+    ...lossesIn('lost-pages', subtractRanges(all, compacted)),
+    ...losses.filter((loss) => !parts.includes(loss)),
+  ];
 }
 
 function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | undefined): string {

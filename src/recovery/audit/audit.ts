@@ -31,7 +31,7 @@ import { locateDamage, type LocatedDamage } from './located-damage.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
 import { auditSecondSource } from './second-source.ts';
-import { type Proof, proveSource } from './source.ts';
+import { type Proof, proveSource, stateBeforeTail } from './source.ts';
 import { auditV2Keys } from './v2-keys.ts';
 import { auditAlarms, auditLeaseTtls, auditValues, auditZeroedValues, nameAlteredValues } from './values.ts';
 import { type DatabaseWitness, Witnesses } from './witnesses.ts';
@@ -96,15 +96,7 @@ async function auditAlone(claim: RecoveryClaim, input: OpenedInput, facts: Input
     auditSalvage(located, { claim, result: placeState(claim.rows, 'the result'), pacer }),
   );
   const { losses, keys } = record;
-  return {
-    verdict: 'PARTIAL',
-    losses,
-    keys,
-    limits: [],
-    uncoveredCount,
-    damaged: [],
-    isExact: false,
-  };
+  return { verdict: 'PARTIAL', losses, keys, limits: [], uncoveredCount, damaged: [], isExact: false };
 }
 
 async function auditInputs(
@@ -208,8 +200,12 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
   await record.take(auditZeroedValues(result.rows, witnesses.wals, pacer));
   const isExact = source !== undefined && record.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await record.take(auditDatabases(audit, source));
+  const { committedIndex } = record;
+  const hasTail = source !== undefined && committedIndex !== undefined;
+  const committed = hasTail ? await stateBeforeTail(source, committedIndex, audit) : result;
+  if (hasTail && record.losses.length === 0) await record.take(auditBeforeTail(audit, source, committed));
   let uncoveredCount = source && (await auditSource(record, audit, { ...source, confirmedRevision }));
-  const walEnds = await record.take(auditEnd(audit, source !== undefined));
+  const walEnds = await record.take(auditEnd(audit, source !== undefined, committed));
   await record.take(auditV2Keys(audit));
   if (source) {
     const whole = { ...claim, ...claim.searched, until: undefined, keepsHistory: true };
@@ -250,8 +246,6 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
 /** Looks for signs that the source is wrong. Returns the number of its live values that nothing confirms. */
 async function auditSource(record: AuditRecord, audit: AuditCase, proven: CheckedSource): Promise<number> {
   let source = proven;
-  if (record.losses.length === 0 && record.committedIndex !== undefined)
-    await record.take(auditBeforeTail(audit, source, record.committedIndex));
   await record.take(auditRestarts(audit, source));
   await record.take(auditRestores(audit, source));
   if (source.witness?.isSealed === false) {

@@ -39,7 +39,6 @@ import { comparePuts, FOREIGN_RECORDS_MIN, hasForeignRecords } from './foreign-r
 import { linkedEntries, linkEntries } from './links.ts';
 import { isOfLaterTerm, isRestored, looksRestored, placeDatabase } from './placement.ts';
 import { deriveFrom, hasSameAccess } from './second-source.ts';
-import { stateBeforeTail } from './source.ts';
 import { isFromStart } from './ties.ts';
 import { type DatabaseWitness, isCopy, type WalWitness } from './witnesses.ts';
 
@@ -67,7 +66,7 @@ export async function* auditDatabases(
 export async function* auditBeforeTail(
   audit: AuditCase,
   source: ProvenSource,
-  committedIndex: number,
+  committed: PlacedState,
 ): Objections {
   const { witnesses, result } = audit;
   // Only an undamaged database without a term can have applied the tail of its own WAL, and not show that it is committed.
@@ -77,9 +76,8 @@ export async function* auditBeforeTail(
     hasOwnWal(one, audit) &&
     one.member!.wal!.wal.termAt(result.index) === result.term;
   const others = witnesses.databases.filter((one) => !one.origin && !mayHaveTail(one));
-  const committed = { ...audit, result: await stateBeforeTail(source, committedIndex, audit) };
   // The comparison with the result has stated the limits.
-  for await (const objection of auditDatabases(committed, source, others))
+  for await (const objection of auditDatabases({ ...audit, result: committed }, source, others))
     if (!objection.limit) yield objection;
 }
 
@@ -235,7 +233,10 @@ async function* describeDifference(
   // The WAL beside this database may have been applied to the source.
   if (isOtherHistory && member?.wal)
     yield nameKeysOf([member.wal], { after: source.index, upTo: result.index }, 'replayed');
-  yield await nameRivalKeys(state, isOtherHistory ? 'conflict' : 'other-history', audit);
+  // Damage in a common record is no sign of another history, so a key that only one side has is not disputed.
+  const isDamage =
+    !isOtherHistory && difference === undefined && (await isAltered(database, conflicts, audit));
+  if (!isDamage) yield await nameRivalKeys(state, isOtherHistory ? 'conflict' : 'other-history', audit);
 }
 
 /** Names the keys of which a state has another record. Any unexplained difference can mean that it is the later one. */

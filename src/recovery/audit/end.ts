@@ -29,6 +29,8 @@ import { type DatabaseWitness, isUndamaged, type MemberWitness, type WalWitness 
 interface Ends extends AuditCase {
   /** Whether the result has a proven source. */
   isProven: boolean;
+  /** The result without its uncommitted entries. The voters are counted there. */
+  committed: PlacedState;
   /** The WALs that may be of the result's history. */
   wals: readonly WalWitness[];
   /** The WALs that end intact. */
@@ -45,6 +47,8 @@ interface Ends extends AuditCase {
 export interface WalEnds {
   endedCount: number;
   voterCount: number;
+  /** The entry at which they are counted, if the result has uncommitted entries after it. */
+  committedIndex?: number;
 }
 
 const END_RULES: ReadonlyArray<Rule<[Ends]>> = [
@@ -59,7 +63,11 @@ const END_RULES: ReadonlyArray<Rule<[Ends]>> = [
 ];
 
 /** Returns undefined if `--until` names an earlier point, or if no WAL reaches the result. */
-export async function* auditEnd(audit: AuditCase, isProven: boolean): Objections<WalEnds | undefined> {
+export async function* auditEnd(
+  audit: AuditCase,
+  isProven: boolean,
+  committed: PlacedState,
+): Objections<WalEnds | undefined> {
   const { witnesses, claim } = audit;
   const foreign = isProven ? witnesses.wals.filter((one) => isOfOtherHistory(one, audit)) : [];
   for (const { name } of foreign)
@@ -67,19 +75,21 @@ export async function* auditEnd(audit: AuditCase, isProven: boolean): Objections
   if (claim.until) return undefined;
   yield nameKeysOf(foreign, ALL_ENTRIES, 'not-applied');
   for (const one of foreign) yield* markForeign(one, audit);
-  const ends = await readEnds(
-    witnesses.wals.filter((one) => !foreign.includes(one)),
-    audit,
-    isProven,
-  );
+  const wals = witnesses.wals.filter((one) => !foreign.includes(one));
+  const ends = { ...(await readEnds(wals, audit, isProven)), committed };
   for (const rule of END_RULES) yield* rule(ends);
-  const voters = audit.result.schema.members.filter(({ isLearner }) => !isLearner);
+  const voters = committed.schema.members.filter(({ isLearner }) => !isLearner);
   const ids = countedWals(ends).map(({ wal }) => wal.reader.metadata?.nodeId);
   const endedCount = voters.filter(({ id }) => ids.includes(id)).length;
-  return ends.isReached ? { endedCount, voterCount: voters.length } : undefined;
+  const tail = committed !== audit.result && { committedIndex: committed.index };
+  return ends.isReached ? { endedCount, voterCount: voters.length, ...tail } : undefined;
 }
 
-async function readEnds(wals: readonly WalWitness[], audit: AuditCase, isProven: boolean): Promise<Ends> {
+async function readEnds(
+  wals: readonly WalWitness[],
+  audit: AuditCase,
+  isProven: boolean,
+): Promise<Omit<Ends, 'committed'>> {
   const { witnesses, result } = audit;
   const endLosses = new Map<WalWitness, string | undefined>();
   for (const one of wals) endLosses.set(one, await findEndLoss(one, audit, isProven));
@@ -99,15 +109,8 @@ async function readEnds(wals: readonly WalWitness[], audit: AuditCase, isProven:
       isOpen && !isBoundedByWal(member) ? `the end of ${name} is unreadable` : [],
     ),
   ];
-  return {
-    ...audit,
-    isProven,
-    wals,
-    intact,
-    current,
-    open,
-    isReached: intact.some((one) => reaches(one, result)),
-  };
+  const isReached = intact.some((one) => reaches(one, result));
+  return { ...audit, isProven, wals, intact, current, open, isReached };
 }
 
 function reaches({ wal }: WalWitness, { index, term = 0 }: PlacedState): boolean {
@@ -210,8 +213,8 @@ function* auditVoters(ends: Ends): Iterable<Objection> {
 }
 
 function findMissingMajority(ends: Ends): string | undefined {
-  const { wals, intact, result, isReached } = ends;
-  const { schema, index } = result;
+  const { wals, intact, committed, isReached } = ends;
+  const { schema, index } = committed;
   if (!isReached) return wals.length > 0 ? 'no WAL reaches its last entry' : 'the inputs have no WAL';
   const reachedIds = wals.flatMap(({ wal }) => (wal.lastIndex >= index ? [wal.reader.metadata?.nodeId] : []));
   const behind = intact.filter(({ wal }) => !reachedIds.includes(wal.reader.metadata?.nodeId));
@@ -231,8 +234,8 @@ function findMissingMajority(ends: Ends): string | undefined {
  * Returns the WALs that count as the end of their member. One that nothing ties to the result may be of a later restore. One
  * that ends before the last change of the members may be an old copy, because that change can have needed its vote.
  */
-function countedWals({ wals, current, ownWals, isProven, result }: Ends): WalWitness[] {
-  const lastChange = Math.max(0, ...changesOfMembers(wals).filter((index) => index <= result.index));
+function countedWals({ wals, current, ownWals, isProven, committed }: Ends): WalWitness[] {
+  const lastChange = Math.max(0, ...changesOfMembers(wals).filter((index) => index <= committed.index));
   const isOldCopy = (one: WalWitness): boolean => one.wal.lastIndex < lastChange || hasRunLater(one, wals);
   return current.filter((one) => (!isProven || ownWals.has(one)) && !isOldCopy(one) && !isUnpromoted(one));
 }

@@ -3,7 +3,8 @@ import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
 import { certainEntries, type WalEntry } from '../../member/effective-wal.ts';
 import { placeState } from '../../state/comparison.ts';
-import { appendRange, describeRanges, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
+import { lossesIn } from '../../state/losses.ts';
+import { appendRange, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
 import { canFollow, findAnchors, walFloor } from '../../state/rebuild/anchors.ts';
 import { rebuildRecords } from '../../state/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
@@ -78,26 +79,25 @@ export function revisionsOf(holes: readonly Hole[], revision: number): RevisionR
  * the number of live values that it has taken from them on trust.
  */
 export async function* auditBounds(
-  { intactRows, holes, buckets }: LocatedDamage & { intactRows: BackendView },
+  { intactRows, holes, buckets, finishedRevision = -1 }: LocatedDamage & { intactRows: BackendView },
   { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
 ): Objections<number> {
-  const revisions = revisionsOf(holes, result.revision);
-  const outcome = 'keys written there may be missing, outdated or back after a deletion';
-  if (holes.length > 0)
-    yield {
-      loss: {
-        kind: 'lost-pages',
-        message: `${describeRanges(revisions)}: in a damaged page, so ${outcome}`,
-        revisions,
-      },
-    };
+  const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
+  const pairs = pairsOf(intactRows.scan('key', range), result.rows.scan('key'));
+  const { keys, filled } = await markKeys(pairs, holes, pacer);
+  // A record from elsewhere may be one that the compaction has deleted.
+  const compacted = holes.filter((hole) => hole.last <= finishedRevision && !filled.has(hole));
+  for (const kind of ['compacted-keys', 'lost-pages'] as const) {
+    const some = kind === 'compacted-keys' ? compacted : holes.filter((hole) => !compacted.includes(hole));
+    const count = some.reduce((sum, { recordCountMax = Infinity }) => sum + recordCountMax, 0);
+    for (const loss of lossesIn(kind, revisionsOf(some, result.revision)))
+      yield { loss: count < Infinity ? { ...loss, recordCountMax: count } : loss };
+  }
   for (const bucket of buckets)
     yield lossOf('bucket', `bucket ${bucket} has a damaged page, so its rows may be missing or old`);
   // Located damage without a lost row is that of a meta page.
   if (holes.length + buckets.length === 0)
     yield lossOf('later-writes', 'a meta page is invalid, so the last commit may be lost');
-  const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
-  const keys = await markKeys(pairsOf(intactRows.scan('key', range), result.rows.scan('key')), holes, pacer);
   let [trustedCount, disputedCount] = [0, 0];
   keys.forEach(() => {
     trustedCount += Number(keys.words[keys.at + STATE] === INTACT);
@@ -134,10 +134,14 @@ function* pairsOf(intactRows: Iterable<Pair>, ownRows: Iterable<Pair>): Generato
 
 /**
  * Marks each key whose last intact record the result lacks, and each whose last record in the result lies where the intact
- * pages have none.
+ * pages have none. `filled` has the holes in which the result has a record.
  */
-async function markKeys(pairs: Iterable<RowPair>, holes: readonly Hole[], pacer: Pacer): Promise<KeyTable> {
-  const [keys, record] = [new KeyTable(IS_DISPUTED + 1), new RecordView()];
+async function markKeys(
+  pairs: Iterable<RowPair>,
+  holes: readonly Hole[],
+  pacer: Pacer,
+): Promise<{ keys: KeyTable; filled: Set<Hole> }> {
+  const [keys, record, filled] = [new KeyTable(IS_DISPUTED + 1), new RecordView(), new Set<Hole>()];
   const select = ({ key, value }: Pair): void => {
     record.decodeRevision(key, 0, key.length);
     record.decodeValue(value, 0, value.length);
@@ -158,7 +162,9 @@ async function markKeys(pairs: Iterable<RowPair>, holes: readonly Hole[], pacer:
     select(own);
     const liveState = isEqual ? INTACT : SUPPLIED;
     keys.words[keys.at + STATE] = record.isTombstone ? ABSENT : liveState;
-    mark(!isEqual && !isLater && !holes.some((hole) => isInHole(own.key, hole)));
+    const hole = isEqual ? undefined : holes.find((one) => isInHole(own.key, one));
+    if (hole) filled.add(hole);
+    mark(!isEqual && !isLater && !hole);
   }
-  return keys;
+  return { keys, filled };
 }

@@ -26,6 +26,8 @@ export interface Hole extends RevisionRange {
   /** The revision keys of the intact records around it, if there are any. */
   before: Uint8Array | undefined;
   after: Uint8Array | undefined;
+  /** Highest number of its records. Only the sub revisions within one transaction give one. */
+  recordCountMax?: number;
 }
 
 export interface LocatedDamage {
@@ -34,6 +36,8 @@ export interface LocatedDamage {
   holes: Hole[];
   /** The other buckets with a damaged page. */
   buckets: string[];
+  /** Revision of the last compaction that has finished. */
+  finishedRevision?: number | undefined;
 }
 
 /** The findings that make a page unreadable. Any other one can mean that pages of two commits are mixed. */
@@ -96,7 +100,7 @@ async function locate(source: Source, pacer: Pacer): Promise<LocatedDamage | und
     (name) => name !== 'key',
   );
   if (holes.length + buckets.length + invalidMetas.length === 0) return undefined;
-  return { intactRows: new IntactRows(source, holes), holes, buckets };
+  return { intactRows: new IntactRows(source, holes), holes, buckets, finishedRevision: walk.marks.finished };
 }
 
 /** Collects the holes of bucket `key` during a walk. */
@@ -109,6 +113,8 @@ class HoleFinder implements WalkFollower {
   readonly #unreadable: ReadonlySet<number>;
   readonly #pageSize: number;
   #before: Uint8Array | undefined;
+  /** The first position of the open hole, according to its parent. */
+  #start: RecordView | undefined;
 
   /** `unreadable` grows during the walk. */
   constructor(unreadable: ReadonlySet<number>, pageSize: number) {
@@ -118,7 +124,8 @@ class HoleFinder implements WalkFollower {
 
   lost({ label }: Bucket, { low }: KeyBounds): void {
     if (label !== 'key' || this.#openHole) return;
-    const first = this.#before && low ? positionOf(low).main : EMPTY_STORE_REVISION + 1;
+    this.#start = this.#before && low && positionOf(low);
+    const first = this.#start?.main ?? EMPTY_STORE_REVISION + 1;
     this.holes.push({ first, last: Infinity, before: this.#before, after: undefined });
   }
 
@@ -129,6 +136,7 @@ class HoleFinder implements WalkFollower {
     if (leaf.count === 0) return;
     const after = keyAt(leaf, 0);
     const { main, sub } = positionOf(after);
+    if (this.#openHole && this.#start?.main === main) this.#openHole.recordCountMax = sub - this.#start.sub;
     if (this.#openHole) Object.assign(this.#openHole, { after, last: sub === 0 ? main - 1 : main });
     else if (main > (this.#before ? positionOf(this.#before).main : EMPTY_STORE_REVISION) + 1)
       this.missingRevision = Math.max(this.missingRevision, main - 1);

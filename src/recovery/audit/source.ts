@@ -303,7 +303,8 @@ export async function stateBeforeTail(
   const links = linkEntries(source.index, audit.result, audit)!.flatMap((link) =>
     link.after < committedIndex ? { ...link, upTo: Math.min(link.upTo, committedIndex) } : [],
   );
-  if (links.length === 0) return source;
-  const state = placeState((await replayLinks(links, source, audit, {}))!.rows, 'the committed state');
+  const replay = links.length > 0 && (await replayLinks(links, source, audit, {}));
+  if (!replay) return source;
+  const state = placeState(replay.rows, 'the committed state');
   return { ...state, term: links.at(-1)!.span.termAt(committedIndex) };
 }

@@ -55,17 +55,23 @@ interface LiveRecords {
 /** Returns the number of live values that no checksum and no second copy cover. */
 export async function* auditValues(audit: AuditCase, source: CheckedSource): Objections<number> {
   const { witness, confirmedRevision, revision } = source;
-  if (!witness || (witness.isSealed && isIntact(witness))) return 0;
-  // Another database that has every record is a better copy than the WAL.
-  const spans = confirmedRevision >= revision ? [] : spansOfSource(audit, source);
+  if (!witness) return 0;
+  // Another database that has every record is a better copy than the WAL, or than a damaged one.
+  const isConfirmed = confirmedRevision >= revision;
+  const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit);
+  // A SHA-256 does not decide between two copies, because the member may have been damaged before the backup.
+  const isSealed = witness.isSealed && isIntact(witness);
+  if (isSealed && suspects.size === 0) return 0;
+  const spans = isConfirmed ? [] : spansOfSource(audit, source);
   const puts = await PutDigests.read(spans, audit.pacer);
-  const { uncoveredCount, disputedCount, unmatched, keys } = await readLiveRecords(puts, audit, source);
+  const live = await readLiveRecords({ puts, suspects }, audit, source);
+  const { uncoveredCount, disputedCount, unmatched, keys } = live;
   const { name, damage } = witness;
   yield { keys };
   if (disputedCount > 0)
     yield lossOf(
       'values',
-      `a damaged input has another copy of ${plural(disputedCount, 'value')} of ${name}, and no checksum decides`,
+      `a damaged input has another copy of ${plural(disputedCount, 'value')} of ${name}, and no WAL entry decides`,
     );
   const altered = new Set<string>();
   for (const span of unmatched.length > 0 ? spans : [])
@@ -74,13 +80,13 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Obj
     yield lossOf('values', `${name} contradicts its WAL in ${plural(altered.size, 'key')}`);
   yield nameKeys(altered, 'conflict');
   // Without a WAL, only a later copy shows that a damaged file has lost no key.
-  const hasAllKeys = (!puts.isEmpty && audit.ownWals.size > 0) || confirmedRevision >= revision;
+  const hasAllKeys = (!puts.isEmpty && audit.ownWals.size > 0) || isConfirmed;
   if (damage !== undefined && !source.locatedDamage && (uncoveredCount > 0 || !hasAllKeys))
     yield lossOf(
       'values',
       `a value may be wrong: ${name} is damaged (${damage}), and nothing confirms ${plural(uncoveredCount, 'value')}`,
     );
-  return uncoveredCount;
+  return isSealed ? 0 : uncoveredCount;
 }
 
 /** A WAL that ends before the source cannot be tied to it by its last entry, but still holds a copy of its writes. */
@@ -121,15 +127,13 @@ async function indexLiveRecords(
 }
 
 async function readLiveRecords(
-  puts: PutDigests,
+  { puts, suspects }: { puts: PutDigests; suspects: ReadonlyMap<number, string> },
   audit: AuditCase,
   source: CheckedSource,
 ): Promise<LiveRecords> {
   const { result, pacer } = audit;
   const isLive = await indexLiveRecords(result.rows, pacer);
   const floor = floorOfSource(audit, source);
-  const isConfirmed = source.confirmedRevision >= source.revision;
-  const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit);
   const found: LiveRecords = { uncoveredCount: 0, disputedCount: 0, unmatched: [], keys: [] };
   const visit: TakeRecord = (record, { value }) => {
     const { main, sub } = record;

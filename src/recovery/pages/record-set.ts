@@ -63,12 +63,12 @@ export class RecordSet {
     const ranges = subtractRanges([{ first: 1, last: revision }], holes);
     // Without the marks, a record that is absent may have been compacted at any revision.
     if (tree.index === undefined) ranges.length = 0;
-    this.addCovered(records, {
-      ranges,
-      compactRevision,
-      mayBeStale,
-      survivedRevision: holes.length > 0 ? finishedRevision : compactRevision,
-    });
+    // Only the revisions of an unfinished compaction can hold a tombstone whose key still has an earlier record.
+    const mayLackTombstone = holes.some(
+      ({ first, last }) => last > finishedRevision && first <= compactRevision,
+    );
+    const survivedRevision = mayLackTombstone ? finishedRevision : compactRevision;
+    this.addCovered(records, { ranges, compactRevision, mayBeStale, survivedRevision });
   }
 
   /** Adds the result of a page scan. */

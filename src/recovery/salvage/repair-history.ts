@@ -194,8 +194,8 @@ function followsHistory(record: RecordView, keys: KeyIndex, id: number): boolean
 }
 
 /**
- * Returns a test for a record at or below the compaction. It passes if any later change of the key would be known.
- * Otherwise the key may have been deleted, and the compaction may have removed the tombstone.
+ * Returns a test for a record at or below the compaction. It fails if only older inputs hold the record, and a later change
+ * of its key may be unknown. The key may then have been deleted, and the compaction may have removed the tombstone.
  */
 function proofOfLife({ set, compactRevision, confirmed }: RepairJob): (record: FoundRecord) => boolean {
   const uncompacted = set.coverages.map(({ ranges, compactRevision: last }) =>
@@ -205,5 +205,7 @@ function proofOfLife({ set, compactRevision, confirmed }: RepairJob): (record: F
     { first: 1, last: compactRevision },
   ]);
   const lastBlind = blind.at(-1)?.last ?? 0;
-  return (record) => record.main > lastBlind || set.hasSurvived(record, lastBlind);
+  return ({ main, holders }) =>
+    main > lastBlind ||
+    set.coverages.some((one, bit) => one.compactRevision >= lastBlind && holders & (1 << bit));
 }

@@ -25,7 +25,7 @@ import { encodeIndex } from '../../store/schema/rows.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { InputDatabase } from '../inputs/database.ts';
 import type { MergedWal } from '../inputs/merged-wal.ts';
-import type { Loss } from '../../state/losses.ts';
+import { type Loss, lossesIn } from '../../state/losses.ts';
 import { type FoundRecord, newRecord, type RecordOrigin } from '../pages/found-record.ts';
 import { scanRecords, scanRoots } from '../pages/page-scan.ts';
 import { RecordList } from '../pages/record-list.ts';
@@ -39,6 +39,7 @@ import {
   describeRanges,
   includesRevision,
   type RevisionRange,
+  subtractRanges,
 } from '../../state/ranges.ts';
 import { estimateLostWrites, type LossyHistory, repairValues } from './lost-writes.ts';
 import {
@@ -180,10 +181,7 @@ async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
     uncovered: repaired.unknown.filter(isInWal).map(entriesOf),
     warnings,
     losses: [
-      ...describeHoles(
-        repaired,
-        trees.some(({ index }) => index !== undefined),
-      ),
+      ...describeHoles(repaired, trees),
       ...small.losses,
       ...(trees[0]?.damaged.size ? describeUnconfirmed(job.databases[0]!) : []),
       ...(isCut || job.wal.lastIndex > 0 ? [] : describeUnreached(set, trees, historyEnd)),
@@ -249,21 +247,21 @@ function describeUnconfirmed({ name, hasDigest, digest }: InputDatabase): Loss[]
 
 function describeHoles(
   { lost, partial, unknown, contradictedRevision }: Repaired,
-  hasMarks: boolean,
+  trees: readonly StateTree[],
 ): Loss[] {
   const losses: Loss[] = [];
   if (lost.length > 0) {
-    const state = hasMarks ? 'lost' : 'lost or compacted';
+    const state = trees.some(({ index }) => index !== undefined) ? 'lost' : 'lost or compacted';
     losses.push({ kind: 'revisions', message: `${describeRanges(lost)}: ${state}`, revisions: lost });
   }
   if (partial.length > 0) {
     const message = `${describeRanges(partial)}: may be incomplete, because a transaction can continue in a lost page`;
     losses.push({ kind: 'partial-revisions', message, revisions: partial });
   }
-  if (unknown.length > 0) {
-    const message = `${describeRanges(unknown)}: keys that were last written there may be missing`;
-    losses.push({ kind: 'compacted-keys', message, revisions: unknown });
-  }
+  const finished = Math.max(...trees.map(({ finishedRevision }) => finishedRevision));
+  const unfinished = unknown.filter(({ last }) => last > finished);
+  losses.push(...lossesIn('compacted-keys', subtractRanges(unknown, unfinished)));
+  losses.push(...lossesIn('lost-pages', unfinished));
   if (contradictedRevision > 0) {
     const message = `revision ${contradictedRevision} contradicts the history of its key, so a record is damaged`;
     losses.push({ kind: 'values', message });

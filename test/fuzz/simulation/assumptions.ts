@@ -11,6 +11,7 @@ import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { changesAccess } from '../../../src/member/cluster-log.ts';
+import { isOfPages } from '../../../src/ops/recover-summary.ts';
 import { BUCKETS } from '../../../src/store/schema/buckets.ts';
 import {
   damagedBytes,
@@ -122,9 +123,11 @@ export async function hasSilentDamage(
   isCopyIgnored = false,
 ): Promise<boolean> {
   // A lost page can have held the records that an altered one contradicts.
-  const hasHoles = result?.report.losses.some(({ kind }) => kind === 'lost-pages');
-  const isHidden = (code: string): boolean =>
-    hasHoles === true && ['mvcc.history', 'mvcc.tombstone'].includes(code);
+  const { losses = [] } = result?.report ?? {};
+  const hasHoles =
+    losses.every(({ kind }) => kind !== 'unproven') &&
+    losses.some((loss) => loss.kind !== 'revisions' && isOfPages(loss));
+  const isHidden = (code: string): boolean => hasHoles && ['mvcc.history', 'mvcc.tombstone'].includes(code);
   for (const file of inputs.flatMap(({ files }) => files)) {
     // A backup that is cut has lost its SHA-256. Zeros make it fail, and only a PARTIAL result may then use the file.
     const hasNoDigest =

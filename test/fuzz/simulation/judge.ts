@@ -26,8 +26,7 @@ interface WrongKey {
 }
 
 /**
- * The wrong keys that each kind of loss covers. A loss also covers a genuine record whose last change is among its
- * `revisions`. A kind without a row covers nothing else.
+ * The wrong keys that each kind of loss covers, besides those in its `revisions`. A kind without a row covers nothing else.
  */
 const COVERAGE: Partial<Record<string, (key: WrongKey) => boolean>> = {
   values: () => true,
@@ -216,7 +215,7 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
       return [];
     // The report of the earlier result has accounted for its keys.
     if (inputs.some(({ lossyState }) => lossyState && lossyState.keys.get(key) === found)) return [];
-    const changedAt = chain.find((entry) => entry.parent?.state.keys.get(key) !== truth)?.state.revision ?? 0;
+    const changedAt = lastChangeOf(key, chain);
     const wrong = {
       isGenuine: found === undefined || known.some(hasFound),
       isRenumbered: leaseAndValueOf(found) === leaseAndValueOf(truth),
@@ -225,14 +224,27 @@ function unreportedKeys(reach: TrueEntry, { recovery, result, moment }: Judged):
         ([name, record]) => !known.some((entry) => entry.state.keys.get(name) === record),
       ),
     };
-    const isCovered = report.losses.some(
-      ({ kind, revisions = [] }) =>
-        COVERAGE[kind]?.(wrong) ||
-        (wrong.isGenuine && revisions.some(({ first, last }) => first <= changedAt && changedAt <= last)),
-    );
+    const isCovered =
+      report.losses.some(({ kind }) => COVERAGE[kind]?.(wrong)) ||
+      (wrong.isGenuine && isInStatedRange(result, key, changedAt));
     const show = (record = 'absent'): string => `${record.slice(0, 24)} (CRC ${crc32c(Buffer.from(record))})`;
     return isCovered ? [] : `${key} is ${show(found)}, but ${show(truth)} since revision ${changedAt}`;
   });
+}
+
+/** Returns the revision at which a key got the record that it has in the first of these entries, which run backwards. */
+function lastChangeOf(key: string, chain: readonly TrueEntry[]): number {
+  const record = chain[0]!.state.keys.get(key);
+  return chain.find((entry) => entry.parent?.state.keys.get(key) !== record)?.state.revision ?? 0;
+}
+
+/** Returns whether a loss has the last change of a key among its revisions. Below a compaction, it covers only a missing key. */
+function isInStatedRange({ report, state }: Result, key: string, changedAt: number): boolean {
+  return report.losses.some(
+    ({ kind, revisions = [] }) =>
+      (kind !== 'compacted-keys' || !state.keys.has(key)) &&
+      revisions.some(({ first, last }) => first <= changedAt && changedAt <= last),
+  );
 }
 
 function hasReadableKey({ files }: Input): boolean {

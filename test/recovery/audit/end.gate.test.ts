@@ -18,6 +18,8 @@ import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/form
 import { formatSnapName, receivedName } from '../../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { plainContext } from '../../../src/input/context.ts';
+import { describeVerdict } from '../../../src/ops/recover-summary.ts';
+import { recover } from '../../../src/ops/recover.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
 import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';
@@ -176,6 +178,18 @@ test('does not drop the entry of a later leader because old copies lack it', asy
     });
   });
   assert.equal((await recoverGraded(dataDirs, {}, plainContext())).verdict, 'PARTIAL');
+});
+
+test('counts the voters at the last committed entry if only the leader holds the applied tail', async (t) => {
+  const members = await threeMembers(t);
+  const commit = members[0]!.lastIndex;
+  members[0]!.append(put('late'));
+  const dataDirs = await Promise.all(members.map((member) => member.directory({ clusterId: 1n, commit })));
+  assert.equal(
+    describeVerdict(await recover(dataDirs, { keepsTail: true }, plainContext())),
+    `CONSISTENT up to revision 5 (the WALs of 3 of 3 voters end at entry ${commit}, apart from uncommitted entries; ` +
+      'it includes entries that are not known to be committed)',
+  );
 });
 
 test('accepts a result with a CORRUPT alarm on which two members agree, and warns', async (t) => {

@@ -3,12 +3,16 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { latin1 } from '../../../src/bytes/memory/order.ts';
 import { plainContext } from '../../../src/input/context.ts';
+import { describeVerdict, type RecoverReport } from '../../../src/ops/recover-summary.ts';
 import { recover } from '../../../src/ops/recover.ts';
 import type { RevisionRange } from '../../../src/state/ranges.ts';
+import { encodeMark, SCHEDULED_KEY } from '../../../src/store/mvcc/marks.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
-import { put, type Request } from '../../store/apply/state-machine.ts';
+import { put, remove, type Request } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
 import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
 import { contentOf, SimulatedMember } from '../../support/simulated-member.ts';
@@ -17,6 +21,27 @@ import { compact } from '../../support/workloads.ts';
 const PAGE_SIZE = 4096;
 const fill = (prefix: string): Request[] =>
   Array.from({ length: 40 }, (_, i) => put(`${prefix}/${i}`, `${prefix}-${i}-`.padEnd(500, '.')));
+
+/** Returns a copy of the database in which the leaf with `text` is zeroed, and the number of records of that leaf. */
+function zeroLeaf(intact: Buffer, text: string): { database: Buffer; recordCount: number } {
+  const { records } = mapDatabase(intact);
+  const { page } = records.find(({ valueStart }) =>
+    intact.toString('latin1', valueStart, valueStart + 60).includes(text),
+  )!;
+  const database = Buffer.from(intact).fill(0, page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
+  return { database, recordCount: records.filter((record) => record.page === page).length };
+}
+
+function recoverFiles(t: TestContext, ...files: Uint8Array[]): Promise<RecoverReport> {
+  const paths = files.map(() => join(scratch(t), 'db'));
+  for (const [i, path] of paths.entries()) writeFileSync(path, files[i]!);
+  return recover(paths, {}, plainContext());
+}
+
+const summaryOf = ({ losses, affected }: RecoverReport): string[] => [
+  ...new Set(losses.map(({ kind }) => kind)),
+  ...affected.map(({ doubt }) => doubt),
+];
 
 /** Recovers a member in which the leaf with `text` is zeroed. `change` can add other damage. */
 async function recovered(t: TestContext, text: string, change?: (database: Buffer) => void) {
@@ -27,11 +52,7 @@ async function recovered(t: TestContext, text: string, change?: (database: Buffe
   await member.commit();
   member.apply(put('last'));
   const expected = await member.commit();
-  const database = Buffer.from(expected);
-  const { page } = mapDatabase(expected).records.find(({ valueStart }) =>
-    expected.toString('latin1', valueStart, valueStart + 60).includes(text),
-  )!;
-  database.fill(0, page * PAGE_SIZE, (page + 1) * PAGE_SIZE);
+  const { database } = zeroLeaf(expected, text);
   change?.(database);
   const output = join(scratch(t), 'out.db');
   const report = await recover(
@@ -55,11 +76,39 @@ test('bounds the loss by the revisions of a page that the WAL lacks', async (t) 
   const { losses, uncoveredCount } = await recovered(t, 'old-20-');
   assert.deepEqual(
     losses.map(({ kind }) => kind),
-    ['lost-pages'],
+    ['compacted-keys'],
   );
   const [{ first, last }] = losses[0]!.revisions as [RevisionRange];
   assert.ok(first <= 22 && last >= 22 && last - first < 8, losses[0]!.message);
   assert.equal(uncoveredCount, 81 - (last - first + 1));
+});
+
+for (const [text, kind] of Object.entries({ 'old-20-': 'compacted-keys', 'new-20-': 'lost-pages' }))
+  test(`states ${kind} and names no key if the member has stopped during a compaction`, async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(...fill('old'), compact(41), ...fill('new'));
+    member.backend.put('meta', Buffer.from(SCHEDULED_KEY), encodeMark(member.revision));
+    const { database } = zeroLeaf(await member.commit(), text);
+    assert.deepEqual(summaryOf(await recoverFiles(t, database)), [kind]);
+  });
+
+test('names the keys with which an older backup has filled a hole below the compaction', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...fill('old'));
+  const backup = sealed(await member.commit());
+  member.apply(remove('old/20'), ...fill('new'), compact(82));
+  const report = await recoverFiles(t, zeroLeaf(await member.commit(), 'old-21-').database, backup);
+  assert.deepEqual(summaryOf(report), ['lost-pages', 'may-be-deleted']);
+  assert.ok(report.affected[0]!.examples.some(({ key }) => latin1(key) === 'old/20'));
+});
+
+test('counts the lost records of a leaf inside one transaction, and names no earlier key', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const success = fill('batch').map((request) => ({ requestPut: request.put }));
+  member.apply(...fill('old'), { txn: { success } }, ...fill('new'));
+  const { database, recordCount } = zeroLeaf(await member.commit(), 'batch-20-');
+  const verdict = describeVerdict(await recoverFiles(t, database));
+  assert.equal(verdict, `PARTIAL up to revision 82 (up to ${recordCount} records lost)`);
 });
 
 test('doubts any key if the tree has other damage, which cannot be located', async (t) => {
