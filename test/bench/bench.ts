@@ -3,7 +3,10 @@
  *
  *   npm run bench -- [--table core|others|growth] [--only NAME] [--size MB]
  *                    [--shape compacted|live|many|many-compacted] [--file BACKUP] [--runs N] [--cold]
+ *   npm run bench -- --table member [--only NAME] [--size MB | --members FOLDER] [--baseline CHECKOUT] [--runs N] [--cold]
  *
+ * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
+ * `--baseline` takes another built checkout of etcdkit, which is measured beside this one and gives the floor.
  * `--only` takes a part of a job's name. Real etcd creates the databases, which are kept in the oracle's cache.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -17,7 +20,8 @@ import { fixture, unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { type Job, jobs } from './jobs.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
-import { unappliedDirectory } from './recovery-inputs.ts';
+import { memberTable } from './member-table.ts';
+import { kubernetesMembers, unappliedDirectory } from './recovery-inputs.ts';
 import { backupOf, restored } from './server-start.ts';
 import { writeSmallEntries } from './small-entries.ts';
 
@@ -28,6 +32,8 @@ const { values } = parseArgs({
     shape: { type: 'string' },
     size: { type: 'string' },
     file: { type: 'string' },
+    members: { type: 'string' },
+    baseline: { type: 'string' },
     runs: { type: 'string' },
     cold: { type: 'boolean', default: false },
   },
@@ -51,9 +57,14 @@ interface Result {
   theirs: Measurement | undefined;
 }
 
-type Cache = 'warm' | 'cold';
+const setCache = values.cold ? makeCold : makeWarm;
 
-function runJob(job: Job, cache: Cache, runs: number): Result[] {
+function titleOf(input: string, runs: number): string {
+  const machine = `${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}`;
+  return `\n${input}, ${values.cold ? 'cold' : 'warm'} page cache, ${runs} runs each, ${machine}`;
+}
+
+function runJob(job: Job, runs: number): Result[] {
   const results: Result[] = [];
   for (let run = 0; run < runs; run++) {
     const once = (command: Job['ours']): Measurement =>
@@ -61,7 +72,7 @@ function runJob(job: Job, cache: Cache, runs: number): Result[] {
         ...command,
         prepare() {
           command.prepare?.();
-          if (command.reads !== undefined) (cache === 'cold' ? makeCold : makeWarm)(command.reads);
+          if (command.reads !== undefined) setCache(command.reads);
         },
       });
     const first = job.theirs && run % 2 === 1 ? once(job.theirs) : undefined;
@@ -109,22 +120,40 @@ async function runTable(table: keyof typeof TABLES, shape: BenchShape, backup: s
       smallEntries: isOthers ? writeSmallEntries(join(scratch, 'small-entries')) : '',
       unapplied: isOthers ? await unappliedDirectory() : '',
     };
-    const [cache, runs] = [values.cold ? 'cold' : 'warm', Number(values.runs ?? TABLES[table].runs)] as const;
-    const machine = `${cpus().length} × ${cpus()[0]?.model}, Node ${process.version}`;
-    say(`\n${backup}, ${cache} page cache, ${runs} runs each, ${machine}${TABLE_HEAD}`);
+    const runs = Number(values.runs ?? TABLES[table].runs);
+    say(`${titleOf(backup, runs)}${TABLE_HEAD}`);
     for (const job of jobs(places)[table])
-      if (job.name.includes(values.only)) say(rowOf(job, runJob(job, cache, runs)));
+      if (job.name.includes(values.only)) say(rowOf(job, runJob(job, runs)));
   } finally {
     await server?.stop();
     rmSync(scratch, { recursive: true, force: true });
   }
 }
 
-if (!Object.hasOwn(TABLES, values.table)) throw new TypeError(`there is no table ${values.table}`);
-const table = values.table as keyof typeof TABLES;
-const databases = Object.entries(TABLES[table].sizes) as Array<[BenchShape, number]>;
-const chosen = databases.filter(([shape]) => shape === (values.shape ?? shape));
-if (values.file !== undefined) await runTable(table, chosen[0]![0], resolve(values.file));
-else
+async function runOnBackups(table: keyof typeof TABLES): Promise<void> {
+  const databases = Object.entries(TABLES[table].sizes) as Array<[BenchShape, number]>;
+  const chosen = databases.filter(([shape]) => shape === (values.shape ?? shape));
+  if (values.file !== undefined) return await runTable(table, chosen[0]![0], resolve(values.file));
   for (const [shape, megabytes] of chosen)
     await runTable(table, shape, await backupOf(Number(values.size ?? megabytes), shape));
+}
+
+async function runOnMembers(): Promise<void> {
+  const members = resolve(values.members ?? (await kubernetesMembers(Number(values.size ?? 900))));
+  const runs = Number(values.runs ?? 3);
+  const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-bench-'));
+  const places = { members, scratch, root: projectRoot(), baseline: values.baseline };
+  try {
+    say(titleOf(members, runs));
+    for await (const line of memberTable(places, { only: values.only, runs, setCache })) say(line);
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+const isMember = values.table === 'member';
+if (!isMember && !Object.hasOwn(TABLES, values.table))
+  throw new TypeError(`there is no table ${values.table}`);
+for (const name of isMember ? (['shape', 'file'] as const) : (['members', 'baseline'] as const))
+  if (values[name] !== undefined) throw new TypeError(`the table ${values.table} does not take --${name}`);
+await (isMember ? runOnMembers() : runOnBackups(values.table as keyof typeof TABLES));

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import type { BenchShape } from '../oracle/bench-database.ts';
 import { type Build, program, type Tool } from '../oracle/cache.ts';
 import { peerUrlOf, type Ports, QUICK } from '../oracle/server.ts';
-import type { BenchCommand } from './measure.ts';
+import { type BenchCommand, DAMAGED } from './measure.ts';
 import { copyWithZeroedLeaves, NO_SNAPSHOTS } from './recovery-inputs.ts';
 
 export interface Job {
@@ -43,8 +43,6 @@ export interface Places {
 
 const MB = 1_000_000;
 const TRAILER_SIZE = 32;
-/** Exit code of `verify` for a damaged file, and of `recover` after a loss. */
-const DAMAGED = 3;
 /** A script that runs etcd until it has applied its WAL and is ready. `$0` is the path for a pipe. */
 const UNTIL_READY = `mkfifo "$0"; "$@" 2>"$0" & pid=$!
 grep -q 'ready to serve client requests' "$0"; found=$?
@@ -128,16 +126,20 @@ export function jobs(places: Places): Record<'core' | 'others' | 'growth', Job[]
   const defrag = ours('defrag', 'defrag', '--data-dir', dataDir);
   const ourStatus = ours('status', 'snapshot', 'status', backup);
   const restore = theirs('3.6', 'etcdutl', 'snapshot', 'restore', backup, '--data-dir', target);
-  const [damaged, rescued] = [join(scratch, 'damaged.db'), join(scratch, 'rescued.db')];
+  const rescued = join(scratch, 'rescued.db');
+  const damagedOf = (leafCount: number): string => join(scratch, `damaged-${leafCount}.db`);
   const withDamaged = (leafCount: number): void => {
     rmSync(rescued, { force: true });
-    if (existsSync(damaged)) return;
+    if (existsSync(damagedOf(leafCount))) return;
     withScratch();
-    copyWithZeroedLeaves(backup, damaged, leafCount);
-    execFileSync('sync', [damaged]);
+    copyWithZeroedLeaves(backup, damagedOf(leafCount), leafCount);
+    execFileSync('sync', [damagedOf(leafCount)]);
   };
-  const onDamaged = (command: BenchCommand, leafCount = 1): BenchCommand =>
-    fresh({ ...command, exitCode: DAMAGED }, () => withDamaged(leafCount), damaged);
+  /** Runs a command whose last argument is a backup with zeroed leaves. */
+  const onDamaged = (leafCount: number, label: string, ...args: string[]): BenchCommand => {
+    const command = { ...ours(label, ...args, damagedOf(leafCount)), exitCode: DAMAGED };
+    return fresh(command, () => withDamaged(leafCount), damagedOf(leafCount));
+  };
   const withUnapplied = (): void => {
     withScratch();
     cpSync(unapplied, dataDir, { recursive: true });
@@ -263,7 +265,8 @@ kill -KILL "$pid"; wait; exit "$status"`;
     ...core.map((job) => job.ours).filter(({ label }) => !/^(?:status|first read|restore with)/.test(label)),
     du,
     report,
-    onDamaged(ours('recover with 100 zeroed leaves', 'recover', damaged, '-o', rescued), 100),
+    onDamaged(1, 'recover -o with one zeroed leaf', 'recover', '-o', rescued),
+    onDamaged(100, 'recover -o with 100 zeroed leaves', 'recover', '-o', rescued),
   ].map((command) => ({
     name: command.label,
     ours: command,
@@ -338,8 +341,8 @@ kill -KILL "$pid"; wait; exit "$status"`;
     dump('60 MB in entries of 200 bytes', smallEntries),
     {
       name: 'recover with one zeroed leaf (theirs: our snapshot verify)',
-      ours: onDamaged(ours('recover', 'recover', damaged, '-o', rescued)),
-      theirs: onDamaged(ours('verify', 'snapshot', 'verify', damaged)),
+      ours: onDamaged(1, 'recover', 'recover', '-o', rescued),
+      theirs: onDamaged(1, 'verify', 'snapshot', 'verify'),
       target: 3,
       targetBytes: 250 * MB,
     },

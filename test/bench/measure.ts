@@ -1,11 +1,14 @@
 /** Runs one command as a process and measures its wall time, CPU time and peak memory. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** Path of GNU time, which is needed to measure peak memory. */
 const GNU_TIME = '/usr/bin/time';
+
+/** Exit code of `verify` for a damaged file, and of `recover` after a loss. */
+export const DAMAGED = 3;
 
 export interface Measurement {
   wallSeconds: number;
@@ -59,16 +62,24 @@ export function measure(command: BenchCommand): Measurement {
   }
 }
 
-/** Evicts a file from the page cache. */
-export function makeCold(path: string): void {
-  execFileSync('sync');
-  execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0'], { stdio: 'ignore' });
+function filesIn(path: string): string[] {
+  return statSync(path).isDirectory()
+    ? readdirSync(path).flatMap((name) => filesIn(join(path, name)))
+    : [path];
 }
 
-/** Loads a file into the page cache, and lets the disk finish all earlier writes. */
+/** Evicts a file or directory from the page cache. */
+export function makeCold(path: string): void {
+  execFileSync('sync');
+  for (const file of filesIn(path))
+    execFileSync('dd', [`if=${file}`, 'iflag=nocache', 'count=0'], { stdio: 'ignore' });
+}
+
+/** Loads a file or directory into the page cache, and lets the disk finish all earlier writes. */
 export function makeWarm(path: string): void {
   execFileSync('sync');
-  execFileSync('dd', [`if=${path}`, 'of=/dev/null', 'bs=4M'], { stdio: 'ignore' });
+  for (const file of filesIn(path))
+    execFileSync('dd', [`if=${file}`, 'of=/dev/null', 'bs=4M'], { stdio: 'ignore' });
 }
 
 export function median(values: readonly number[]): number {

@@ -3,10 +3,21 @@
  * dist/test/oracle/bench-database.js TARGET [megabytes=900] [seed=1] [data-dir]`. It writes about five revisions per
  * key. The seed determines the keys, the values and the order of each key's revisions.
  */
-import { existsSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, statSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { parseSnapName } from '../../src/format/snap/file.ts';
+import { parseSegmentName } from '../../src/format/wal/name.ts';
 import { OracleError } from './cache.ts';
 import {
   compactPhysically,
@@ -14,8 +25,10 @@ import {
   type EtcdServer,
   runLoad,
   snapshotSave,
+  startCluster,
   startEtcd,
 } from './etcd.ts';
+import { writeAsKubernetes } from './kubernetes-load.ts';
 import { writeSmallRecords } from './small-records.ts';
 
 // Measured values: file growth per revision, and the compaction points that free about half of the pages.
@@ -24,6 +37,10 @@ const REVISIONS_PER_KEY = 5;
 const COMPACTED_SHARES = { compacted: 0.73, live: 0, many: 0, 'many-compacted': 0.97 };
 const FILE_BYTES_PER_SMALL_RECORD = 535;
 const SMALL_RECORDS_PER_KEY = 4.4;
+const FILE_BYTES_PER_OBJECT = 6000;
+/** etcd keeps five WAL segments. A smaller member keeps fewer, so that its WAL also lacks the first writes. */
+const [SEGMENTS_MAX, FILE_BYTES_PER_SEGMENT] = [5, 180e6];
+const QUOTA = `--quota-backend-bytes=${16 * 1024 ** 3}`;
 
 /**
  * `compacted` has values of 100 B to 2 KiB, and half of its pages are free. `live` has the same values, and was never
@@ -78,7 +95,7 @@ export async function makeBenchDatabase(
     const server = await startEtcd('3.6', {
       dataDir,
       unsafeNoFsync: true,
-      args: [`--quota-backend-bytes=${16 * 1024 ** 3}`],
+      args: [QUOTA],
     });
     let report: BenchDatabaseReport;
     try {
@@ -138,6 +155,38 @@ async function settledUse(server: EtcdServer): Promise<number> {
     before = dbSizeInUse;
     await delay(500); // the backend commits every 100 ms
   }
+}
+
+/** Creates `a.etcd`, `b.etcd` and `c.etcd` in a folder: the stopped members of a cluster that was written as Kubernetes writes. */
+export async function makeBenchMembers(
+  folder: string,
+  { sizeBytes = 900e6, seed = 1 }: Pick<BenchDatabaseOptions, 'sizeBytes' | 'seed'>,
+): Promise<void> {
+  const members = ['a', 'b', 'c'].map((name) => ({
+    name,
+    dataDir: join(folder, `${name}.etcd`),
+    unsafeNoFsync: true,
+    args: [QUOTA],
+  }));
+  const servers = await startCluster('3.6', members);
+  try {
+    const objectCount = Math.round(sizeBytes / FILE_BYTES_PER_OBJECT);
+    await writeAsKubernetes(servers[0]!.endpoint, { objectCount, seed });
+    for (const server of servers) await settledUse(server);
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()));
+  }
+  const segmentCount = Math.min(SEGMENTS_MAX, Math.ceil(sizeBytes / FILE_BYTES_PER_SEGMENT));
+  for (const { dataDir } of members) purgeWal(dataDir, segmentCount);
+}
+
+/** Removes all but the last segments, as etcd does every 30 seconds. Keeps those from the last raft snapshot on. */
+function purgeWal(dataDir: string, segmentCount: number): void {
+  const [walDir, snapDir] = [join(dataDir, 'member', 'wal'), join(dataDir, 'member', 'snap')];
+  const snapIndex = Math.max(0, ...readdirSync(snapDir).map((name) => parseSnapName(name)?.index ?? 0));
+  const names = readdirSync(walDir).filter(parseSegmentName).sort();
+  for (const [i, name] of names.slice(0, -segmentCount).entries())
+    if (parseSegmentName(names[i + 1]!)!.index < snapIndex) rmSync(join(walDir, name));
 }
 
 async function main(args: readonly string[]): Promise<number> {

@@ -1,0 +1,153 @@
+/** Writes to a server as kube-apiserver does: each write is a transaction that compares the mod revision of its key. */
+import { createHash } from 'node:crypto';
+import { Client } from '../../src/client/client.ts';
+import { COMPARE_TARGET } from '../../src/format/proto/rpcpb.ts';
+import { Random } from '../support/mutate.ts';
+
+/** The kinds of objects, with the smallest and the largest size of a value in bytes. */
+const KINDS = [
+  ['pods', 5000, 10_000],
+  ['configmaps', 300, 6300],
+  ['secrets', 1000, 7000],
+  ['events', 400, 1000],
+  ['replicasets', 2500, 6500],
+  ['endpointslices', 700, 2700],
+  ['deployments', 3000, 8000],
+] as const;
+const [NAMESPACE_COUNT, NODE_COUNT, NODE_LEASE_BYTES] = [300, 2000, 400];
+const WRITES_AT_ONCE = 128;
+/** Number of batches whose events share a lease. */
+const BATCHES_PER_LEASE = 40;
+const LEASE_TTL = 1_000_000n;
+const CALL_OPTIONS = { timeoutMs: 120_000 };
+
+/** Shares of the writes by purpose. The others create objects. */
+interface Mix {
+  renewals: number;
+  updates: number;
+  deletions: number;
+}
+
+const GROWING: Mix = { renewals: 0.12, updates: 0.08, deletions: 0.01 };
+const STEADY: Mix = { renewals: 0.45, updates: 0.4, deletions: 0.075 };
+/** Number of steady writes, and of writes between two compactions, for each object. */
+const [STEADY_WRITES_PER_OBJECT, WRITES_PER_COMPACTION_AND_OBJECT] = [0.55, 0.2];
+
+interface StoredObject {
+  key: Buffer;
+  sizeBytes: number;
+  isEvent?: boolean;
+  /** 0 before the first write. */
+  modRevision: number;
+}
+
+interface Write {
+  object: StoredObject;
+  /** Undefined for a deletion. */
+  value: Buffer | undefined;
+}
+
+/** Draws the writes. The seed determines them, because none depends on a response. */
+class Workload {
+  readonly objects: StoredObject[] = [];
+  readonly #nodeLeases: StoredObject[];
+  readonly #random: Random;
+  readonly #bytes: Buffer;
+  #createdCount = 0;
+
+  constructor(seed: number) {
+    this.#random = new Random(seed);
+    this.#bytes = createHash('shake256', { outputLength: 1 << 22 })
+      .update(`${seed}`)
+      .digest();
+    this.#nodeLeases = Array.from({ length: NODE_COUNT }, (_, i) => ({
+      key: Buffer.from(`/registry/leases/kube-node-lease/node-${i}`),
+      sizeBytes: NODE_LEASE_BYTES,
+      modRevision: 0,
+    }));
+  }
+
+  /** Returns writes of different keys, which can run concurrently. */
+  nextBatch(mix: Mix): Write[] {
+    const batch = new Map<StoredObject, Write>();
+    while (batch.size < WRITES_AT_ONCE) {
+      const write = this.#next(mix);
+      batch.set(write.object, write);
+    }
+    return [...batch.values()];
+  }
+
+  #next({ renewals, updates, deletions }: Mix): Write {
+    const { objects } = this;
+    const share = this.#random.u32() / 2 ** 32;
+    if (share < renewals) return this.#put(this.#random.pick(this.#nodeLeases));
+    if (share >= renewals + updates + deletions || objects.length === 0) return this.#put(this.#create());
+    // Most changes are to the newest twentieth of the objects.
+    const at = objects.length - 1 - this.#random.below(objects.length / (this.#random.chance(0.8) ? 20 : 1));
+    if (share < renewals + updates) return this.#put(objects[at]!);
+    return { object: objects.splice(at, 1)[0]!, value: undefined };
+  }
+
+  #create(): StoredObject {
+    const [kind, sizeMin, sizeMax] = KINDS[this.#createdCount++ % KINDS.length]!;
+    const name = (Math.imul(this.#createdCount, 0x9e3779b1) >>> 0).toString(16);
+    const object = {
+      key: Buffer.from(`/registry/${kind}/namespace-${this.#random.below(NAMESPACE_COUNT)}/workload-${name}`),
+      sizeBytes: sizeMin + this.#random.below(sizeMax - sizeMin),
+      isEvent: kind === 'events',
+      modRevision: 0,
+    };
+    this.objects.push(object);
+    return object;
+  }
+
+  #put(object: StoredObject): Write {
+    const start = this.#random.below(this.#bytes.length - object.sizeBytes);
+    return { object, value: this.#bytes.subarray(start, start + object.sizeBytes) };
+  }
+}
+
+/** Sends a write, and stores its revision in the object. Throws if the compare fails. */
+async function send(client: Client, { object, value }: Write, lease: bigint): Promise<void> {
+  const { key, modRevision, isEvent } = object;
+  const put = value && { requestPut: { key, value, lease: isEvent ? lease : 0n } };
+  const txn = {
+    compare: [{ key, target: COMPARE_TARGET.mod, modRevision: BigInt(modRevision) }],
+    success: [put ?? { requestDeleteRange: { key } }],
+    failure: modRevision > 0 ? [{ requestRange: { key } }] : [],
+  };
+  const { header, succeeded } = await client.call('Txn', txn, CALL_OPTIONS);
+  if (!succeeded) throw new TypeError(`another client has written ${key.toString()}`);
+  object.modRevision = header!.revision;
+}
+
+/**
+ * Creates `objectCount` objects of 0.3 to 10 kB among other writes, and then keeps their number steady for a while. Each
+ * compaction goes up to the revision at which the previous one was requested. The seed determines the history of each key.
+ */
+export async function writeAsKubernetes(
+  endpoint: string,
+  { objectCount, seed }: { objectCount: number; seed: number },
+): Promise<void> {
+  const client = new Client({ endpoints: [endpoint] });
+  const workload = new Workload(seed);
+  const batchesPerCompaction = Math.ceil((objectCount * WRITES_PER_COMPACTION_AND_OBJECT) / WRITES_AT_ONCE);
+  const mark: StoredObject = { key: Buffer.from('compact_rev_key'), sizeBytes: 0, modRevision: 0 };
+  let [batchCount, lease] = [0, 0n];
+  const writeBatch = async (mix: Mix): Promise<void> => {
+    if (batchCount++ % BATCHES_PER_LEASE === 0)
+      await client.call('LeaseGrant', { id: ++lease, ttl: LEASE_TTL }, CALL_OPTIONS);
+    await Promise.all(workload.nextBatch(mix).map((write) => send(client, write, lease)));
+    if (batchCount % batchesPerCompaction !== 0) return;
+    const revision = mark.modRevision;
+    await send(client, { object: mark, value: Buffer.from(`${batchCount}`) }, lease);
+    if (revision > 0)
+      await client.call('Compact', { revision: BigInt(revision), physical: true }, CALL_OPTIONS);
+  };
+  try {
+    while (workload.objects.length < objectCount) await writeBatch(GROWING);
+    for (let i = 0; i < objectCount * STEADY_WRITES_PER_OBJECT; i += WRITES_AT_ONCE) await writeBatch(STEADY);
+  } finally {
+    await client.close();
+  }
+}
