@@ -205,7 +205,7 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
   const committed = hasTail ? await stateBeforeTail(source, committedIndex, audit) : result;
   if (hasTail && record.losses.length === 0) await record.take(auditBeforeTail(audit, source, committed));
   let uncoveredCount = source && (await auditSource(record, audit, { ...source, confirmedRevision }));
-  const walEnds = await record.take(auditEnd(audit, source !== undefined, committed));
+  const walEnds = await record.take(auditEnd({ ...audit, isProven: source !== undefined, committed }));
   await record.take(auditV2Keys(audit));
   if (source) {
     const whole = { ...claim, ...claim.searched, until: undefined, keepsHistory: true };

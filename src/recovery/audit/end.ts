@@ -25,12 +25,15 @@ import { isMajority } from './source.ts';
 import { isOfOtherHistory, markForeign, placeWal } from './wals.ts';
 import { type DatabaseWitness, isUndamaged, type MemberWitness, type WalWitness } from './witnesses.ts';
 
-/** The facts about the ends of the WALs. */
-interface Ends extends AuditCase {
+interface EndCase extends AuditCase {
   /** Whether the result has a proven source. */
   isProven: boolean;
   /** The result without its uncommitted entries. The voters are counted there. */
   committed: PlacedState;
+}
+
+/** The facts about the ends of the WALs. */
+interface Ends extends EndCase {
   /** The WALs that may be of the result's history. */
   wals: readonly WalWitness[];
   /** The WALs that end intact. */
@@ -63,12 +66,8 @@ const END_RULES: ReadonlyArray<Rule<[Ends]>> = [
 ];
 
 /** Returns undefined if `--until` names an earlier point, or if no WAL reaches the result. */
-export async function* auditEnd(
-  audit: AuditCase,
-  isProven: boolean,
-  committed: PlacedState,
-): Objections<WalEnds | undefined> {
-  const { witnesses, claim } = audit;
+export async function* auditEnd(audit: EndCase): Objections<WalEnds | undefined> {
+  const { witnesses, claim, isProven, committed } = audit;
   const foreign = isProven ? witnesses.wals.filter((one) => isOfOtherHistory(one, audit)) : [];
   for (const { name } of foreign)
     yield lossOf('history', `${name} is of another history, and may hold later writes`);
@@ -76,7 +75,7 @@ export async function* auditEnd(
   yield nameKeysOf(foreign, ALL_ENTRIES, 'not-applied');
   for (const one of foreign) yield* markForeign(one, audit);
   const wals = witnesses.wals.filter((one) => !foreign.includes(one));
-  const ends = { ...(await readEnds(wals, audit, isProven)), committed };
+  const ends = await readEnds(wals, audit);
   for (const rule of END_RULES) yield* rule(ends);
   const voters = committed.schema.members.filter(({ isLearner }) => !isLearner);
   const ids = countedWals(ends).map(({ wal }) => wal.reader.metadata?.nodeId);
@@ -85,14 +84,10 @@ export async function* auditEnd(
   return ends.isReached ? { endedCount, voterCount: voters.length, ...tail } : undefined;
 }
 
-async function readEnds(
-  wals: readonly WalWitness[],
-  audit: AuditCase,
-  isProven: boolean,
-): Promise<Omit<Ends, 'committed'>> {
-  const { witnesses, result } = audit;
+async function readEnds(wals: readonly WalWitness[], audit: EndCase): Promise<Ends> {
+  const { witnesses, result, isProven } = audit;
   const endLosses = new Map<WalWitness, string | undefined>();
-  for (const one of wals) endLosses.set(one, await findEndLoss(one, audit, isProven));
+  for (const one of wals) endLosses.set(one, await findEndLoss(one, audit));
   const intact = wals.filter((one) => endLosses.get(one) === undefined);
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
   const current = withoutOldCopies(intact, wals, result.schema).filter(
@@ -110,7 +105,7 @@ async function readEnds(
     ),
   ];
   const isReached = intact.some((one) => reaches(one, result));
-  return { ...audit, isProven, wals, intact, current, open, isReached };
+  return { ...audit, wals, intact, current, open, isReached };
 }
 
 function reaches({ wal }: WalWitness, { index, term = 0 }: PlacedState): boolean {
@@ -283,11 +278,8 @@ function withPromotedLearners(schema: SchemaState): SchemaState {
 }
 
 /** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */
-async function findEndLoss(
-  one: WalWitness,
-  audit: AuditCase,
-  isProven: boolean,
-): Promise<string | undefined> {
+async function findEndLoss(one: WalWitness, audit: EndCase): Promise<string | undefined> {
+  const { isProven } = audit;
   const { wal, member, endLoss } = one;
   const databases = databasesBeside(one, audit);
   if (endLoss !== undefined) return endLoss;

@@ -82,11 +82,12 @@ export async function* auditBounds(
   { intactRows, holes, buckets, finishedRevision = -1 }: LocatedDamage & { intactRows: BackendView },
   { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
 ): Objections<number> {
-  const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
-  const pairs = pairsOf(intactRows.scan('key', range), result.rows.scan('key'));
-  const { keys, filled } = await markKeys(pairs, holes, pacer);
+  const isFilled = (hole: Hole): boolean => {
+    const rows = result.rows.scan('key', { from: hole.before, to: hole.after });
+    return Array.from(rows, ({ key }) => isInHole(key, hole)).includes(true);
+  };
   // A record from elsewhere may be one that the compaction has deleted.
-  const compacted = holes.filter((hole) => hole.last <= finishedRevision && !filled.has(hole));
+  const compacted = holes.filter((hole) => hole.last <= finishedRevision && !isFilled(hole));
   for (const kind of ['compacted-keys', 'lost-pages'] as const) {
     const some = kind === 'compacted-keys' ? compacted : holes.filter((hole) => !compacted.includes(hole));
     const count = some.reduce((sum, { recordCountMax = Infinity }) => sum + recordCountMax, 0);
@@ -98,6 +99,8 @@ export async function* auditBounds(
   // Located damage without a lost row is that of a meta page.
   if (holes.length + buckets.length === 0)
     yield lossOf('later-writes', 'a meta page is invalid, so the last commit may be lost');
+  const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
+  const keys = await markKeys(pairsOf(intactRows.scan('key', range), result.rows.scan('key')), holes, pacer);
   let [trustedCount, disputedCount] = [0, 0];
   keys.forEach(() => {
     trustedCount += Number(keys.words[keys.at + STATE] === INTACT);
@@ -134,14 +137,10 @@ function* pairsOf(intactRows: Iterable<Pair>, ownRows: Iterable<Pair>): Generato
 
 /**
  * Marks each key whose last intact record the result lacks, and each whose last record in the result lies where the intact
- * pages have none. `filled` has the holes in which the result has a record.
+ * pages have none.
  */
-async function markKeys(
-  pairs: Iterable<RowPair>,
-  holes: readonly Hole[],
-  pacer: Pacer,
-): Promise<{ keys: KeyTable; filled: Set<Hole> }> {
-  const [keys, record, filled] = [new KeyTable(IS_DISPUTED + 1), new RecordView(), new Set<Hole>()];
+async function markKeys(pairs: Iterable<RowPair>, holes: readonly Hole[], pacer: Pacer): Promise<KeyTable> {
+  const [keys, record] = [new KeyTable(IS_DISPUTED + 1), new RecordView()];
   const select = ({ key, value }: Pair): void => {
     record.decodeRevision(key, 0, key.length);
     record.decodeValue(value, 0, value.length);
@@ -162,9 +161,7 @@ async function markKeys(
     select(own);
     const liveState = isEqual ? INTACT : SUPPLIED;
     keys.words[keys.at + STATE] = record.isTombstone ? ABSENT : liveState;
-    const hole = isEqual ? undefined : holes.find((one) => isInHole(own.key, one));
-    if (hole) filled.add(hole);
-    mark(!isEqual && !isLater && !hole);
+    mark(!isEqual && !isLater && !holes.some((hole) => isInHole(own.key, hole)));
   }
-  return { keys, filled };
+  return keys;
 }
