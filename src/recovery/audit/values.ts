@@ -58,9 +58,9 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Obj
   if (!witness) return 0;
   // Another database that has every record is a better copy than the WAL, or than a damaged one.
   const isConfirmed = confirmedRevision >= revision;
-  const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit);
   // A SHA-256 does not decide between two copies, because the member may have been damaged before the backup.
   const isSealed = witness.isSealed && isIntact(witness);
+  const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit, isSealed);
   if (isSealed && suspects.size === 0) return 0;
   const spans = isConfirmed ? [] : spansOfSource(audit, source);
   const puts = await PutDigests.read(spans, audit.pacer);
