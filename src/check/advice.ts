@@ -1,5 +1,4 @@
 /** The next step after a check, as data and in words, and the commands that hints suggest. */
-import { plural } from '../bytes/text/humanize.ts';
 import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import { CorruptError } from '../errors.ts';
 
@@ -16,13 +15,11 @@ export type AdvisedStep =
 
 /** A run of `recover`, and the reason for it. */
 export interface RecoverAdvice {
-  reason: keyof typeof RECOVER_REASONS | 'planned';
+  reason: keyof typeof RECOVER_REASONS;
   /** The input: a path, or a placeholder for one. */
   path: string;
   walDir?: string | undefined;
   output: string;
-  /** Outcome of the planned recovery. Each loss is a sentence, which can name keys. */
-  plan?: { revision: number; losses: string[]; alternative: keyof typeof ALTERNATIVES };
 }
 
 /** The next step after a check. */
@@ -59,42 +56,32 @@ const RECOVER_REASONS = {
   'search-pages': '; to search this one for records: ',
   damage: '; to save what is left: ',
   'unpack-first': 'if you trust the file, unpack it with another tool, then run: ',
-  'needs-backup': 'it cannot be recovered on its own; add a backup or another member: ',
-};
-
-const ALTERNATIVES = {
-  none: '',
-  defrag: 'only the freelist is damaged, which etcdkit defrag repairs in place; ',
-  'replace-member': '; otherwise ',
+  freelist: 'only the freelist is damaged, which etcdkit defrag repairs in place; or write a backup: ',
+  'only-member': 'to save what is left, and see what is lost: ',
+  'replace-member': '; otherwise save what is left, and see what is lost: ',
 };
 
 /** Words, or a command to copy. */
 export type AdvicePart = string | { command: ShellText };
 
-/** Returns the advice in words. With `hidesLosses`, the result names no key. */
-export function adviceParts(advice: Advice, { hidesLosses = false } = {}): AdvicePart[] {
+/** Returns the advice in words. */
+export function adviceParts(advice: Advice): AdvicePart[] {
   const { inputFlags = sh`` } = advice;
-  return partsOf(advice, hidesLosses).map((part) =>
+  return partsOf(advice).map((part) =>
     typeof part === 'string' ? part : { command: sh`${part.command}${inputFlags}` },
   );
 }
 
-function partsOf({ step, recover }: Advice, hidesLosses: boolean): AdvicePart[] {
+function partsOf({ step, recover }: Advice): AdvicePart[] {
   const parts = step ? stepParts(step) : [];
   if (!recover) return parts;
-  const { reason, path, walDir, output, plan } = recover;
-  const backup = reason === 'needs-backup' ? sh` BACKUP` : '';
-  const command = sh`${recoverCommand(path, walDir)}${backup} -o ${argument(output)}`;
+  const { reason, path, walDir, output } = recover;
+  const command = sh`${recoverCommand(path, walDir)} -o ${argument(output)}`;
   const replace = [
     'if the other members have a quorum, replace this one; for the steps, run on its host: ',
     { command: sh`etcdkit doctor` },
   ];
-  return [
-    ...parts,
-    ...(plan?.alternative === 'replace-member' ? replace : []),
-    reason === 'planned' ? planText(plan!, hidesLosses) : RECOVER_REASONS[reason],
-    { command },
-  ];
+  return [...parts, ...(reason === 'replace-member' ? replace : []), RECOVER_REASONS[reason], { command }];
 }
 
 /** Returns the advice as one line. */
@@ -136,19 +123,6 @@ function stepParts(step: AdvisedStep): AdvicePart[] {
   };
   const [words, command] = steps[step.kind];
   return [`${words}: `, { command }];
-}
-
-function planText(
-  { revision, losses, alternative }: NonNullable<RecoverAdvice['plan']>,
-  hidesLosses: boolean,
-): string {
-  const [loss, ...more] = losses;
-  const rest = more.length > 0 ? `; ${plural(more.length, 'more problem')}` : '';
-  const promise =
-    loss === undefined
-      ? `everything up to revision ${revision} is recoverable`
-      : `the data up to revision ${revision} is recoverable in part${hidesLosses ? '' : ` (${loss}${rest})`}`;
-  return `${ALTERNATIVES[alternative]}${promise}: `;
 }
 
 /** Returns a copy of the error with a hint that suggests running `verify` on `path`. */

@@ -1,4 +1,4 @@
-/** The report of a recovery, and the sentences about it that `recover`, `snapshot restore` and `snapshot verify` share. */
+/** The report of a recovery, and the sentences about it that `recover`, `restore` and `save` share. */
 import { isUtf8 } from 'node:buffer';
 import { plural } from '../bytes/text/humanize.ts';
 import { argument, sh, type ShellText } from '../bytes/text/shell.ts';

@@ -8,7 +8,6 @@ import { type Affected, affectedBy, type ErrorCode, type Finding, ToolError } fr
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { OpenedInput } from '../input/input.ts';
 import { isDirectoryKind } from '../member/paths.ts';
-import { describeLosses } from './recover-summary.ts';
 
 export type LayerFindingSink = (finding: Finding & { layer: Layer }) => void;
 
@@ -57,29 +56,15 @@ export function withRecoverCommand(report: VerifyReport, input: RecoverInput = {
   return advice(has('bolt.meta.none') ? 'search-pages' : 'damage', { path, walDir });
 }
 
-/** Plans the recovery of a damaged directory, and returns the report with its outcome as the advice. */
-export async function withRecoveryPlan(
-  report: VerifyReport,
-  input: OpenedInput,
-  walDir?: string,
-): Promise<VerifyReport> {
+/** Ends the advice for a damaged directory with the ways to repair it. Only `recover` can tell what is lost. */
+export function withRepairAdvice(report: VerifyReport, input: OpenedInput, walDir?: string): VerifyReport {
   if (!isDirectoryKind(report.kind) || !needsRecovery(report) || input.isLocked())
     return withRecoverCommand(report, { walDir });
-  const command = { path: input.name, walDir, output: freeName(input.name) };
-  try {
-    const { recoverOpened } = await import('./recover.ts');
-    const planned = await recoverOpened([input], {}, input.context);
-    const isDefragEnough =
-      !input.isUnpacked && report.findings.filter(isFreelistDamage).length === report.damageCount;
-    // The damage can hide the members.
-    const hasPeers = report.facts.members !== 1;
-    const alternative = isDefragEnough ? 'defrag' : hasPeers ? 'replace-member' : 'none';
-    const plan = { revision: planned.revision, losses: describeLosses(planned), alternative } as const;
-    return { ...report, next: { recover: { reason: 'planned', ...command, plan } } };
-  } catch (error) {
-    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
-    return { ...report, next: { recover: { reason: 'needs-backup', ...command } } };
-  }
+  const isDefragEnough =
+    !input.isUnpacked && report.findings.filter(isFreelistDamage).length === report.damageCount;
+  // The damage can hide the members.
+  const reason = isDefragEnough ? 'freelist' : report.facts.members === 1 ? 'only-member' : 'replace-member';
+  return { ...report, next: { recover: { reason, path: input.name, walDir, output: freeName(input.name) } } };
 }
 
 /** Returns whether the input has damage that `recover` can help with. It cannot tell which member is corrupt. */

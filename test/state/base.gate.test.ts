@@ -12,7 +12,6 @@ import {
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
-import { adviceText } from '../../src/check/advice.ts';
 import { verify } from '../../src/check/verify.ts';
 import { CorruptError, ToolError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
@@ -23,7 +22,6 @@ import { hashKV } from '../../src/ops/inspect/hashkv.ts';
 import { recover } from '../../src/ops/recover.ts';
 import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
 import { type SaveReport, saveSnapshot } from '../../src/ops/snapshot/save.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import type { BaseKind } from '../../src/state/base.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { snapFile, unchangedTree } from '../check/directories.ts';
@@ -38,10 +36,6 @@ import { contentOf, databasePath, SimulatedMember, walPath } from '../support/si
 import { puts } from '../support/workloads.ts';
 
 const PAGE_SIZE = 4096;
-
-async function adviceFor(dataDir: string): Promise<string> {
-  return adviceText((await verifySnapshot(dataDir, {}, plainContext())).next);
-}
 
 /** Returns a member with two commits: the older one at entry 22, the newer one at entry 32. */
 async function twoCommits(
@@ -116,12 +110,12 @@ test('old-directory-copied-over-newer: saves what recover finds', async (t) => {
   cpSync(await member.directory({ database: older, lastIndex: 22 }), dataDir, { recursive: true });
   await assert.rejects(save(dataDir), { code: 'recover.loss' });
   const output = `${dataDir}-recovered.db`;
-  await recover([dataDir], { output }, plainContext());
+  const report = await recover([dataDir], { output }, plainContext());
   assert.deepEqual(
     contentOf(readFileSync((await save(dataDir, true)).output)),
     contentOf(readFileSync(output)),
   );
-  assert.match(await adviceFor(dataDir), /recoverable in part .*5 WAL entries are lost, first entry 23/);
+  assert.match(report.losses[0]!.message, /5 WAL entries are lost, first entry 23/);
 });
 
 test('skips a damaged entry only if the database has applied it', async (t) => {
@@ -145,7 +139,8 @@ test('does not replace a database with the state of a shorter WAL', async (t) =>
   const { member } = await twoCommits(t);
   const dataDir = await member.directory({ lastIndex: 25 });
   await assert.rejects(save(dataDir), { code: 'log.tail' });
-  assert.match(await adviceFor(dataDir), /^the data up to revision 31 is recoverable in part/);
+  const { verdict, revision } = await recover([dataDir], {}, plainContext());
+  assert.deepEqual([verdict, revision], ['PARTIAL', 31]);
 });
 
 /** Ways to record in a data directory that an entry was committed. */
@@ -206,7 +201,7 @@ test('does not rebuild a restored member from a WAL that lost the record of its 
   const { segments } = listSegments(walPath(dataDir));
   const record = [...new WalReader(segments).events()].findLast(({ kind }) => kind === 'snapshot')!;
   truncateSync(record.at.file, record.at.offset);
-  assert.match(await adviceFor(dataDir), /revision 19 is recoverable/);
+  assert.equal((await recover([dataDir], {}, plainContext())).revision, 19);
   const snapDir = dirname(databasePath(dataDir));
   for (const name of readdirSync(snapDir)) rmSync(join(snapDir, name));
   await assert.rejects(save(dataDir), ToolError);

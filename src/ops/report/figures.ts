@@ -14,7 +14,7 @@ import type { DiffReport, KeyDifference } from '../inspect/diff/diff.ts';
 import { measureOpened, type SpaceReport } from '../inspect/du.ts';
 import type { GroupingOptions } from '../inspect/space/grouping.ts';
 import { verifyOpened, verifySnapshot } from '../snapshot/verify.ts';
-import { unreadableReport, withRecoverCommand, withRecoveryPlan } from '../verdict.ts';
+import { unreadableReport, withRecoverCommand, withRepairAdvice } from '../verdict.ts';
 import { ROWS_SHOWN, type Usage, UsageTally } from './usage.ts';
 
 const CHANGES_SHOWN = 100;
@@ -109,7 +109,7 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
   const isStable = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' && !input.level;
   const digest = isStable ? hashed : undefined;
   return {
-    verified: await input.withDisplayPaths(withRecoveryPlan(verified, input, walDir)),
+    verified: input.withDisplayPaths(withRepairAdvice(verified, input, walDir)),
     space,
     pages,
     digest,

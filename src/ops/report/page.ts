@@ -83,7 +83,7 @@ function verdict(report: VerifyReport, explanation?: Content): Markup {
   const { damageCount, layers, starts } = report;
   const [word, ...limit] = describeVerifyVerdict(report).split(', ');
   const tone = verdictLimitsOf(report).length > 0 ? 'failed' : worstOutcome([report]);
-  const next = adviceParts(report.next, { hidesLosses: true }).map((part) =>
+  const next = adviceParts(report.next).map((part) =>
     typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
   );
   const checked = layers

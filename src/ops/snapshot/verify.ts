@@ -19,7 +19,7 @@ import {
   reportForEngine,
   unreadableReport,
   withRecoverCommand,
-  withRecoveryPlan,
+  withRepairAdvice,
 } from '../verdict.ts';
 
 export interface VerifySnapshotOptions
@@ -64,10 +64,7 @@ export async function verifySnapshot(
       }),
     );
     if (isWalOnly(options)) return { ...withRecoverCommand(checked, options), path };
-    const report = {
-      ...(await input.withDisplayPaths(withRecoveryPlan(checked, input, options.walDir))),
-      path,
-    };
+    const report = { ...input.withDisplayPaths(withRepairAdvice(checked, input, options.walDir)), path };
     const isSound = worstOutcome([report]) === 'good';
     const cluster = await input.withDisplayPaths(options.compare?.(input, { isSound }));
     if (cluster?.isSame !== false) return { ...report, ...(cluster && { cluster }) };
