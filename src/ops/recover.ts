@@ -40,7 +40,7 @@ import { compareVersions, knownVersion, type Version } from '../store/versions.t
 import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { groupByHistory, planHistories, withHistories } from './recover-histories.ts';
-import { affectedJson, originOfResult, type RecoverReport } from './recover-summary.ts';
+import { affectedJson, lacksOnlyTail, originOfResult, type RecoverReport } from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
 
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
@@ -187,8 +187,16 @@ function isUnreadable(error: unknown): error is ToolError {
   return error instanceof UnsupportedError || (error instanceof CorruptError && affectedBy(error) !== 'path');
 }
 
-/** `unreadable` and `skipped` have a sentence for each input that was not opened. */
-type OpenedOptions = RecoverOptions & { unreadable?: readonly string[]; skipped?: readonly string[] };
+/** The losses that are known so far. Before the audit there can be more. */
+export type KnownLosses = Pick<RecoverReport, 'base' | 'losses' | 'affected'>;
+
+interface OpenedOptions extends RecoverOptions {
+  /** A sentence for each input that was not opened. */
+  unreadable?: readonly string[];
+  skipped?: readonly string[];
+  /** Returns the error to throw as soon as the verdict is certain to be PARTIAL. */
+  refusal?: ((known: KnownLosses) => ToolError) | undefined;
+}
 
 /** An audited result that is not written yet. It reads from the inputs until it is disposed of. */
 export interface Recovery extends Disposable {
@@ -207,17 +215,15 @@ export interface Recovery extends Disposable {
   assertUnchanged(): void;
 }
 
-/** Like `recover`, for inputs that are already open. `accept` can throw to prevent the writing. */
+/** Like `recover`, for inputs that are already open. */
 export async function recoverOpened(
   inputs: readonly OpenedInput[],
   options: OpenedOptions,
   context: Context,
-  accept: (plan: RecoverReport) => void = () => {},
 ): Promise<RecoverReport> {
   const began = performance.now();
   using recovery = await openRecovery(inputs, options, context);
   const { report } = recovery;
-  accept(report);
   using staged = stagedList<StagedFile>();
   const stage = (path: string): StagedFile =>
     staged[staged.push(stageFile(context.disk, path, { mode: FILE_MODE })) - 1]!;
@@ -319,6 +325,7 @@ async function openOneHistory(
       backup: undefined,
       tookMs: 0,
     };
+    if (verdict === 'PARTIAL' && options.refusal) throw options.refusal(report);
     const write: Recovery['write'] = (staged, command) => {
       const inputBytes = recoveryInputs.sizeBytes;
       const rows = new Overlay(plan.rows);
@@ -368,11 +375,14 @@ function downgradedVersionOf({ clusterVersion, storageVersion }: SchemaState): V
 async function planAndAudit(
   recoveryInputs: RecoveryInputs,
   inputs: readonly OpenedInput[],
-  options: RecoveryOptions,
+  options: OpenedOptions,
   context: Parameters<typeof auditResult>[2],
 ): Promise<{ plan: RecoveryPlan; audit: Audit }> {
   const plan = await planRecovery(recoveryInputs, options, context.facts.pacer);
   const { claim, end, until } = plan;
+  // The audit withdraws no loss. But only the audit can tell whether `--keep-tail` would avoid every loss.
+  if (options.refusal && plan.losses.length > 0 && !lacksOnlyTail(plan))
+    throw options.refusal({ base: plan.base, losses: mergeLosses(plan.losses, []), affected: [] });
   const audit = await auditResult(
     end === undefined ? claim : { ...claim, until: undefined },
     inputs,

@@ -17,8 +17,8 @@ import { isDataError, openBase } from '../../state/base.ts';
 import { DISPUTED_REMEDY } from '../../state/member-replay.ts';
 import type { Version } from '../../store/versions.ts';
 import { OutputFile } from '../output-file.ts';
-import { describeLosses, describeVerdict, lacksOnlyTail, type RecoverReport } from '../recover-summary.ts';
-import { openRecovery } from '../recover.ts';
+import { describeLosses, describeVerdict, lacksOnlyTail } from '../recover-summary.ts';
+import { type KnownLosses, openRecovery } from '../recover.ts';
 import type { WrittenBackup } from '../write-backup.ts';
 
 export interface SaveOptions {
@@ -51,8 +51,8 @@ export interface SaveReport
 }
 
 /**
- * Saves a backup. Returns after it is verified and committed. The directory is not changed. Throws `recover.loss` if
- * the verdict of the audit is PARTIAL, unless `acceptsLoss` is set.
+ * Saves a backup. Returns after it is verified and committed. The directory is not changed. Throws `recover.loss` as
+ * soon as the verdict is certain to be PARTIAL, unless `acceptsLoss` is set.
  */
 export async function saveSnapshot(options: SaveOptions, context: Context): Promise<SaveReport> {
   context.expectPhases?.(3);
@@ -72,15 +72,17 @@ async function saveOpened(input: OpenedInput, options: Omit<SaveOptions, 'dataDi
   }
   const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);
   if (input.isLocked()) throw runningMember(files.database);
-  using recovery = await openRecovery([input], options, context).catch(async (error: unknown) => {
-    throw (isDamage(error) && !options.acceptsLoss && (await findDamage(input, options))) || error;
-  });
+  const refusal = options.acceptsLoss ? undefined : (known: KnownLosses) => lossError(known, dataDir);
+  using recovery = await openRecovery([input], { ...options, refusal }, context).catch(
+    async (error: unknown) => {
+      if (!isDamage(error) || options.acceptsLoss) throw error;
+      const damage = await findDamage(input, options);
+      // A missing file alone does not tell the operator that anything can be saved.
+      const isLessUseful = error.code === 'recover.loss' && damage?.code === 'io.not-found';
+      throw damage && !isLessUseful ? damage : error;
+    },
+  );
   const { report } = recovery;
-  if (report.verdict === 'PARTIAL' && !options.acceptsLoss) {
-    const damage = await findDamage(input, options);
-    // A missing file alone does not tell the operator that anything can be saved.
-    throw damage && damage.code !== 'io.not-found' ? damage : lossError(report, dataDir);
-  }
   const written = await file.write(async (staged) => {
     // An exact result is like the backup of a running member, and needs no origin record.
     const backup = await recovery.write(staged, recovery.isExact ? undefined : 'save');
@@ -136,7 +138,7 @@ async function findDamage(
   }
 }
 
-function lossError(judged: RecoverReport, dataDir: string): RefusedError {
+function lossError(judged: KnownLosses, dataDir: string): RefusedError {
   const [first, ...more] = describeLosses(judged);
   const rest = andMore(more.length, 'problem');
   const isGuessed = judged.base.kind === 'database' && judged.losses.some(({ kind }) => kind === 'entries');

@@ -13,6 +13,7 @@ import type { OpenedInput } from '../../../input/input.ts';
 import type { RecoveryOptions } from '../../../recovery/plan.ts';
 import { assertOutside } from '../../output-path.ts';
 import { describeLosses, lacksOnlyTail, type RecoverReport } from '../../recover-summary.ts';
+import type { KnownLosses } from '../../recover.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
 /** The options of a restore that affect the recovery of its input. */
@@ -54,9 +55,8 @@ export async function recoverTemporaryBackup(
   try {
     if (!acceptsLoss && input.isDirectory) input.assertSound();
     const { recoverOpened } = await import('../../recover.ts');
-    const report = await recoverOpened([input], { ...options, output }, context, (plan) => {
-      if (plan.verdict === 'PARTIAL' && !acceptsLoss) throw lossError(plan, input, walDir);
-    });
+    const refusal = acceptsLoss ? undefined : (known: KnownLosses) => lossError(known, input, walDir);
+    const report = await recoverOpened([input], { ...options, output, refusal }, context);
     return { report, output, [Symbol.dispose]: remove };
   } catch (error) {
     remove();
@@ -98,7 +98,7 @@ export function afterFailedRecovery(damage: unknown, failure: unknown): unknown 
   return new CorruptError(code, message, { where, upstream, hint: failure.hint!, cause: damage });
 }
 
-function lossError(plan: RecoverReport, input: OpenedInput, walDir: string | undefined): RefusedError {
+function lossError(plan: KnownLosses, input: OpenedInput, walDir: string | undefined): RefusedError {
   const [first, ...more] = describeLosses(lacksOnlyTail(plan) ? { ...plan, affected: [] } : plan);
   const rest = andMore(more.length, 'problem');
   const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
