@@ -25,9 +25,10 @@ const INDEX_KEY = Buffer.from('consistent_index');
 
 /**
  * Reads every page once, and returns an upper bound. Free pages count too, so the result can belong to a commit that never
- * finished. So do overflow pages, because a stale leaf can claim pages that were reused.
+ * finished. So do overflow pages, because a stale leaf can claim pages that were reused. With
+ * `countsBumps`, so does the empty record of a bump, which nothing confirms.
  */
-export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
+export async function scanLastPosition(file: PagedFile, { countsBumps = false } = {}): Promise<LastPosition> {
   const last = { revision: 0, index: 0 };
   const record = new RecordView();
   await eachPage(file, undefined, (page) => {
@@ -35,7 +36,7 @@ export async function scanLastPosition(file: PagedFile): Promise<LastPosition> {
     if (!isReadableLeaf(page)) return;
     // The first page counts on its own too, because a lost overflow page refutes none of its records.
     const parts = new Set([page, withOverflow(page, page.count, file)]);
-    const revision = Math.max(...Array.from(parts, (part) => lastRevisionIn(part, record)));
+    const revision = Math.max(...Array.from(parts, (part) => lastRevisionIn(part, record, countsBumps)));
     last.revision = Math.max(last.revision, revision);
     if (revision === 0) last.index = Math.max(last.index, consistentIndexIn(page));
   });
@@ -68,7 +69,7 @@ export async function scanPuts(
 }
 
 /** A revision counts only if its value or its predecessor confirms it, or if its value is in other pages. */
-function lastRevisionIn(page: Page, record: RecordView): number {
+function lastRevisionIn(page: Page, record: RecordView, countsBumps: boolean): number {
   const end = page.start + page.size;
   let last = 0;
   for (let i = 0; i < page.count; i++) {
@@ -77,6 +78,7 @@ function lastRevisionIn(page: Page, record: RecordView): number {
     const valueEnd = valueStart + page.valueSize(i);
     const isConfirmed = (): boolean =>
       valueEnd > end ||
+      (countsBumps && valueEnd === valueStart) ||
       (!record.decodeValue(page.bytes, valueStart, valueEnd) && record.modRevision === record.main);
     const isOnlyTombstones = last === 0 && record.isTombstone;
     if (record.main <= last + 1 || isOnlyTombstones || isConfirmed()) last = Math.max(last, record.main);

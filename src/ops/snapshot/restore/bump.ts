@@ -5,43 +5,27 @@
 import type { Source } from '../../../bytes/disk/source.ts';
 import { compareBytes, latin1 } from '../../../bytes/memory/order.ts';
 import { Pacer } from '../../../bytes/work/pacer.ts';
-import { countPossibleRevisions } from '../../../check/agreement/writes.ts';
-import { CorruptError, UnsupportedError, UsageError } from '../../../errors.ts';
-import { BoltFile } from '../../../format/bolt/file.ts';
+import { CorruptError, UsageError } from '../../../errors.ts';
 import type { Context } from '../../../input/context.ts';
 import { openDamagedInput } from '../../../input/damaged-input.ts';
 import type { OpenedInput } from '../../../input/input.ts';
-import { readRevisionWithBumps } from '../../../member/summary.ts';
 import { readUsableWal } from '../../../member/wal-reading.ts';
-import { ignoreDataError, isDataError, openBase } from '../../../state/base.ts';
+import { ignoreDataError } from '../../../state/base.ts';
 import { findAnchors } from '../../../state/rebuild/anchors.ts';
 import type { BackendView } from '../../../store/backend/backend.ts';
 import { BoltView } from '../../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../../store/database.ts';
-import {
-  EMPTY_STORE_REVISION,
-  hasHugeRevision,
-  newestRevision,
-} from '../../../store/mvcc/newest-revision.ts';
+import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { REVISION_SIZE } from '../../../store/mvcc/record.ts';
 import { eachRecord } from '../../../store/mvcc/records.ts';
 import type { OldPaths } from './old-members.ts';
+import { type OldRevision, readOldRevision } from './old-revision.ts';
 
 /** Number of revisions by which the old cluster may have been ahead of the inputs: a week at 1,500 writes a second. */
 export const BUMP_MARGIN = 1_000_000_000;
 const MICROSECONDS_PER_MS = 1000;
 /** A revision above this came from the clock. */
 export const CLOCK_REVISION_MIN = 1e15;
-
-/** The highest revision that a file or directory of the old cluster can have reached. */
-export interface OldRevision {
-  path: string;
-  revision: number;
-  /** Whether the cluster may have had a bump that the input does not show. */
-  isLowerBound: boolean;
-  /** Whether the reason for that is not damage: the input is empty, or does not continue the backup. */
-  isOutdated?: boolean;
-}
 
 export interface Bump {
   amount: number;
@@ -104,41 +88,13 @@ async function readOldDirectory(
   context: Context,
 ): Promise<OldRevision> {
   using input = await openDamagedInput(path, { walDir }, context);
-  // This also rejects a path that is not etcd's, which would otherwise count as damaged.
-  const isRunning = input.isLocked();
-  const old = isRunning ? readRunningRevision(input) : await input.withDisplayPaths(readOldRevision(input));
+  const old = await input.withDisplayPaths(readOldRevision(input));
   const pacer = new Pacer({ signal: context.signal });
   const relation = old.revision <= BUMP_MARGIN ? await compareRecords(input, backup, pacer) : undefined;
   const isUnrelated =
     relation === 'different' || (relation === 'disjoint' && !(await hasWrittenRecord(input, backup, pacer)));
   const isEvidence = !isUnrelated && old.revision > EMPTY_STORE_REVISION;
   return isEvidence || old.isLowerBound ? old : { ...old, isLowerBound: true, isOutdated: true };
-}
-
-/** Returns the highest revision that a member can have reached. Returns undefined if its files give no bound. */
-export async function readRevisionBound(
-  paths: { memberDir: string; walDir: string },
-  context: Context,
-): Promise<number | undefined> {
-  const stored = readRevisionWithBumps(paths);
-  if (stored !== undefined) return stored;
-  using input = await openDamagedInput(paths.memberDir, { walDir: paths.walDir }, context);
-  const old = input.isLocked() ? undefined : await readOldRevision(input);
-  return old?.isLowerBound === false ? old.revision : undefined;
-}
-
-function revisionWithBumpsOf({ files: { memberDir, walDir } }: OpenedInput): number | undefined {
-  return memberDir && walDir ? readRevisionWithBumps({ memberDir, walDir }) : undefined;
-}
-
-/** The margin covers the writes until etcd is stopped. */
-function readRunningRevision(input: OpenedInput): OldRevision {
-  const revision = revisionWithBumpsOf(input);
-  return {
-    path: input.name,
-    revision: revision ?? EMPTY_STORE_REVISION,
-    isLowerBound: revision === undefined,
-  };
 }
 
 /** Returns whether the WAL has the put of a record. After a kill, the database can lack all that a compacted backup has. */
@@ -170,54 +126,6 @@ async function compareRecords(
   } catch (error) {
     return ignoreDataError(error);
   }
-}
-
-/** Trusts only an undamaged input. A recovery finds what is left of any other. */
-async function readOldRevision(input: OpenedInput): Promise<OldRevision> {
-  const { name: path, context } = input;
-  const undamaged = await readUndamaged(input).catch(ignoreDataError);
-  if (undamaged) return { path, revision: undamaged, isLowerBound: false };
-  if (isBeyondRange(input))
-    throw new UnsupportedError(
-      'mvcc.revision-key',
-      `${path} has a revision above 2^53, which etcdkit cannot exceed`,
-      {
-        hint: 'restore with etcdutl, and its --bump-revision',
-      },
-    );
-  const { recoverOpened } = await import('../../recover.ts');
-  const plan = await recoverOpened([input], { keepsTail: true }, context).catch(ignoreDataError);
-  const withBumps = revisionWithBumpsOf(input);
-  const revision = Math.max(plan?.revision ?? 1, input.highestRevision, withBumps ?? 0);
-  return {
-    path,
-    revision,
-    isLowerBound: withBumps === undefined && (plan?.verdict ?? 'PARTIAL') === 'PARTIAL',
-  };
-}
-
-function isBeyondRange(input: OpenedInput): boolean {
-  try {
-    using database = openDatabase(input.files.database);
-    return hasHugeRevision(new BoltView(database.source));
-  } catch (error) {
-    if (!isDataError(error)) throw error;
-    return false;
-  }
-}
-
-/** Returns the revision of the database, plus one for each later write. Returns undefined for a file, or for damage. */
-async function readUndamaged(input: OpenedInput): Promise<number | undefined> {
-  const pacer = new Pacer({ signal: input.context.signal });
-  input.assertSound();
-  if (input.files.walDir === undefined) return undefined;
-  using base = await openBase(input.files, { pacer });
-  const { kind, loss, database, schema, wal } = base;
-  const isCurrent = kind === 'database' || kind === 'received database';
-  if (!isCurrent || loss !== undefined) return undefined;
-  const revision = Math.max(1, newestRevision(new BoltFile(database.source)));
-  const unapplied = wal.entries({ after: schema.consistentIndex ?? 0, upTo: wal.lastIndex });
-  return revision + countPossibleRevisions(unapplied);
 }
 
 /** Starts of the keys of an API server with the default `--etcd-prefix`, and of its values under any prefix. */

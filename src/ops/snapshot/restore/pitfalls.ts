@@ -36,7 +36,7 @@ export function choiceNotes(
 ): string[] {
   const notes = (bump?.old ?? []).map(
     ({ path, revision, isLowerBound }) =>
-      `${path} reached revision ${revision}${isLowerBound ? ' at least' : ''}`,
+      `${path} reached revision ${revision}${isLowerBound ? ' at least' : ' at most'}`,
   );
   if (isRaised)
     notes.push('the revision is raised, so that clients reload; --bump-revision 0 turns this off');

@@ -4,11 +4,13 @@ import { dirname, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../../../src/bytes/disk/lock.ts';
 import { MemorySource } from '../../../../src/bytes/disk/source.ts';
+import { BoltFile } from '../../../../src/format/bolt/file.ts';
 import { plainContext } from '../../../../src/input/context.ts';
 import { hashKV } from '../../../../src/ops/inspect/hashkv.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../../src/ops/snapshot/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../../src/ops/snapshot/restore/bump.ts';
 import { oldDirectoriesOf } from '../../../../src/ops/snapshot/restore/old-members.ts';
+import { readRevisionBound } from '../../../../src/ops/snapshot/restore/old-revision.ts';
 import { BoltView } from '../../../../src/store/backend/bolt-view.ts';
 import { memberOf } from '../../../check/directories.ts';
 import { readDatabaseRows } from '../../../support/database-rows.ts';
@@ -208,7 +210,53 @@ describe('a bump from an old data directory', () => {
     const [first] = new BoltView(new MemorySource(bytes)).scan('key');
     const page = bytes.indexOf(first!.value) & ~4095;
     writeFileSync(databasePath(dir), bytes.fill(0, page, page + 4096));
-    assert.equal((await auto(19, dir))!.newRevision, revision + BUMP_MARGIN);
+    const { old, newRevision } = (await auto(19, dir))!;
+    assert.ok(old[0]!.revision >= revision && old[0]!.revision < revision + bytes.length);
+    assert.equal(newRevision, old[0]!.revision + BUMP_MARGIN);
+  });
+
+  /** Zeroes the leaf with the record of `revision`. */
+  function zeroLeafOf(dir: string, revision: number): void {
+    const bytes = readFileSync(databasePath(dir));
+    const bolt = new BoltFile(new MemorySource(bytes));
+    const leaves = bolt.leaves(bolt.bucket('key')!);
+    let offset = 0;
+    for (let leaf = leaves.next(); leaf; leaf = leaves.next())
+      if (Buffer.from(leaf.key(0)).readBigUInt64BE() <= revision) offset = leaf.offset;
+    writeFileSync(databasePath(dir), bytes.fill(0, offset, offset + 4096));
+  }
+
+  const largePuts = (count: number): Array<typeof write> =>
+    Array.from({ length: count }, (_, i) => ({
+      put: { key: Buffer.from(`k${i}`), value: Buffer.alloc(500, 1) },
+    }));
+
+  async function boundOf(dir: string): Promise<number> {
+    const paths = { memberDir: join(dir, 'member'), walDir: join(dir, 'member/wal') };
+    return (await readRevisionBound(paths, plainContext()))!;
+  }
+
+  test('counts the entries that were not applied, also if a leaf is lost', async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(...largePuts(40));
+    const database = await member.commit();
+    member.apply(...puts(30));
+    assert.equal(await boundOf(await member.directory({ database })), 71);
+    for (const lost of [2, 41]) {
+      const dir = await member.directory({ database, cuts: [30] });
+      rmSync(join(dir, 'member/wal', readdirSync(join(dir, 'member/wal')).sort()[0]!));
+      zeroLeafOf(dir, lost);
+      assert.ok((await boundOf(dir)) >= 71, `without revision ${lost}`);
+    }
+  });
+
+  test('counts the lost last records of a restore without a bump', async (t) => {
+    const member = await SimulatedMember.start(t);
+    member.apply(...largePuts(40));
+    const dataDir = join(scratch(t), 'data');
+    await restoreSnapshot(await member.directory(), { target: { dataDir }, bump: 0 }, plainContext());
+    zeroLeafOf(dataDir, 41);
+    assert.ok((await boundOf(dataDir)) >= 41);
   });
 
   test('exceeds the member that --all-members replaces on this host, unless the bump is 0', async (t) => {
