@@ -32,6 +32,7 @@ import { DifferentHistories } from '../recovery/pages/record-set.ts';
 import { planRecovery, type RecoveryOptions, type RecoveryPlan } from '../recovery/plan.ts';
 import { type AffectedKey, distinct, groupByUncertainty, type Loss, LOSS_KINDS } from '../state/losses.ts';
 import { describeRanges, subtractRanges } from '../state/ranges.ts';
+import type { BackendView } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
 import { assertHasPosition, encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
@@ -201,6 +202,10 @@ interface OpenedOptions extends RecoverOptions {
 /** An audited result that is not written yet. It reads from the inputs until it is disposed of. */
 export interface Recovery extends Disposable {
   report: RecoverReport;
+  /** The result, without an origin record of this recovery. */
+  rows: BackendView;
+  /** Size of the databases and of the WAL records that were read. */
+  inputBytes: number;
   affectedKeys(): Iterable<AffectedKey>;
   /** Frees memory for `write`. `affectedKeys` must not be called afterwards. */
   releaseKeys(): void;
@@ -216,7 +221,7 @@ export interface Recovery extends Disposable {
 }
 
 /** Like `recover`, for inputs that are already open. */
-export async function recoverOpened(
+async function recoverOpened(
   inputs: readonly OpenedInput[],
   options: OpenedOptions,
   context: Context,
@@ -326,8 +331,8 @@ async function openOneHistory(
       tookMs: 0,
     };
     if (verdict === 'PARTIAL' && options.refusal) throw options.refusal(report);
+    const inputBytes = recoveryInputs.sizeBytes;
     const write: Recovery['write'] = (staged, command) => {
-      const inputBytes = recoveryInputs.sizeBytes;
       const rows = new Overlay(plan.rows);
       if (command !== undefined) {
         const origin = originOfResult(report, audit, { command, earlier: plan.origin });
@@ -338,6 +343,8 @@ async function openOneHistory(
     const assertUnchanged = (): void => recoveryInputs.assertUnchanged();
     return {
       report,
+      rows: plan.rows,
+      inputBytes,
       isExact: audit.isExact && losses.length === 0 && audit.doubt === undefined,
       memberCount: schema.members.length,
       lastIndex: Math.max(0, ...recoveryInputs.wals.map(({ wal }) => wal.lastIndex)),

@@ -13,7 +13,6 @@ import { Pacer } from '../../bytes/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
-import type { Member } from '../../format/proto/member-json.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
@@ -24,7 +23,7 @@ import { describePeers } from '../../member/membership.ts';
 import { recognise } from '../../member/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
-import { type Database, openDatabase } from '../../store/database.ts';
+import { openDatabase } from '../../store/database.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { checkFullBackup } from '../full-backup-check.ts';
 import { assertOutside } from '../output-path.ts';
@@ -43,10 +42,9 @@ import {
 } from './restore/cluster.ts';
 import {
   copyFile,
-  type DatabaseJob,
   type DatabaseResult,
-  type PageLayout,
   rehearse,
+  type RowChanges,
   writeDatabase,
 } from './restore/database.ts';
 import {
@@ -54,7 +52,7 @@ import {
   assertOptionsApply,
   type DirectoryOptions,
   isInputDamage,
-  recoverTemporaryBackup,
+  openInputRecovery,
   withRecoveryHint,
 } from './restore/directory.ts';
 import { type EditPlan, planEdits } from './restore/edits.ts';
@@ -65,9 +63,10 @@ import {
   oldDirectoriesOf,
   type OldMembers,
   type OldPaths,
-  readDirectoryCluster,
   readOldMembers,
 } from './restore/old-members.ts';
+import { readOldRevision } from './restore/old-revision.ts';
+import type { RestoreSource } from './restore/restore-source.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
 import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
 import {
@@ -88,7 +87,6 @@ export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pic
   /** Turns authentication off in the result. Users and roles are kept. */
   disablesAuth?: boolean;
   isHashCheckSkipped?: boolean;
-  layout?: PageLayout | undefined;
   /** The installations of this host, for the revision and the next steps. */
   services?: readonly HostService[] | undefined;
   /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
@@ -101,20 +99,8 @@ export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pic
   initialMemoryMapSizeBytes?: number | undefined;
 }
 
-/** The backup to restore. `original` is the input from which it was recovered, if that can hold later revisions. */
-interface BackupFile {
-  path: string;
-  original?: OpenedInput | undefined;
-  /** Raft's members, if the input was a data directory. They overrule the rows of the backup. */
-  members?: Member[] | undefined;
-  /** Whether a recovery has written the file, and has judged what it may lack. */
-  isAudited?: boolean;
-}
-
-interface Start extends BackupFile, NewCluster {
-  database: Database;
-  digest: DigestCheck;
-  facts: SnapshotFacts;
+interface Start extends NewCluster {
+  source: RestoreSource;
   oldMembers: OldMembers[];
 }
 
@@ -125,8 +111,7 @@ interface Plan extends Start {
   targetVersion: Version;
   bump: Bump | undefined;
   edits: EditPlan;
-  job: DatabaseJob;
-  pacer: Pacer;
+  changes: RowChanges;
 }
 
 /** Restores the backup or the stopped member at `path`. Creates either all directories or none. */
@@ -170,9 +155,8 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   try {
     // A LevelDB has no SHA-256, but the checksum of each row has been verified.
     const report = await restoreBackup(
-      { path, original: input.highestRevision > 0 && input.damage.some(countsAsDamage) ? input : undefined },
+      input,
       input.level ? { ...options, isHashCheckSkipped: true } : options,
-      context,
     );
     for (const { message } of input.damage.filter(countsAsDamage))
       report.warnings.push(`a value may be wrong: ${message}`);
@@ -194,75 +178,104 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
 }
 
 async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
-  input.context.expectPhases?.(4);
+  const began = performance.now();
+  const { context } = input;
+  context.expectPhases?.(options.isDryRun ? 2 : 3);
   const { target } = options;
   const firstTarget = firstTargetOf(target);
-  using recovered = await recoverTemporaryBackup(input, { ...options, target: firstTarget });
+  using recovery = await openInputRecovery(input, { ...options, target: firstTarget });
+  recovery.releaseKeys();
   const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
   const owner =
     options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
-  const original = options.until || input.isDirectory || input.highestRevision > 0 ? input : undefined;
-  const members = original && (await readDirectoryCluster(original))?.members;
-  const report = await restoreBackup(
-    { path: recovered.output, original, members, isAudited: true },
-    { ...options, owner },
-    input.context,
-  );
-  const notes = [...describeRecovery(recovered.report), ...report.notes];
+  const { recoveredSource } = await import('./restore/recovered.ts');
+  const source = await recoveredSource(input, recovery);
+  const given = await planGivenTargets(source.path, options, context);
+  const report = await restoreSource(source, { ...options, owner, given, began }, context);
+  const notes = [...describeRecovery(recovery.report), ...report.notes];
   const warnings = [
-    ...recovered.report.warnings,
-    ...describeLosses(recovered.report),
-    ...describePeers(members?.length ?? 0),
+    ...recovery.report.warnings,
+    ...describeLosses(recovery.report),
+    ...describePeers(source.members?.length ?? 0),
     ...report.warnings,
   ];
   // The notes and warnings already say what this recovery has done.
-  const { verdict, origin } = recovered.report;
-  return { ...report, path: input.name, digest: 'recovered', verdict, origin, notes, warnings };
+  const { verdict, origin } = recovery.report;
+  return { ...report, path: input.name, verdict, origin, notes, warnings };
 }
 
-async function restoreBackup(
-  backup: BackupFile,
-  options: RestoreOptions,
-  context: Context,
-): Promise<RestoreReport> {
+async function restoreBackup(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
   const began = performance.now();
-  const { path } = backup;
-  // Like etcdutl, check the flags and the target before the input, unless the input has to name the members.
-  const given = takesMembers(options) ? undefined : await planTargets(path, options, context);
+  const { path, context } = input;
+  const { layout = 'packed' } = options;
+  // Like etcdutl, check the flags and the target before the input.
+  const given = await planGivenTargets(path, options, context);
   using digest = new DigestCheck(path, { isHashCheckSkipped: options.isHashCheckSkipped ?? false });
   try {
     using database = openDatabase(path);
-    const facts = readFacts(database, { isQuick: options.layout === 'quick' });
-    if (options.layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
-    if (!backup.isAudited && !options.acceptsLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
-    const oldMembers = (await readOldMembers(oldDirectoriesOf(options), context)).filter(
-      (old) => !isBehind(old, facts.state),
-    );
-    const listed = backup.members ? { members: backup.members, confState: undefined } : facts.state;
-    const planned =
-      given ??
-      (await planTargets(
-        path,
-        { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
-        context,
-      ));
-    const plan = await makePlan(
-      { ...backup, ...planned, database, digest, facts, oldMembers },
-      options,
-      context,
-    );
-    const result = options.isDryRun ? await rehearsePlan(plan, context) : await build(plan, options, context);
-    if (!options.isDryRun) logPaths('restored', path, plan.locals, options, context);
-    const report = reportOf(plan, result, options, began);
-    // A recovery has named these keys itself.
-    for (const key of backup.isAudited ? [] : result.zeroedKeys)
-      report.warnings.push(
-        `key ${showBytes(key)} is partly overwritten with zeros; delete it, or take it from an older backup`,
-      );
-    return report;
+    const facts = readFacts(database, { isQuick: layout === 'quick' });
+    if (layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
+    if (!options.acceptsLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
+    const hasLaterRevisions = input.highestRevision > 0 && input.damage.some(countsAsDamage);
+    const source: RestoreSource = {
+      path,
+      facts,
+      rows: new BoltView(database.source),
+      sizeBytes: database.source.size,
+      digest: digest.kind,
+      layout,
+      readOwnRevision: hasLaterRevisions ? () => readOldRevision(input) : undefined,
+      hasKubernetesData: (pacer) => hasKubernetesData(database.source, pacer),
+      async write(changes, output) {
+        const job = { ...changes, database, facts, layout };
+        const result = await (output ? writeDatabase(output.disk, output.path, job) : rehearse(job));
+        await digest.assertGood(context.signal);
+        return result;
+      },
+      assertUnchanged: () => digest.assertUnchanged(),
+    };
+    return await restoreSource(source, { ...options, given, began }, context);
   } catch (error) {
     throw await explain(error, { digest, signal: context.signal });
   }
+}
+
+/** `given` is the cluster that the flags describe, and `began` is the start time of the restore. */
+async function restoreSource(
+  source: RestoreSource,
+  { given, began, ...options }: RestoreOptions & { given: NewCluster | undefined; began: number },
+  context: Context,
+): Promise<RestoreReport> {
+  const { path, facts, members } = source;
+  const oldMembers = (await readOldMembers(oldDirectoriesOf(options), context)).filter(
+    (old) => !isBehind(old, facts.state),
+  );
+  const listed = members ? { members, confState: undefined } : facts.state;
+  const planned =
+    given ??
+    (await planTargets(
+      path,
+      { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
+      context,
+    ));
+  const plan = await makePlan({ ...planned, source, oldMembers }, options, context);
+  const result = options.isDryRun ? await rehearsePlan(plan) : await build(plan, options, context);
+  if (!options.isDryRun) logPaths('restored', path, plan.locals, options, context);
+  const report = reportOf(plan, result, options, began);
+  for (const key of result.zeroedKeys)
+    report.warnings.push(
+      `key ${showBytes(key)} is partly overwritten with zeros; delete it, or take it from an older backup`,
+    );
+  return report;
+}
+
+/** Like {@link planTargets}. Returns undefined if the input has to name the members. */
+async function planGivenTargets(
+  path: string,
+  options: RestoreOptions,
+  context: Context,
+): Promise<NewCluster | undefined> {
+  return takesMembers(options) ? undefined : await planTargets(path, options, context);
 }
 
 function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {
@@ -286,19 +299,25 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
 }
 
 async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
-  const { database, cluster, facts, original } = start;
-  const { layout = 'packed', versionMax = facts.version } = options;
+  const { source, cluster } = start;
+  const { facts, rows, readOwnRevision } = source;
+  const { versionMax = facts.version } = options;
   const targetVersion = options.targetVersion ?? [facts.version, versionMax].sort(compareVersions)[0]!;
-  const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoriesOf(start, options)];
+  const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoriesOf(start, options)].filter(
+    (old) => !isSourceDirectory(old, source),
+  );
   const requested = requestedBump(options);
   const isRaised =
     requested === undefined &&
     hasOwnDefaults(options) &&
     ('allMembers' in options.target ||
-      (await hasKubernetesData(database.source, new Pacer({ signal: context.signal }))));
+      (await source.hasKubernetesData(new Pacer({ signal: context.signal }))));
   const amount = requested ?? (isRaised ? 'auto' : 0);
-  const rows = new BoltView(database.source);
-  const bump = await planBump(amount, { revision: facts.revision, rows, original, oldDirectories }, context);
+  const bump = await planBump(
+    amount,
+    { revision: facts.revision, rows, readOwnRevision, oldDirectories },
+    context,
+  );
   const edits = planEdits(cluster, facts, {
     target: targetVersion,
     bump,
@@ -306,8 +325,13 @@ async function makePlan(start: Start, options: RestoreOptions, context: Context)
   });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const compactRevision = options.isCompatible ? undefined : bump?.newRevision;
-  const job: DatabaseJob = { database, facts, edits: edits.edits, compactRevision, layout, pacer };
-  return { ...start, isRaised, targetVersion, bump, edits, job, pacer };
+  const changes = { edits: edits.edits, compactRevision, pacer };
+  return { ...start, isRaised, targetVersion, bump, edits, changes };
+}
+
+/** Returns whether an old directory is the input, whose revision is known without a second verification. */
+function isSourceDirectory({ path, walDir }: OldPaths, { directory }: RestoreSource): boolean {
+  return directory !== undefined && isSameFile(path, directory.path) && walDir === directory.walDir;
 }
 
 /** Returns the data directories of this host whose members `--all-members` replaces, unless a flag names them. */
@@ -326,11 +350,10 @@ function replacedDirectoriesOf({ cluster: { members } }: Start, options: Restore
 }
 
 /** Runs all checks without writing. */
-async function rehearsePlan({ job, digest, locals }: Plan, { signal }: Context): Promise<DatabaseResult> {
+async function rehearsePlan({ source, changes, locals }: Plan): Promise<DatabaseResult> {
   for (const { target } of locals) assertWritable(target.dataDir);
-  const result = await rehearse(job);
-  await digest.assertGood(signal);
-  digest.assertUnchanged();
+  const result = await source.write(changes, undefined);
+  source.assertUnchanged();
   return result;
 }
 
@@ -343,15 +366,15 @@ interface Place extends Local {
 }
 
 async function build(plan: Plan, options: RestoreOptions, context: Context): Promise<DatabaseResult> {
-  const { locals, job, digest, pacer } = plan;
+  const { locals, source, changes } = plan;
+  const { pacer } = changes;
   using staged = stagedList<StagedDirectory>();
   const places = locals.map((local) =>
     stageMember(local, staged, { disk: context.disk, owner: options.owner }),
   );
   const [first, ...others] = places as [Place, ...Place[]];
-  const result = await writeDatabase(first.disk, first.database, job);
-  await digest.assertGood(context.signal);
-  logChanges(plan, context);
+  const result = await source.write(changes, { disk: first.disk, path: first.database });
+  logChanges({ ...plan, facts: source.facts }, context);
   assertSpace(spaceNeeds(others, result.sizeBytes));
   for (const { disk, database } of others) await copyFile(disk, first.database, database, pacer);
   for (const { disk, member, snapDir, walDir } of places) {
@@ -367,7 +390,7 @@ async function build(plan: Plan, options: RestoreOptions, context: Context): Pro
           Buffer.from(String(result.hash ?? '')),
           0o600,
         );
-  digest.assertUnchanged();
+  source.assertUnchanged();
   pacer.check();
   // etcd also writes to the directories themselves, so existing ones need the owner too.
   if (options.owner)
@@ -392,7 +415,8 @@ function stageMember(
 }
 
 function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, began: number): RestoreReport {
-  const { path, locals, facts, cluster, job, digest, targetVersion, bump } = plan;
+  const { source, locals, cluster, targetVersion, bump } = plan;
+  const { path, facts } = source;
   const isOneOfSeveral = !options.isCompatible && !isWholeCluster(options);
   return makeReport({
     path,
@@ -418,18 +442,18 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
       isUnraised: hasOwnDefaults(options) && options.bump === undefined && !bump,
       hasUnconfirmedMembers:
         takesMembers(options) &&
-        !plan.members &&
+        !source.members &&
         (!TRAITS[facts.version].keepsBucketsCurrent || facts.state.confState === undefined) &&
         cluster.members.length > 1,
-      isDirectoryPerHost: isOneOfSeveral && plan.original !== undefined && plan.original.isDirectory,
+      isDirectoryPerHost: isOneOfSeveral && source.directory !== undefined,
     },
     targetVersion,
     clusterVersion: plan.edits.clusterVersion,
     bump,
-    sourceBytes: job.database.source.size,
+    sourceBytes: source.sizeBytes,
     result,
-    digest: digest.kind,
-    layout: job.layout,
+    digest: source.digest,
+    layout: source.layout,
     space: options.isDryRun ? spaceNeeds(locals, result.sizeBytes) : [],
     tookMs: performance.now() - began,
   });

@@ -9,10 +9,12 @@ import { RecordView } from './record.ts';
 const SAMPLE_COUNT = 200;
 const WHOLE_TREE = { low: undefined, high: undefined };
 
-/**
- * Returns a share from 0 to 1. Above the last compaction, each update and each deletion has made one record obsolete, and a
- * tombstone is obsolete itself. Throws `CorruptError` for a damaged page.
- */
+/** Counts the records that one above the last compaction makes obsolete: its predecessor, and a tombstone itself. */
+export function countObsolete({ isTombstone, version }: RecordView): number {
+  return isTombstone ? 2 : Number(version > 1);
+}
+
+/** Returns a share from 0 to 1. Throws `CorruptError` for a damaged page. */
 export function estimateHistoryShare(source: Source): number {
   const bolt = new BoltFile(source, { isReread: true });
   const { finished = -1 } = readMarks(bolt);
@@ -28,7 +30,7 @@ export function estimateHistoryShare(source: Source): number {
       record.decodeRevision(leaf.bytes, start, size);
       record.decodeValue(leaf.bytes, start + size, start + size + leaf.valueSize(i));
       count++;
-      if (record.main > finished) obsoleteCount += record.isTombstone ? 2 : Number(record.version > 1);
+      if (record.main > finished) obsoleteCount += countObsolete(record);
     }
   }
   return Math.min(1, obsoleteCount / Math.max(1, count));

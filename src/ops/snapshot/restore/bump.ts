@@ -41,21 +41,21 @@ interface BumpInputs {
   revision: number;
   /** Rows of the backup. */
   rows: BackendView;
-  /** The input from which the backup was recovered, if it can hold later revisions. */
-  original?: OpenedInput | undefined;
+  /** Returns the bound of the input itself. It is absent unless the input can hold later revisions than its rows. */
+  readOwnRevision?: (() => Promise<OldRevision>) | undefined;
   oldDirectories?: readonly OldPaths[];
 }
 
 /** Computes the bump. Throws if an old directory is missing, or is not etcd's. */
 export async function planBump(
   bump: number | 'auto',
-  { revision, rows, original, oldDirectories = [] }: BumpInputs,
+  { revision, rows, readOwnRevision, oldDirectories = [] }: BumpInputs,
   context: Context,
 ): Promise<Bump | undefined> {
   if (bump === 0) return undefined;
   const old: OldRevision[] = [];
   if (bump === 'auto') {
-    if (original) old.push(await readOldRevision(original));
+    if (readOwnRevision) old.push(await readOwnRevision());
     for (const paths of oldDirectories) old.push(await readOldDirectory(paths, rows, context));
   }
   const newRevision = bump === 'auto' ? revisionAbove(revision, old) : revision + bump;
@@ -146,23 +146,24 @@ async function containsAny(source: Source, texts: readonly string[], pacer: Pace
   return false;
 }
 
-/** Returns whether any record is of a Kubernetes API server. Stops at the first one, and at damage. */
+/** Like {@link hasKubernetesRecord}, for a file. */
 export async function hasKubernetesData(source: Source, pacer: Pacer): Promise<boolean> {
-  if (!(await containsAny(source, [KEY_START, ...VALUE_STARTS], pacer))) return false;
+  const mayHaveData = await containsAny(source, [KEY_START, ...VALUE_STARTS], pacer);
+  return mayHaveData && (await hasKubernetesRecord(new BoltView(source), pacer));
+}
+
+/** Returns whether any record is of a Kubernetes API server. Stops at the first one, and at damage. */
+export async function hasKubernetesRecord(rows: BackendView, pacer: Pacer): Promise<boolean> {
   let isFound = false;
   try {
-    await eachRecord(
-      new BoltView(source),
-      { pacer },
-      ({ keyStart, keyEnd, valueStart, valueEnd }, { value }) => {
-        const startsWith = (from: number, to: number, text: string): boolean =>
-          latin1(value.subarray(from, Math.min(to, from + text.length))) === text;
-        isFound =
-          startsWith(keyStart, keyEnd, KEY_START) ||
-          VALUE_STARTS.some((text) => startsWith(valueStart, valueEnd, text));
-        return !isFound;
-      },
-    );
+    await eachRecord(rows, { pacer }, ({ keyStart, keyEnd, valueStart, valueEnd }, { value }) => {
+      const startsWith = (from: number, to: number, text: string): boolean =>
+        latin1(value.subarray(from, Math.min(to, from + text.length))) === text;
+      isFound =
+        startsWith(keyStart, keyEnd, KEY_START) ||
+        VALUE_STARTS.some((text) => startsWith(valueStart, valueEnd, text));
+      return !isFound;
+    });
   } catch (error) {
     // The copy reports the damage, with its place.
     if (!(error instanceof CorruptError)) throw error;

@@ -46,14 +46,18 @@ import type { SnapshotFacts } from './source.ts';
 /** Page layout of the result. `preserved` keeps the pages in place; `quick` does the same without checking them. */
 export type PageLayout = 'packed' | 'preserved' | 'quick';
 
-export interface DatabaseJob {
-  database: Database;
-  facts: SnapshotFacts;
+/** The changes that turn the rows of an input into those of a new member. */
+export interface RowChanges {
   edits: Edits;
   /** The revision that the edits mark as compacted, if the history below it may be left out. */
   compactRevision: number | undefined;
-  layout: PageLayout;
   pacer: Pacer;
+}
+
+interface DatabaseJob extends RowChanges {
+  database: Database;
+  facts: SnapshotFacts;
+  layout: PageLayout;
 }
 
 interface RunningJob extends DatabaseJob {
@@ -75,7 +79,7 @@ export interface DatabaseResult {
 type WrittenDatabase = Omit<DatabaseResult, 'zeroedKeys'>;
 
 /** Share of obsolete records from which leaving them out makes up for the second pass over the input. */
-const HISTORY_SHARE_MIN = 0.5;
+export const HISTORY_SHARE_MIN = 0.5;
 
 /** Runs the checks of a restore without writing, and throws the same errors. */
 export function rehearse(job: DatabaseJob): Promise<DatabaseResult> {

@@ -1,19 +1,15 @@
-/** Restores from a stopped member or a damaged file, through a recovered backup next to the target. */
-import { existsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+/** The recovery of a restore's input, if that is a stopped member or a damaged file. */
 import { andMore } from '../../../bytes/text/humanize.ts';
-import { listNames, nearestExisting } from '../../../bytes/disk/directory.ts';
-import { temporaryPath } from '../../../bytes/disk/temporary-name.ts';
+import { listNames } from '../../../bytes/disk/directory.ts';
 import { argument, sh } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
 import { CorruptError, RefusedError, ToolError, UsageError } from '../../../errors.ts';
-import type { Context } from '../../../input/context.ts';
 import type { OpenedInput } from '../../../input/input.ts';
 import type { RecoveryOptions } from '../../../recovery/plan.ts';
 import { assertOutside } from '../../output-path.ts';
-import { describeLosses, lacksOnlyTail, type RecoverReport } from '../../recover-summary.ts';
-import type { KnownLosses } from '../../recover.ts';
+import { describeLosses, lacksOnlyTail } from '../../recover-summary.ts';
+import type { KnownLosses, Recovery } from '../../recover.ts';
+import type { PageLayout } from './database.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
 /** The options of a restore that affect the recovery of its input. */
@@ -22,12 +18,18 @@ export interface DirectoryOptions extends RecoveryOptions {
   sourceWalDir?: string | undefined;
   /** Restores what is left, even if data is lost or may be lost. */
   acceptsLoss?: boolean | undefined;
+  layout?: PageLayout | undefined;
   /** Runs all checks without creating the target. */
   isDryRun?: boolean;
 }
 
-/** Throws `UsageError` if an option for directories is given with a file. */
+/** Throws `UsageError` if an option for directories is given with a file, or the reverse. */
 export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: DirectoryOptions): void {
+  if ((isDirectory || options.until) && (options.layout ?? 'packed') !== 'packed')
+    throw new UsageError(
+      'usage.arguments',
+      `--preserve-layout copies the pages of a file, but ${path} has to be recovered first`,
+    );
   const flags = {
     '--ignore-cluster-id': options.isClusterIdIgnored,
     '--source-wal-dir': options.sourceWalDir !== undefined,
@@ -38,30 +40,17 @@ export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: 
   throw new UsageError('usage.arguments', `${flag} requires a data directory, but ${path} is not one`);
 }
 
-/**
- * Recovers the input into a temporary backup next to the target. Disposing of the result removes the backup. Throws
- * `recover.loss` if data would be lost, unless `acceptsLoss` is set.
- */
-export async function recoverTemporaryBackup(
+/** Recovers the input; the caller disposes of the result. Throws `recover.loss` for a loss, unless `acceptsLoss` is set. */
+export async function openInputRecovery(
   input: OpenedInput,
   options: DirectoryOptions & { target: MemberTarget },
-): Promise<{ report: RecoverReport; output: string } & Disposable> {
+): Promise<Recovery> {
   const { target, sourceWalDir: walDir, acceptsLoss } = options;
   const { name, context } = input;
   for (const output of [target.dataDir, walDirOf(target)]) assertOutside(output, name, walDir ?? name);
-  const folder = options.isDryRun ? tmpdir() : nearestExisting(dirname(resolve(target.dataDir)));
-  const output = temporaryPath(join(folder, basename(resolve(target.dataDir))));
-  const remove = (): void => removeBackup(output, context);
-  try {
-    if (!acceptsLoss && input.isDirectory) input.assertSound();
-    const { recoverOpened } = await import('../../recover.ts');
-    const refusal = acceptsLoss ? undefined : (known: KnownLosses) => lossError(known, input, walDir);
-    const report = await recoverOpened([input], { ...options, output, refusal }, context);
-    return { report, output, [Symbol.dispose]: remove };
-  } catch (error) {
-    remove();
-    throw error;
-  }
+  const { openRecovery } = await import('../../recover.ts');
+  const refusal = acceptsLoss ? undefined : (known: KnownLosses) => lossError(known, input, walDir);
+  return await openRecovery([input], { ...options, refusal }, context);
 }
 
 /** Returns whether a restore failed because of its input file, so that a recovery may succeed. */
@@ -108,14 +97,4 @@ function lossError(plan: KnownLosses, input: OpenedInput, walDir: string | undef
   return new RefusedError('recover.loss', `restoring ${input.name} can lose data: ${first}${rest}`, {
     hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : `${remedy}\n--accept-loss restores what is left`,
   });
-}
-
-/** Removes the temporary backup. A failure is only logged, because the restore does not depend on it. */
-function removeBackup(path: string, { disk, log }: Context): void {
-  if (!existsSync(path)) return;
-  try {
-    disk.remove(path);
-  } catch {
-    log.warn({ path }, 'the temporary backup could not be removed; it is safe to delete');
-  }
 }

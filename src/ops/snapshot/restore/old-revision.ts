@@ -60,7 +60,9 @@ export async function readOldRevision(input: OpenedInput): Promise<OldRevision> 
     return { path, revision: stored ?? EMPTY_STORE_REVISION, isLowerBound: stored === undefined };
   }
   const revision = await (input.isFile ? readFile(input) : readMember(input)).catch(ignoreDataError);
-  return revision === undefined ? await readUnverified(input) : { path, revision, isLowerBound: false };
+  return revision === undefined
+    ? await readUnverifiedRevision(input)
+    : { path, revision, isLowerBound: false };
 }
 
 function storedRevisionOf({ files: { memberDir, walDir } }: OpenedInput): number | undefined {
@@ -96,7 +98,7 @@ async function readMember(input: OpenedInput): Promise<number | undefined> {
  * Returns a bound that holds despite damage. A stale page can hide writes that the consistent index counts, so every
  * entry since the start of the cluster counts as one more revision. Throws if a revision is above 2^53.
  */
-async function readUnverified(input: OpenedInput): Promise<OldRevision> {
+export async function readUnverifiedRevision(input: OpenedInput): Promise<OldRevision> {
   assertInRange(input);
   const pacer = new Pacer({ signal: input.context.signal });
   const files = listMemberFiles(input);

@@ -52,6 +52,7 @@ export interface RestoreReport {
   bump: Bump | undefined;
   /** Set if etcdkit derived the backup. The restored members do not keep the record. */
   origin: Origin | undefined;
+  /** Size of the backup, or of the files that a recovery has read. */
   sourceBytes: number;
   /** Size of one member's database. */
   databaseBytes: number;
@@ -60,7 +61,7 @@ export interface RestoreReport {
   hash: number | undefined;
   /** Records below the raised revision that were left out, because etcd would delete them at its start. */
   omittedCount: number;
-  /** Outcome of the SHA-256 check, or `recovered` if the input was first recovered into a new backup. */
+  /** Outcome of the SHA-256 check, or `recovered` if the input was recovered. */
   digest: 'good' | 'skipped' | 'absent' | 'recovered';
   /** The verdict of the recovery, if the input needed one. */
   verdict?: RecoveryVerdict;

@@ -150,17 +150,20 @@ export function readFacts(database: Database, options: { isQuick: boolean }): Sn
   const rows = readSmallRows(bolt);
   const lenient = options.isQuick ? { report: () => {} } : {};
   const state = decodeSchema(rows, { file: database.path, ...lenient });
+  return { rows, state, version: knownVersionOf(state, database.path), revision: newestRevision(bolt) };
+}
+
+/** Returns the schema version. Throws `UnsupportedError` for an unknown one. */
+export function knownVersionOf(state: SchemaState, file: string): Version {
   const version = schemaVersionOf(state);
-  if (!version) {
-    throw new UnsupportedError(
-      'schema.version',
-      `storage version ${state.storageVersion} is not one this build knows`,
-      {
-        where: { file: database.path },
-      },
-    );
-  }
-  return { rows, state, version, revision: newestRevision(bolt) };
+  if (version) return version;
+  throw new UnsupportedError(
+    'schema.version',
+    `storage version ${state.storageVersion} is not one this build knows`,
+    {
+      where: { file },
+    },
+  );
 }
 
 /** Throws the first damage that `verify` finds in the meta pages, and in the small buckets except the members. */
