@@ -6,6 +6,7 @@ import { test, type TestContext } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../src/ops/snapshot/restore.ts';
+import { saveSnapshot } from '../../../src/ops/snapshot/save.ts';
 import { grant, put, remove, type Request } from '../apply/state-machine.ts';
 import { sealed } from '../database-builder.ts';
 import { identityOf, liveAt, versionsIn } from '../../support/recovery-truth.ts';
@@ -66,6 +67,25 @@ test('keeps every record without a bump, for etcdutl, with the layout, and if li
     [...UPDATES, compact(150)],
   ])
     assert.equal(await omittedBy(t, await backupOf(t, writes)), 0);
+});
+
+test('writes the same rows from a directory as from its backup, also after an earlier bump', async (t) => {
+  const restore = async (path: string, bump: number): Promise<object> => {
+    const dataDir = join(scratch(t), 'data');
+    const options = { target: { dataDir }, bump, token: 'same' };
+    const { hash, recordCount, omittedCount } = await restoreSnapshot(path, options, plainContext());
+    return { hash, recordCount, omittedCount };
+  };
+  const member = await SimulatedMember.start(t);
+  member.apply(...UPDATES);
+  const bumped = join(scratch(t), 'bumped');
+  const withHistory = { target: { dataDir: bumped }, bump: 1000, layout: 'preserved' } as const;
+  await restoreSnapshot(await backupOf(t, UPDATES), withHistory, plainContext());
+  for (const dataDir of [await member.directory(), bumped]) {
+    const output = join(scratch(t), 'saved.db');
+    await saveSnapshot({ dataDir, output }, plainContext());
+    for (const bump of [0, 1000]) assert.deepEqual(await restore(dataDir, bump), await restore(output, bump));
+  }
 });
 
 test('loses no key if all hashes collide', async (t) => {
