@@ -130,7 +130,7 @@ export function withVerify(error: CorruptError, path: string, cause: unknown, wa
   return new CorruptError(error.code, error.message, {
     ...(error.where ? { where: error.where } : {}),
     ...(error.upstream ? { upstream: error.upstream } : {}),
-    hint: sh`etcdkit verify ${argument(path)}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`,
+    hint: verifyCommand(path, walDir),
     ...(cause === error ? {} : { cause }),
   });
 }
@@ -149,6 +149,11 @@ export function digestHint(path: string): string {
 export function restoreCommand(path: string, old: readonly string[] = []): ShellText {
   const flags = old.map((one) => sh`--old-data-dir ${argument(one)}`);
   return sh`etcdkit restore ${argument(path)} --all-members ${[sh`out`, flags]}`;
+}
+
+/** Returns the command that checks an input. */
+export function verifyCommand(path: string, walDir: string | undefined): ShellText {
+  return sh`etcdkit verify ${argument(path)}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
 }
 
 /** Returns the command that prints the plan for an input. */

@@ -46,14 +46,9 @@ interface Comparison extends Coverage {
  */
 export async function checkAgreement(subject: Subject): Promise<Comparison | undefined> {
   const { schema, wal } = subject;
-  if (isDerivedBackup(subject)) {
-    const message = 'the database is a backup that starts a new history; restore it instead of copying it';
-    subject.sink({ code: 'agreement.origin', severity: 'lossy', where: { file: subject.file }, message });
-    return undefined;
-  }
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
   // to replace it; see `member/start.ts`.
-  if (!checkPosition(subject) || (schema.consistentIndex ?? 0) + 1 < wal.firstIndex) return undefined;
+  if (!checkPlacement(subject) || (schema.consistentIndex ?? 0) + 1 < wal.firstIndex) return undefined;
   const reportedKeys = new Set<string | undefined>();
   const sink = (finding: Finding): void => {
     reportedKeys.add(finding.where.key);
@@ -76,6 +71,14 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   // A finding without a key has shown that the database and the WAL differ, and this step would only repeat it.
   if (!reportedKeys.has(undefined)) await compareAccess(subject);
   return { ...coverage, hasComparedAllKeys, uncoveredRevisions, alarms: await checkRemaining(subject) };
+}
+
+/** Checks that the database lies on the WAL, without comparing records. Returns whether the two can be compared. */
+export function checkPlacement(subject: Subject): boolean {
+  if (!isDerivedBackup(subject)) return checkPosition(subject);
+  const message = 'the database is a backup that starts a new history; restore it instead of copying it';
+  subject.sink({ code: 'agreement.origin', severity: 'lossy', where: { file: subject.file }, message });
+  return false;
 }
 
 function isDerivedBackup({ schema, rows, wal }: Subject): boolean {

@@ -126,11 +126,11 @@ async function forEachChunk(
 }
 
 /**
- * Applies edits to a copied database by appending pages and writing one meta page. For each bucket that the edits
+ * Applies edits to a copied or locked database by appending pages and writing one meta page. For each bucket that the edits
  * clear, `options.present` must list the existing rows.
  */
 export function editFile(
-  { disk, path }: NewFile,
+  { disk, path }: Pick<NewFile, 'disk' | 'path'>,
   edits: Edits,
   options: { pacer: Pacer; present?: ReadonlyMap<string, readonly Row[]> },
 ): Promise<Meta> {
@@ -185,7 +185,7 @@ export async function whileSyncing(
 }
 
 /** Throws unless every edited row has its new value and every removed row is absent. */
-export function verifyWrittenEdits({ path }: NewFile, edits: Edits): void {
+export function verifyWrittenEdits({ path }: Pick<NewFile, 'path'>, edits: Edits): void {
   using source = openFile(path);
   const bolt = new BoltFile(source);
   for (const [label, { rows }] of edits) {

@@ -5,14 +5,16 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { readMetas } from '../../src/format/bolt/meta.ts';
 import { type Context, plainContext } from '../../src/input/context.ts';
 import type { Version } from '../../src/store/versions.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
-import { contentOf, type Entry, plantTree, readTree, type Tree } from './tree.ts';
+import { type Content, contentOf, type Entry, plantTree, readTree, type Tree } from './tree.ts';
 
 export interface Case {
   name: string;
-  /** Whether the gate runs the case. It runs one case for each command, and `test:full` runs all. */
+  /** Whether the gate runs the case. It runs one case for each way in which a command writes, and `test:full` runs all. */
   isInGate?: boolean;
   before(): Tree | Promise<Tree>;
   run(root: string, context: Context): Promise<unknown>;
@@ -22,6 +24,8 @@ export interface Case {
   checked: ReadonlyArray<{ path: string; walDir?: string }>;
   /** A database that must exist at all times. */
   swapped?: string;
+  /** A database that is changed by one transaction, and not by a rename. */
+  edited?: string;
   /** Whether the case performs the same file operations as another one, with different content. */
   isVariant?: boolean;
   /** Source and target versions of a migration. */
@@ -63,6 +67,12 @@ export const dataDirectory = (archive: string, inner: string) => (): Tree =>
   treeOfMember(unpacked(archive, inner));
 
 export const DATA_DATABASE = 'data/member/snap/db';
+
+/** Returns the size of a database up to its high-water mark. */
+export function usedSizeOf({ bytes }: Content): number {
+  const { live } = readMetas(new MemorySource(bytes));
+  return live.highWaterMark * live.pageSize;
+}
 
 /** Returns a world with a backup and the given existing files. The result is written to the same directory. */
 export function backup(version: Version, present: ReadonlyArray<[string, Entry]> = []): () => Tree {

@@ -17,13 +17,11 @@ const STAGING = join(SOURCE_DIR, 'bytes/disk/staging.js');
 const COMMAND_TABLE = join(SOURCE_DIR, 'cli/commands.js');
 const RELATIVE_IMPORT = /\b(?:from |import ?\(?)['"](\.[^'"]+)['"]/g;
 
-const ONLY_PLANS = 'imports recover only to plan a recovery, without an output';
 const ONLY_SERVICE = 'changes only the service of a host, which test/hosts covers';
 
 /** Commands that import the staging code but have no case, each with the reason. */
 const EXEMPT: Readonly<Record<string, string>> = {
   backup: 'is covered by backup-kills.test.ts and ops/backup.gate.test.ts; its names differ between worlds',
-  compare: ONLY_PLANS,
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore, which has cases',
   'member install': 'needs a host, and test/hosts kills it after each step',
@@ -55,5 +53,5 @@ test('every command that writes has a case or an exemption', () => {
 
 test('the gate runs one case for each command', () => {
   for (const [command, cases] of Object.entries(CASES_BY_COMMAND))
-    assert.equal(cases.filter(({ isInGate }) => isInGate).length, 1, command);
+    assert.equal(cases.filter(({ isInGate, edited }) => isInGate && !edited).length, 1, command);
 });

@@ -14,6 +14,7 @@ import { scratch } from '../support/scratch.ts';
 import { isFull } from '../support/tier.ts';
 import { type Case, TIMEOUT_MS } from './case.ts';
 import { CASES } from './cases.ts';
+import { withoutUncommitted } from './judge.ts';
 import { differences, isWithin, plantTree, readTree, type Tree } from './tree.ts';
 
 /** An undisturbed run. */
@@ -145,7 +146,7 @@ guarantee('rejects output that the disk stores wrongly', TEXT_OUTPUTS, async (t,
   for (const [name, numbers] of faults) {
     const root = plant(t, before);
     assert.notEqual(await outcomeOf(of, root, corruptingDisk(numbers)), 'no error', name);
-    assert.deepEqual(differences(readTree(root), before), [], name);
+    assert.deepEqual(differences(withoutUncommitted(readTree(root), of, before), before), [], name);
   }
 });
 
@@ -165,8 +166,8 @@ guarantee('keeps a target that appears during the run', [/^migrate /], async (t,
   }
 });
 
-/** Cases that determine their content before their first write. */
-const READING_FIRST = [/^bundle of a backup$/];
+/** Cases that determine their content before their first write. A transaction in place relies on the lock from there on. */
+const READING_FIRST = [/^bundle of a backup$/, /^migrate .* in place/];
 
 guarantee('writes nothing if the input changes during the run', READING_FIRST, async (t, of, { before }) => {
   for (const input of databasesIn(before)) {

@@ -10,8 +10,17 @@ import { RefusedError } from '../../src/errors.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
-import type { Case } from './case.ts';
-import { differences, isSameTree, isWithin, plantTree, readTree, type Tree } from './tree.ts';
+import { type Case, usedSizeOf } from './case.ts';
+import {
+  contentOf,
+  describeEntry,
+  differences,
+  isSameTree,
+  isWithin,
+  plantTree,
+  readTree,
+  type Tree,
+} from './tree.ts';
 
 /**
  * Names that a kill may leave behind: our hidden temporary files, files that etcd removes (`db.tmp.*`, `tmp*` in
@@ -39,7 +48,8 @@ export class CrashCase {
   /** File operations of a run without faults. */
   readonly calls: readonly DiskCall[];
   /**
-   * Paths that are committed by separate renames or links, in order. A kill between two leaves an intermediate state.
+   * Paths that are committed by separate renames, links or transactions, in order. A kill between two leaves an
+   * intermediate state.
    */
   readonly units: readonly string[];
   readonly #scratch: string;
@@ -70,7 +80,7 @@ export class CrashCase {
     const placings = calls.filter(
       ({ operation, to }) => operation === 'rename' || (operation === 'link' && isFinal(to!)),
     );
-    const units = placings.map(({ to }) => relative(root, to!));
+    const units = [...placings.map(({ to }) => relative(root, to!)), ...(of.edited ? [of.edited] : [])];
     const crashCase = new CrashCase(scratch, of, { before, after, calls, units });
     assert.ok(crashCase.units.length > 0, 'the operation changes something');
     const judgement = await crashCase.judge(root);
@@ -119,8 +129,10 @@ export class CrashCase {
   /** Like `judge`, for a tree that need not be on disk yet. */
   async judgeTree(full: Tree, root?: string): Promise<Judgement> {
     const { state, leftovers } = withoutLeftovers(full, this.after);
-    const stage = this.#stageOf(state);
-    const key = [stage, ...leftovers.map(kindOf)].join('\n');
+    const stage = this.#stageOf(withoutUncommitted(state, this.case, this.before));
+    const { edited } = this.case;
+    const editedFile = edited === undefined ? [] : [describeEntry(state.get(edited))];
+    const key = [stage, ...editedFile, ...leftovers.map(kindOf)].join('\n');
     let verdict = this.#verdicts.get(key);
     if (verdict === undefined) {
       const planted = root ?? plant(this.#scratch, full);
@@ -178,6 +190,16 @@ function plant(scratch: string, tree: Tree): string {
   const root = mkdtempSync(join(scratch, 'world-'));
   plantTree(root, tree);
   return root;
+}
+
+/** Returns the state with the old database, if that differs only behind its high-water mark, where no reader looks. */
+export function withoutUncommitted(state: Tree, { edited }: Case, before: Tree): Tree {
+  if (edited === undefined) return state;
+  const [old, now] = [before.get(edited)!, state.get(edited)!];
+  const size = usedSizeOf(old.content!);
+  const [a, b] = [old, now].map(({ content }) => contentOf(content!.bytes, size).bytes);
+  const isOld = now.content!.sizeBytes >= size && Buffer.compare(a!, b!) === 0;
+  return isOld ? new Map(state).set(edited, { ...now, content: old.content }) : state;
 }
 
 /** Separates leftover files from the state. Fails on leftovers that would never be cleaned up. */

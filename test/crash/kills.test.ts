@@ -14,11 +14,12 @@ const leftovers = new Tally('what they left beside', ['times']);
 
 /**
  * Selects the operations to kill at. Before the first rename or link nothing is visible, and "go dead" in
- * `faults.gate.test.ts` covers each step, so the first and last operation of each kind suffice. All later ones are used.
+ * `faults.gate.test.ts` covers each step, so the first and last operation of each kind suffice. All later ones are used,
+ * and all of a transaction in place.
  */
 function sampled(calls: readonly DiskCall[]): DiskCall[] {
   const isVisible = ({ operation }: DiskCall): boolean => operation === 'rename' || operation === 'link';
-  const hidden = calls.slice(0, calls.findIndex(isVisible));
+  const hidden = calls.slice(0, Math.max(0, calls.findIndex(isVisible)));
   const isEnd = (call: DiskCall): boolean => {
     const alike = hidden.filter(({ operation }) => operation === call.operation);
     return call === alike[0] || call === alike.at(-1);

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { migrate } from '../../src/ops/maintenance/migrate.ts';
 import type { Version } from '../../src/store/versions.ts';
-import { after, type Case, DATA_DATABASE, TIMEOUT_MS, written } from './case.ts';
-import type { Tree } from './tree.ts';
+import { after, type Case, DATA_DATABASE, TIMEOUT_MS, usedSizeOf, written } from './case.ts';
+import { contentOf, type Tree } from './tree.ts';
 
 interface MigrateCase {
   name: string;
@@ -30,7 +30,7 @@ const migrateCase = ({ name, before, from, to, isFixing = false, walDir }: Migra
     return migrate(options, context);
   },
   checked: [{ path: 'data', ...(walDir === undefined ? {} : { walDir }) }],
-  swapped: DATA_DATABASE,
+  ...(isFixing ? { swapped: DATA_DATABASE } : { edited: DATA_DATABASE }),
   versions: { from, to },
 });
 
@@ -48,9 +48,28 @@ export const DOWN_TO_36 = migrateCase({
   isFixing: true,
 });
 
+/** Returns the tree with a database that ends at its high-water mark, as after a defragmentation. */
+function withoutSparePages(tree: Tree): Tree {
+  const entry = tree.get(DATA_DATABASE)!;
+  const content = contentOf(entry.content!.bytes, usedSizeOf(entry.content!));
+  return new Map(tree).set(DATA_DATABASE, { ...entry, content });
+}
+
+export const IN_PLACE: Case[] = [
+  migrateCase({ name: 'migrate from 3.5 to 3.6 in place', before: written('3.5'), from: '3.5', to: '3.6' }),
+  {
+    ...migrateCase({
+      name: 'migrate from 3.6 to 3.7 in place, extending the file',
+      before: () => withoutSparePages(written('3.6')()),
+      from: '3.6',
+      to: '3.7',
+    }),
+    isInGate: true,
+  },
+];
+
 export const MIGRATIONS: Case[] = [
-  migrateCase({ name: 'migrate from 3.5 to 3.6', before: written('3.5'), from: '3.5', to: '3.6' }),
-  migrateCase({ name: 'migrate from 3.6 to 3.7', before: written('3.6'), from: '3.6', to: '3.7' }),
+  ...IN_PLACE,
   migrateCase({
     name: 'migrate from 3.6 to 3.5, fixing',
     before: written('3.6'),

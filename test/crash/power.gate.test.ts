@@ -4,6 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { readMetas } from '../../src/format/bolt/meta.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { type DiskCall, recordingDisk } from '../support/faulty-disk.ts';
 import { randomFor } from '../support/mutate.ts';
@@ -13,6 +15,7 @@ import { CASES, CASES_OF_TIER } from './cases.ts';
 import { CrashCase } from './judge.ts';
 import { describeCall, EXTREMES, type SurvivalRule, randomSurvival, stateAfterCut } from './power-cut.ts';
 import { Tally } from './tally.ts';
+import type { Tree } from './tree.ts';
 
 const RANDOM_CUTS = 4;
 const tally = new Tally('power cuts, by the last operation and what was left', ['old', 'between', 'new']);
@@ -37,6 +40,21 @@ function* lucks(caseNumber: number, callNumber: number): Generator<[string, Surv
   }
 }
 
+/**
+ * Returns the image with the older meta page of an edited database put back, if the cut has zeroed it. That can happen in any
+ * commit of bbolt. `oracle/migrate.gate.test.ts` starts etcd on such a file.
+ */
+function withOlderMeta(image: Tree, { case: { edited }, before }: CrashCase): Tree {
+  if (edited === undefined) return image;
+  const [old, entry] = [before.get(edited)!.content!.bytes, image.get(edited)!];
+  const { page, pageSize } = readMetas(new MemorySource(old)).live;
+  const [start, end] = [(1 - page) * pageSize, (2 - page) * pageSize];
+  const bytes = Uint8Array.from(entry.content!.bytes);
+  if (bytes.subarray(start, end).some((byte) => byte !== 0)) return image;
+  bytes.set(old.subarray(start, end), start);
+  return new Map(image).set(edited, { ...entry, content: { ...entry.content!, bytes } });
+}
+
 /** Returns the problems in the images of these calls. */
 async function problemsOf(
   crashCase: CrashCase,
@@ -50,7 +68,7 @@ async function problemsOf(
     for (const [luckName, luck] of lucks(caseNumber, count)) {
       try {
         const { stage } = await crashCase.judgeTree(
-          stateAfterCut(crashCase.before, calls.slice(0, count), root, luck),
+          withOlderMeta(stateAfterCut(crashCase.before, calls.slice(0, count), root, luck), crashCase),
         );
         const state = stage === 0 ? 'old' : stage === crashCase.units.length ? 'new' : 'between';
         if (count === calls.length) assert.equal(state, 'new', 'success was reported, but it is not durable');
@@ -73,6 +91,20 @@ describe('a command survives a power failure', () => {
       const problems = await problemsOf(crashCase, await record(crashCase), CASES.indexOf(of), true);
       assert.equal(problems.join('\n'), '');
     });
+  }
+});
+
+test('detects a missing sync of a transaction', async (t) => {
+  const crashCase = await CrashCase.of(
+    scratch(t),
+    CASES.find(({ edited }) => edited)!,
+  );
+  const { root, calls } = await record(crashCase);
+  const syncs = calls.filter(({ operation }) => operation === 'sync');
+  assert.equal(syncs.length, 2);
+  for (const missing of syncs) {
+    const others = calls.filter((call) => call !== missing);
+    assert.notDeepEqual(await problemsOf(crashCase, { root, calls: others }, 0, false), []);
   }
 });
 

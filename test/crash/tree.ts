@@ -106,10 +106,12 @@ export function differences(actual: Tree, expected: Tree): string[] {
   const paths = [...new Set([...actual.keys(), ...expected.keys()])].sort();
   return paths
     .filter((path) => !sameEntry(actual.get(path), expected.get(path)))
-    .map((path) => `${path}: ${describe(actual.get(path))}, expected ${describe(expected.get(path))}`);
+    .map(
+      (path) => `${path}: ${describeEntry(actual.get(path))}, expected ${describeEntry(expected.get(path))}`,
+    );
 }
 
-function describe(entry: Entry | undefined): string {
+export function describeEntry(entry: Entry | undefined): string {
   if (!entry) return 'absent';
   const { mode, uid, gid, content } = entry;
   const owner = `${mode.toString(8)} ${uid}:${gid}`;

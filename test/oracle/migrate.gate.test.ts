@@ -2,17 +2,35 @@
 // without a .snap file after the last version entry and v2 request. Where `migrate` refuses, upstream's result must
 // fail to start, and ours must start with the fix. `upgrade check` runs on each directory first.
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, readdirSync, rmSync, unlinkSync } from 'node:fs';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
+import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { readMetas } from '../../src/format/bolt/meta.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/input/context.ts';
+import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
 import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
 import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';
+import { usedSizeOf } from '../crash/case.ts';
+import { type ExitStatus, startVictim } from '../crash/child.ts';
+import { IN_PLACE } from '../crash/migrate-cases.ts';
+import { contentOf } from '../crash/tree.ts';
+import type { Fault } from '../support/faulty-disk.ts';
 import { unpacked } from '../support/fixtures.ts';
 import { appendTo, copyMember } from '../support/member-copy.ts';
+import { databaseOf } from '../support/migration.ts';
 import { until } from '../support/wait.ts';
 import {
   ask,
@@ -268,6 +286,53 @@ test('a separate WAL directory, 3.5 to 3.7 and back', { skip }, async (t) => {
     await next.stop();
   }
 });
+
+for (const { name, versions } of IN_PLACE) {
+  const { from, to } = versions as { from: Tested; to: Tested };
+  test(`${from} to ${to} in place, killed at each write and sync`, { skip }, async (t) => {
+    const source = await makeSource(from, { name: `in-place-${from}`, snapshotCount: 40 });
+    // Without spare pages, the transaction has to extend the file.
+    const database = databaseOf(source.dataDir);
+    if (from === '3.6') truncateSync(database, usedSizeOf(contentOf(readFileSync(database))));
+    const migrateCopy = async (label: string, fault?: Fault): Promise<[string, ExitStatus]> => {
+      const dataDir = copyOf(source, `killed-${from}-${label}/data`);
+      return [
+        dataDir,
+        await startVictim({ case: name, root: dirname(dataDir), ...(fault && { fault }) }).ending,
+      ];
+    };
+    const [done, { trace }] = await migrateCopy('never');
+    const operations = trace.slice(1, -1).map((line) => line.split(' ')[0]!);
+    const assertStarts = async (dataDir: string): Promise<Tested> => {
+      const version = readDatabaseSchema(databaseOf(dataDir)).storageVersion === `${to}.0` ? to : from;
+      const server = await startAlone(version, { dataDir, ports: source.ports });
+      t.after(() => server.kill());
+      assert.deepEqual(await keyState(server, source.state.revision), source.state, dataDir);
+      await server.kill();
+      return version;
+    };
+    const versionsLeft = new Set<Tested>();
+    for (const [i, operation] of operations.entries()) {
+      if (!['truncate', 'write', 'sync'].includes(operation)) continue;
+      for (const isHalf of operation === 'write' ? [false, true] : [false]) {
+        const [dataDir, { signal }] = await migrateCopy(`${i}-${isHalf}`, {
+          kind: 'kill',
+          at: i + 1,
+          isHalf,
+        });
+        assert.equal(signal, 'SIGKILL');
+        versionsLeft.add(await assertStarts(dataDir));
+      }
+    }
+    assert.deepEqual([...versionsLeft], [from, to]);
+
+    // A power cut can zero the meta page that is being written.
+    const bytes = readFileSync(databaseOf(done));
+    const { page, pageSize } = readMetas(new MemorySource(bytes)).live;
+    writeFileSync(databaseOf(done), bytes.fill(0, page * pageSize, (page + 1) * pageSize));
+    assert.equal(await assertStarts(done), from);
+  });
+}
 
 // Real directories whose WAL has 43 unapplied entries of every kind.
 const TAILS = [

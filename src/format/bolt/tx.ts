@@ -312,9 +312,12 @@ export class BoltEditor {
   #writePages({ writes }: PageChange): void {
     const { pageSize } = this.#live;
     const needed = this.#free.highWaterMark * pageSize;
-    if (this.#isGrowing && needed > this.#fileSize) {
-      const size = needed + Math.ceil(Math.min(needed, GROWTH_MAX) / pageSize) * pageSize;
+    // The file is extended first, so that an interrupted write cannot leave it ending inside a page.
+    if (needed > this.#fileSize) {
+      const spare = this.#isGrowing ? Math.ceil(Math.min(needed, GROWTH_MAX) / pageSize) * pageSize : 0;
+      const size = needed + spare;
       this.#disk.truncate(this.#fd, size);
+      if (!this.#isGrowing) this.#disk.sync(this.#fd);
       this.#fileSize = size;
     }
     for (const { id, bytes } of layOut(writes, pageSize)) this.#disk.write(this.#fd, bytes, id * pageSize);

@@ -1,7 +1,11 @@
 /**
  * `migrate`: adapts the files of a stopped member to another etcd version. etcdutl changes one field of the database
  * and often leaves files that crash the target server. This command either produces files that the server starts from,
- * or changes nothing and reports why. `rewrite/replacement.ts` explains the order of the renames.
+ * or changes nothing and reports why.
+ *
+ * Without a fix, the change is one transaction on the locked database, and the records are not read. A fix makes etcd
+ * trust the database instead of the entries, so it verifies both and replaces the files. `rewrite/replacement.ts`
+ * explains the order of the renames.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,19 +15,23 @@ import { identityOf } from '../../bytes/disk/open-file-holders.ts';
 import { commit, stagedList, type StagedFile } from '../../bytes/disk/staging.ts';
 import { argument, sh } from '../../bytes/text/shell.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
-import { restoreCommand } from '../../check/advice.ts';
-import { checkAgreement } from '../../check/agreement.ts';
+import { restoreCommand, verifyCommand } from '../../check/advice.ts';
+import { checkAgreement, checkPlacement } from '../../check/agreement.ts';
 import { CorruptError, type FindingSink, RefusedError, throwDamage, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { assertMetas } from '../../format/bolt/meta.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { inPlacePathOf } from '../../input/operand.ts';
 import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { type MigrationPaths, readMember } from '../../member/reader.ts';
+import { memberStateOf } from '../../member/member-state.ts';
+import { type MigrationPaths, readMember, readWal } from '../../member/reader.ts';
 import { readDatabaseSchema } from '../../member/schema-reader.ts';
+import { readUsableSnaps } from '../../member/snap-reader.ts';
 import { obstaclesTo } from '../../member/upgrade.ts';
 import { readUsableWal } from '../../member/wal-reading.ts';
+import { ignoreDataError } from '../../state/base.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { openStoredRows } from '../../store/backend/stored-rows.ts';
 import { checkBucketsExist, openDatabase } from '../../store/database.ts';
@@ -31,7 +39,7 @@ import { BOLT_DRY_RUN, rewrite } from '../../store/rewrite.ts';
 import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
-import { stageSegment, stageSnap } from './migrate/files.ts';
+import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './migrate/files.ts';
 import { type MigrationPlan, planAll } from './migrate/plan.ts';
 import { engineOf } from './rewrite/engines.ts';
 import { assertDatabase, assertNoWriter, lockDatabase, assertNothingReceived } from './rewrite/exclusive.ts';
@@ -75,7 +83,7 @@ export interface MigrateReport {
   tookMs: number;
 }
 
-/** Migrates a stopped member. On failure the old files are untouched or rolled back. */
+/** Migrates a stopped member. After a failure, it has either the old or the new version. */
 export async function migrate(options: MigrateOptions, context: Context): Promise<MigrateReport> {
   const { dataDir, isDryRun = false } = options;
   const path = isDryRun ? dataDir : inPlacePathOf(dataDir, 'migrate');
@@ -116,7 +124,7 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   using _lock = await lockMember(paths, options, context);
   const schema = readDatabaseSchema(paths.database);
   const from = detectSchema(schema, paths.database);
-  assertBucketsExist(paths.database);
+  assertRootIntact(paths.database);
   if (!options.force) assertNothingReceived(snapDir, schema.consistentIndex);
   const isUpToDate = compareMinor(from, options.target) === 0;
   if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
@@ -135,30 +143,35 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   };
   if (isUpToDate && !existsSync(paths.walDir))
     report.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
-  else await migrateMember({ paths, from, report, pacer }, options, context);
+  else await migrateMember({ paths, schema, from, report, pacer }, options, context);
   return { ...report, tookMs: performance.now() - began };
 }
 
-function assertBucketsExist(path: string): void {
+/** Throws unless all buckets exist and both meta pages are valid. A damaged one may have led to a later commit. */
+function assertRootIntact(path: string): void {
   if (engineAt(path) === 'level') return;
   using database = openDatabase(path);
+  assertMetas(database.source, database.bolt.metas);
   checkBucketsExist(database.bolt, throwDamage);
 }
 
 interface Job {
   paths: MigrationPaths;
+  schema: SchemaState;
   from: MinorVersion;
   report: MigrateReport;
   pacer: Pacer;
 }
 
 async function migrateMember(job: Job, options: MigrateOptions, context: Context): Promise<void> {
-  const { paths, report, pacer, from } = job;
+  const { paths, schema, report, pacer, from } = job;
   const { target, fixClusterVersion: isFixing = false, force: isForced = false, dataDir, walDir } = options;
-  const { state, wal } = await readMember(paths, context.log, pacer);
-  await assertMemberAgrees(job, { schema: state.schema, wal }, options);
+  const { wal, isComplete } = await scanOnce(paths.walDir, pacer);
+  const state = memberStateOf(schema, wal, readUsableSnaps(paths.snapDir, context.log));
+  const mayEditInPlace = !options.isDryRun && canEditInPlace(paths.database);
+  await assertMemberAgrees(job, wal, { isForced, comparesRecords: isFixing || !mayEditInPlace });
   const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
-  if (!isForced) await assertWalComplete(paths.walDir, pacer);
+  if (!isForced && !isComplete) await assertWalComplete(paths.walDir, pacer);
   report.steps = plan.steps;
   report.found = plan.found.map(({ message }) => message);
   report.fixes = plan.fix?.changes ?? [];
@@ -169,13 +182,30 @@ async function migrateMember(job: Job, options: MigrateOptions, context: Context
     context.log.info({ error: plan.failure.message }, 'normal migrate failed, trying with force');
   for (const obstacle of report.remaining)
     context.log.warn({ obstacle }, `etcd ${formatMinor(target)} will not start from the result`);
-  if (options.isDryRun || plan.edits.size === 0) await assertCopyable(paths.database, pacer);
+  const isInPlace = mayEditInPlace && !plan.fix;
+  if (isInPlace)
+    report.notes.push(
+      `the rest of the database was not verified; to do that: ${verifyCommand(dataDir, walDir)}`,
+    );
+  else if (options.isDryRun || plan.edits.size === 0) await assertCopyable(paths.database, pacer);
   if (options.isDryRun) return;
   pacer.check();
   removeLeftovers(context.disk, paths);
   if (plan.edits.size === 0 && !plan.fix) return;
-  await write(plan, job, wal, options, context);
+  if (isInPlace) {
+    // With `--no-lock`, etcd can have started during the scan.
+    assertNoWriter(paths.database, identityOf(paths.database));
+    await editInPlace(context.disk, paths.database, plan.edits, pacer);
+  } else await write(plan, job, wal, options, context);
   logDone(plan, options.target, context);
+}
+
+/** Reads an intact WAL once. Any other is read again as a server would, which throws the damage that stops a server. */
+async function scanOnce(walDir: string, pacer: Pacer): Promise<{ wal: EffectiveWal; isComplete: boolean }> {
+  const usable = await readUsableWal(walDir, pacer).catch(ignoreDataError);
+  if (usable && !usable.olderDamage && usable.loss === undefined && usable.wal.reader.end!.intactAfter === 0)
+    return { wal: usable.wal, isComplete: true };
+  return { wal: await readWal(walDir, pacer), isComplete: false };
 }
 
 /** Throws if the WAL has lost entries at its end. etcd would start without them, and a fix would hide the loss. */
@@ -190,15 +220,17 @@ async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
   await rewrite(database.source, undefined, BOLT_DRY_RUN, pacer);
 }
 
-/** Throws if database and WAL disagree. With `force` the disagreement becomes a note. */
+/** Throws if database and WAL disagree. With `isForced` the disagreement becomes a note. */
 async function assertMemberAgrees(
-  { paths, report, pacer }: Job,
-  { schema, wal }: { schema: SchemaState; wal: EffectiveWal },
-  { force }: MigrateOptions,
+  { paths, schema, report, pacer }: Job,
+  wal: EffectiveWal,
+  { isForced, comparesRecords }: { isForced: boolean; comparesRecords: boolean },
 ): Promise<void> {
   using stored = openStoredRows(paths.database);
-  const sink: FindingSink = force ? ({ message }) => report.notes.push(message) : throwDamage;
-  await checkAgreement({ file: paths.database, rows: stored.view, schema, wal, sink, pacer });
+  const sink: FindingSink = isForced ? ({ message }) => report.notes.push(message) : throwDamage;
+  const subject = { file: paths.database, rows: stored.view, schema, wal, sink, pacer };
+  if (comparesRecords) await checkAgreement(subject);
+  else checkPlacement(subject);
 }
 
 /**

@@ -3,6 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
+  linkSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -15,6 +16,10 @@ import {
 import { join } from 'node:path';
 import test from 'node:test';
 import { identityOf, writersOf } from '../../../src/bytes/disk/open-file-holders.ts';
+import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { CorruptError } from '../../../src/errors.ts';
+import { BoltFile } from '../../../src/format/bolt/file.ts';
+import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/input/context.ts';
 import { readDatabaseSchema } from '../../../src/member/schema-reader.ts';
 import { migrate } from '../../../src/ops/maintenance/migrate.ts';
@@ -67,6 +72,68 @@ for (const [from, to] of UP) {
     ]);
   });
 }
+
+test('without a fix, appends a few pages to the database and writes one meta page', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.6');
+  const path = databaseOf(dataDir);
+  const [before, { ino }] = [readFileSync(path), statSync(path)];
+  const { highWaterMark, pageSize, page } = readMetas(new MemorySource(before)).live;
+  const { notes } = await run(dataDir, '3.7');
+  assert.deepEqual(notes, [
+    `the rest of the database was not verified; to do that: etcdkit verify ${dataDir}`,
+  ]);
+  const after = readFileSync(path);
+  assert.equal(statSync(path).ino, ino);
+  assert.ok(readMetas(new MemorySource(after)).live.highWaterMark <= highWaterMark + 3);
+  for (const bytes of [before, after]) bytes.fill(0, (1 - page) * pageSize, (2 - page) * pageSize);
+  assert.ok(after.subarray(0, highWaterMark * pageSize).equals(before.subarray(0, highWaterMark * pageSize)));
+});
+
+test('leaves a second hard link of the database unchanged', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.6');
+  const link = join(scratch(t), 'link');
+  linkSync(databaseOf(dataDir), link);
+  const before = readFileSync(link);
+  assert.deepEqual((await run(dataDir, '3.7')).notes, []);
+  assert.equal(readDatabaseSchema(databaseOf(dataDir)).storageVersion, '3.7.0');
+  assert.ok(readFileSync(link).equals(before));
+});
+
+test('demands two valid meta pages', async (t) => {
+  for (const page of [0, 1]) {
+    const dataDir = copyFixture(scratch(t), '3.6');
+    const path = databaseOf(dataDir);
+    writeFileSync(path, readFileSync(path).fill(0, page * 4096, page * 4096 + 512));
+    const before = treeOf(dataDir);
+    await assert.rejects(run(dataDir, '3.7', { force: true }), { code: /^bolt\.meta\./ });
+    assert.deepEqual(treeOf(dataDir), before);
+  }
+});
+
+test('only a dry run and a fix read the records', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.6');
+  const path = databaseOf(dataDir);
+  const bytes = readFileSync(path);
+  const leaf = new BoltFile(new MemorySource(bytes)).bucket('key')!.root * 4096;
+  writeFileSync(path, bytes.fill(0, leaf, leaf + 4096));
+  await assert.rejects(run(dataDir, '3.7', { isDryRun: true }), CorruptError);
+  await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), CorruptError);
+  assert.deepEqual((await run(dataDir, '3.7')).steps, ['3.7.0']);
+});
+
+test('rolls back a transaction that does not read back', async (t) => {
+  const dataDir = copyFixture(scratch(t), '3.6');
+  const options = { dataDir, target: parseTarget('3.7'), timeoutMs: 50 };
+  const real = hastyDisk();
+  // The disk loses the appended pages, and keeps the meta page that points to them.
+  const write: typeof real.write = (fd, bytes, position) => {
+    if (position < 8192) real.write(fd, bytes, position);
+  };
+  await assert.rejects(migrate(options, plainContext({ disk: { ...real, write } })), {
+    code: 'migrate.failed',
+  });
+  assert.equal(readDatabaseSchema(databaseOf(dataDir)).storageVersion, '3.6.0');
+});
 
 for (const [from, to] of DOWN) {
   test(`${from} to ${to}: is rejected without the fix and changes nothing`, async (t) => {

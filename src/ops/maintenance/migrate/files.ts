@@ -1,5 +1,5 @@
-/** Stages and verifies the new files of a migration. */
-import { existsSync } from 'node:fs';
+/** Writes and verifies the changes of a migration: in place, or as staged files. */
+import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk } from '../../../bytes/disk/disk.ts';
 import { fileAttributesOf } from '../../../bytes/disk/ownership.ts';
@@ -7,6 +7,7 @@ import { openFile, readAt, type Source } from '../../../bytes/disk/source.ts';
 import { type StagedFile, stageFile } from '../../../bytes/disk/staging.ts';
 import { compareBytes } from '../../../bytes/memory/order.ts';
 import type { Pacer } from '../../../bytes/work/pacer.ts';
+import { ignoreDamage } from '../../../errors.ts';
 import { encodeSnapFile, formatSnapName } from '../../../format/snap/file.ts';
 import { encodeV2Store } from '../../../format/snap/v2store.ts';
 import { SegmentWriter } from '../../../format/wal/writer.ts';
@@ -14,13 +15,80 @@ import type { EffectiveWal } from '../../../member/effective-wal.ts';
 import { readSegments } from '../../../member/reader.ts';
 import { committedRecords } from '../../../member/start.ts';
 import type { Fix } from '../../../member/upgrade-fix.ts';
+import { engineAt } from '../../../store/backend/engine-name.ts';
 import { assertUnchanged, openDatabase } from '../../../store/database.ts';
-import { editFile, fillWithCopy, readBackMismatch, verifyWritten } from '../../../store/new-file.ts';
+import {
+  editFile,
+  fillWithCopy,
+  readBackMismatch,
+  verifyWritten,
+  verifyWrittenEdits,
+} from '../../../store/new-file.ts';
 import { boltSource, NO_TARGET, type Edits, rewrite } from '../../../store/rewrite.ts';
 import { type MinorVersion, traitsOf } from '../../../store/versions.ts';
 import { replacementOptions } from '../rewrite/replacement.ts';
 
 const SNAP_MODE = 0o644;
+
+/**
+ * Returns whether pages can be appended to the database. A second hard link is probably a backup, which must not change.
+ * A file that is cut off, or that ends in a SHA-256, needs the checks of a copy.
+ */
+export function canEditInPlace(path: string): boolean {
+  if (engineAt(path) === 'level' || statSync(path).nlink > 1) return false;
+  using database = openDatabase(path);
+  const { source, bolt } = database;
+  return source.size >= bolt.sizeBytes && source.size % bolt.live.pageSize === 0;
+}
+
+/**
+ * Commits the edits as one transaction, and reads them back. The caller must hold the lock. The transaction appends its
+ * pages and then writes the older meta page, so a crash leaves the old or the new state. An etcd that waits for the lock
+ * has this same file open. Throws `migrate.failed` if the change does not read back, after rolling it back.
+ */
+export async function editInPlace(disk: Disk, path: string, edits: Edits, pacer: Pacer): Promise<void> {
+  const olderMeta = readOlderMeta(path);
+  const writes: Written[] = [];
+  const write: Disk['write'] = (fd, bytes, position) => {
+    writes.push({ bytes: Uint8Array.from(bytes), position });
+    disk.write(fd, bytes, position);
+  };
+  await editFile({ disk: { ...disk, write }, path }, edits, { pacer });
+  if (readsBack(path, writes, edits)) return;
+  const fd = disk.openForUpdate(path);
+  try {
+    disk.write(fd, olderMeta.bytes, olderMeta.position);
+    disk.sync(fd);
+  } finally {
+    disk.close(fd);
+  }
+  throw readBackMismatch(path, 'migrate.failed');
+}
+
+interface Written {
+  bytes: Uint8Array;
+  position: number;
+}
+
+/** Returns the meta page that the next commit overwrites. */
+function readOlderMeta(path: string): Written {
+  using database = openDatabase(path);
+  const { page, pageSize } = database.bolt.live;
+  const position = (1 - page) * pageSize;
+  return { bytes: readAt(database.source, position, pageSize), position };
+}
+
+function readsBack(path: string, writes: readonly Written[], edits: Edits): boolean {
+  using source = openFile(path);
+  try {
+    verifyWrittenEdits({ path }, edits);
+    return writes.every(
+      ({ bytes, position }) => compareBytes(readAt(source, position, bytes.length), bytes) === 0,
+    );
+  } catch (error) {
+    return ignoreDamage(error) ?? false;
+  }
+}
 
 /** Stages a copy of the database with the edits applied. All other pages keep their positions. */
 export async function stageDatabase(
