@@ -450,7 +450,7 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     targetVersion,
     clusterVersion: plan.edits.clusterVersion,
     bump,
-    sourceBytes: source.sizeBytes,
+    sourceBytes: source.sizeBytes ?? result.sizeBytes,
     result,
     digest: source.digest,
     layout: source.layout,

@@ -73,7 +73,7 @@ function storedRevisionOf({ files: { memberDir, walDir } }: OpenedInput): number
 async function readFile(input: OpenedInput): Promise<number | undefined> {
   input.assertSound();
   using database = openDatabase(input.files.database);
-  const schema = await assertUndamaged(database.source, new Pacer({ signal: input.context.signal }));
+  const { schema } = await assertUndamaged(database.source, new Pacer({ signal: input.context.signal }));
   const revision = Math.max(EMPTY_STORE_REVISION, newestRevision(database.bolt));
   return originOf(schema, revision)?.isLossy ? undefined : Math.max(revision, input.highestRevision);
 }

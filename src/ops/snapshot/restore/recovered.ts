@@ -35,7 +35,7 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
     path,
     facts,
     rows,
-    sizeBytes: inputBytes,
+    sizeBytes: undefined,
     digest: 'recovered',
     layout: 'packed',
     directory: isDirectory ? { path, walDir } : undefined,

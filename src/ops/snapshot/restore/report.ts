@@ -52,7 +52,7 @@ export interface RestoreReport {
   bump: Bump | undefined;
   /** Set if etcdkit derived the backup. The restored members do not keep the record. */
   origin: Origin | undefined;
-  /** Size of the backup, or of the files that a recovery has read. */
+  /** Size of the backup. After a recovery, it is that of the written database. */
   sourceBytes: number;
   /** Size of one member's database. */
   databaseBytes: number;

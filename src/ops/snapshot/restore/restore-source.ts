@@ -13,7 +13,8 @@ export interface RestoreSource {
   path: string;
   facts: SnapshotFacts;
   rows: BackendView;
-  sizeBytes: number;
+  /** Undefined if the rows are in no file. */
+  sizeBytes: number | undefined;
   digest: RestoreReport['digest'];
   layout: PageLayout;
   /** The input, if it is a data directory. */
