@@ -261,16 +261,20 @@ test('does not migrate a database that etcd would replace', async (t) => {
   assert.deepEqual(await exitCodesOf(migrate, [...migrate, '--dry-run']), [4, 4]);
 });
 
-test('finds a damaged page in a migration that writes nothing', NEEDS_LOCKS, async (t) => {
-  const member = await SimulatedMember.start(t);
-  for (let i = 0; i < 400; i++) member.apply(put(`key-${i}`));
-  const dataDir = await member.directory();
-  const bytes = readFileSync(databasePath(dataDir));
-  const page = bytes.lastIndexOf('key-200') & ~4095;
-  writeFileSync(databasePath(dataDir), bytes.fill(0, page, page + 4096));
-  const migrate = ['migrate', '--data-dir', dataDir, '--force', '--target-version'];
-  assert.deepEqual(await exitCodesOf([...migrate, '3.6'], [...migrate, '3.7', '--dry-run']), [3, 3]);
-});
+test(
+  'finds a damaged page in the dry run of a migration, also if there is nothing to change',
+  NEEDS_LOCKS,
+  async (t) => {
+    const member = await SimulatedMember.start(t);
+    for (let i = 0; i < 400; i++) member.apply(put(`key-${i}`));
+    const dataDir = await member.directory();
+    const bytes = readFileSync(databasePath(dataDir));
+    const page = bytes.lastIndexOf('key-200') & ~4095;
+    writeFileSync(databasePath(dataDir), bytes.fill(0, page, page + 4096));
+    const migrate = ['migrate', '--data-dir', dataDir, '--force', '--dry-run', '--target-version'];
+    assert.deepEqual(await exitCodesOf([...migrate, '3.6'], [...migrate, '3.7']), [3, 3]);
+  },
+);
 
 test('says that status does not read the WAL of a directory', async (t) => {
   const dataDir = await (await SimulatedMember.start(t)).directory();

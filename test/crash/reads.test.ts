@@ -35,7 +35,7 @@ const TRIED = [
   'restore with pages where they were',
   'restore with the digest alone',
   'restore of all members into a directory that is there',
-  'migrate from 3.5 to 3.6',
+  'migrate from 3.5 to 3.6 in place',
   'migrate from 3.7 to 3.6, fixing, with a log elsewhere',
   'migrate from 3.6 to 3.5, fixing a .snap that is there',
 ];

@@ -16,9 +16,11 @@ import { gzipSync } from 'node:zlib';
 import { MemorySource } from '../../src/bytes/disk/source.ts';
 import { latin1 } from '../../src/bytes/memory/order.ts';
 import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { RefusedError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { openInput } from '../../src/input/input.ts';
+import { type KnownLosses, openRecovery } from '../../src/ops/recover.ts';
 import { openBase } from '../../src/state/base.ts';
 import { filesIn, unchangedTree } from '../check/directories.ts';
 import { commit } from '../check/writer.ts';
@@ -282,4 +284,15 @@ test('prefers an intact database to a different one from a damaged archive', asy
 
 test('rejects a file name with a trailing slash as an ordinary error', async (t) => {
   await assert.rejects(plan(`${fileOf(t, 'db', new Uint8Array())}/`), { code: 'io.not-a-directory' });
+});
+
+test('refuses a loss that the planner knows without an audit', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(put('a'));
+  const database = await member.commit();
+  for (let i = 0; i < 20; i++) member.apply(put(`key${i}`));
+  using input = await openInput(await member.directory({ database, firstIndex: 15 }), {}, plainContext());
+  const refusal = (known: KnownLosses): RefusedError =>
+    new RefusedError('recover.loss', 'verdict' in known ? 'audited' : 'planned');
+  await assert.rejects(openRecovery([input], { refusal }, input.context), { message: 'planned' });
 });

@@ -55,7 +55,7 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
       // The recovery has named the zeroed objects itself.
       return { sizeBytes, hash, recordCount, omittedCount, zeroedKeys: [] };
     },
-    assertUnchanged: recovery.assertUnchanged,
+    assertUnchanged: () => recovery.assertUnchanged(),
   };
 }
 
