@@ -16,7 +16,11 @@ import { databasePath } from '../../support/simulated-member.ts';
 
 const REPLACEMENTS: Record<string, (dataDir: string) => Promise<unknown>> = {
   defrag: (dataDir) => defragment({ dataDir }, { timeoutMs: 1000 }, plainContext()),
-  migrate: (dataDir) => migrate({ dataDir, target: { major: 3, minor: 7 }, timeoutMs: 1000 }, plainContext()),
+  'migrate with a fix': (dataDir) =>
+    migrate(
+      { dataDir, target: { major: 3, minor: 5 }, fixClusterVersion: true, timeoutMs: 1000 },
+      plainContext(),
+    ),
   async 'an online defragmentation'(dataDir) {
     const backend = await BoltBackend.open(realDisk(), databasePath(dataDir));
     await backend.defrag();
