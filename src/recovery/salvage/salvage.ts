@@ -10,7 +10,7 @@
 import { collectGarbage } from '../../bytes/memory/garbage.ts';
 import { latin1 } from '../../bytes/memory/order.ts';
 import type { Pacer } from '../../bytes/work/pacer.ts';
-import { affectedBy } from '../../errors.ts';
+import { affectedBy, type ErrorCode } from '../../errors.ts';
 import type { PagedFile } from '../../format/bolt/page-scan.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { EntryRange } from '../../member/effective-wal.ts';
@@ -464,6 +464,15 @@ async function fillFromWal(
   return { confirmed, anchors, historyEnd: isResumed ? { ...last, isOpenEnded: false } : historyEnd };
 }
 
+/** The damage that makes a page unreadable, and casts no doubt on other pages. */
+const UNREADABLE_PAGE: ReadonlySet<ErrorCode> = new Set([
+  'bolt.page.bounds',
+  'bolt.page.id',
+  'bolt.page.flags',
+  'bolt.page.overflow',
+  'bolt.page.element',
+]);
+
 /**
  * Returns the revisions to replay. If only pages are unreadable, those are the holes and the doubtful records that an entry
  * can reach. After any other damage, every record may be wrong.
@@ -474,7 +483,7 @@ function planReplay(
   { stored, doubtful }: { stored: RecordList; doubtful: ReadonlySet<number> },
 ): { floor: number; wanted: RevisionRange[] } {
   const { revision, index, isOpenEnded } = historyEnd;
-  const isLocal = job.databases.every(({ damage }) => !damage || damage.code.startsWith('bolt.page.'));
+  const isLocal = job.databases.every(({ damage }) => !damage || UNREADABLE_PAGE.has(damage.code));
   if (!isLocal || isOpenEnded || index === undefined) return { floor: 0, wanted: [ALL_REVISIONS] };
   const floor = floorOf(historyEnd, job);
   const needed = [
