@@ -23,21 +23,24 @@ const HOLES = { before: 3000, inside: 9500 };
 
 type Name = 'healthy' | 'peer' | 'otherPeer' | keyof typeof HOLES;
 
-/** The command, its exit code, and the most passes over the databases and over the WALs that it names. */
+/**
+ * The command, its exit code, and the most passes over the databases and over the WALs that it names. One more pass exceeds
+ * each limit.
+ */
 const LIMITS: Array<[command: string, exitCode: number, databasePasses: number, walPasses: number]> = [
-  ['verify healthy', 0, 99, 99],
-  ['verify before', 3, 99, 99],
-  ['verify inside', 3, 99, 99],
-  ['report before -o OUT', 3, 99, 99],
-  ['recover healthy -o OUT', 0, 99, 99],
-  ['recover before -o OUT', 3, 99, 99],
-  ['recover inside -o OUT', 0, 99, 99],
-  ['recover inside peer otherPeer -o OUT', 0, 99, 99],
-  ['restore BACKUP --all-members OUT --old-data-dir before', 0, 99, 99],
-  ['save healthy -o OUT', 0, 99, 99],
-  ['save before -o OUT', 3, 99, 99],
-  ['restore healthy --all-members OUT', 0, 99, 99],
-  ['migrate --data-dir peer --target-version 3.7', 0, 99, 99],
+  ['verify healthy', 0, 2, 3],
+  ['verify before', 3, 1.5, 1.5],
+  ['verify inside', 3, 1.5, 1.5],
+  ['report before -o OUT', 3, 3.5, 1.5],
+  ['recover healthy -o OUT', 0, 9.5, 4],
+  ['recover before -o OUT', 3, 11.5, 3.5],
+  ['recover inside -o OUT', 0, 17, 6],
+  ['recover inside peer otherPeer -o OUT', 0, 14, 4.5],
+  ['restore BACKUP --all-members OUT --old-data-dir before', 0, 1.5, 4.5],
+  ['save healthy -o OUT', 0, 9.5, 4],
+  ['save before -o OUT', 3, 3.5, 2.5],
+  ['restore healthy --all-members OUT', 0, 9.5, 4.5],
+  ['migrate --data-dir peer --target-version 3.7', 0, 0.1, 1.5],
 ];
 
 function withZeroedLeaf(database: Buffer, revision: number): Buffer {
