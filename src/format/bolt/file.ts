@@ -150,9 +150,14 @@ export class BoltFile {
 
   /** Looks up `key` in `bucket`. Returns its value, or undefined if it is absent. */
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
-    const leaf = bucket.inline ?? this.#descend(bucket.root, key);
+    const leaf = bucket.inline ?? this.#descend(bucket.root, key)!;
     const index = leaf.isSparse ? -1 : leaf.find(key);
     return index < 0 ? undefined : leaf.value(index).slice();
+  }
+
+  /** Returns whether a lookup of `key` in `bucket` leads to page `id`. That page is not read. */
+  isOnPath(bucket: Bucket, key: Uint8Array, id: number): boolean {
+    return !bucket.inline && this.#descend(bucket.root, key, id) === undefined;
   }
 
   /** Returns the location of `leaf.bytes[at]`. */
@@ -160,10 +165,11 @@ export class BoltFile {
     return this.checker.whereOf(leaf, at - leaf.start);
   }
 
-  #descend(root: number, key: Uint8Array): Page {
+  /** Returns the leaf for a key, or undefined on reaching page `stopId`. */
+  #descend(root: number, key: Uint8Array, stopId?: number): Page | undefined {
     const page = new Page();
     const seen = new Set<number>();
-    for (let id = root; ;) {
+    for (let id = root; id !== stopId;) {
       this.pages.load(id, page);
       if (page.isLeaf) return page;
       if (!page.isBranch || page.count === 0 || seen.has(id)) {
@@ -174,6 +180,7 @@ export class BoltFile {
       seen.add(id);
       id = page.childId(page.childIndex(key));
     }
+    return undefined;
   }
 }
 

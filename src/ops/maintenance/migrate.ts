@@ -20,6 +20,7 @@ import { checkAgreement, checkPlacement } from '../../check/agreement.ts';
 import { CorruptError, type FindingSink, RefusedError, throwDamage, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { assertMetas } from '../../format/bolt/meta.ts';
+import { checkLastCommit } from '../../format/bolt/last-commit.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../input/context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
@@ -124,7 +125,7 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   using _lock = await lockMember(paths, options, context);
   const schema = readDatabaseSchema(paths.database);
   const from = detectSchema(schema, paths.database);
-  assertRootIntact(paths.database);
+  assertLastCommitIntact(paths.database);
   if (!options.force) assertNothingReceived(snapDir, schema.consistentIndex);
   const isUpToDate = compareMinor(from, options.target) === 0;
   if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
@@ -147,12 +148,16 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   return { ...report, tookMs: performance.now() - began };
 }
 
-/** Throws unless all buckets exist and both meta pages are valid. A damaged one may have led to a later commit. */
-function assertRootIntact(path: string): void {
+/**
+ * Throws unless both meta pages are valid, all buckets exist, and the pages of the last commit are intact. A damaged meta page
+ * may have led to a later commit. The next commit overwrites the older one, from which `recover` can rebuild the last commit.
+ */
+function assertLastCommitIntact(path: string): void {
   if (engineAt(path) === 'level') return;
   using database = openDatabase(path);
   assertMetas(database.source, database.bolt.metas);
   checkBucketsExist(database.bolt, throwDamage);
+  checkLastCommit(database.bolt);
 }
 
 interface Job {

@@ -37,6 +37,8 @@ import {
 } from '../../support/migration.ts';
 import { scratch } from '../../support/scratch.ts';
 import { until } from '../../support/wait.ts';
+import { SimulatedMember } from '../../support/simulated-member.ts';
+import { swap } from '../../support/workloads.ts';
 
 const BLOCKED = 'migrate.blocked';
 const DOWN = [
@@ -108,6 +110,32 @@ test('demands two valid meta pages', async (t) => {
     await assert.rejects(run(dataDir, '3.7', { force: true }), { code: /^bolt\.meta\./ });
     assert.deepEqual(treeOf(dataDir), before);
   }
+});
+
+test('refuses damage in a page of the last commit, and in no other page of the records', async (t) => {
+  const member = await SimulatedMember.start(t);
+  const pagesAfterPuts = async (count: number): Promise<{ database: Buffer; ids: number[] }> => {
+    for (let i = 0; i < count; i++) member.apply(swap(`key${member.revision}`, 'v'.repeat(900), 0));
+    const database = await member.commit();
+    const bolt = new BoltFile(new MemorySource(database));
+    const ids: number[] = [];
+    const leaves = bolt.leaves(bolt.bucket('key')!, { onBranch: ({ id }) => ids.push(id) });
+    for (let leaf = leaves.next(); leaf; leaf = leaves.next()) ids.push(leaf.id);
+    return { database, ids };
+  };
+  const older = await pagesAfterPuts(20);
+  const { database, ids } = await pagesAfterPuts(1);
+  const outcomes = new Set<boolean>();
+  for (const id of ids) {
+    const damaged = Buffer.from(database).fill(0, id * 4096, (id + 1) * 4096);
+    const dataDir = await member.directory({ database: damaged });
+    const isShared = older.ids.includes(id);
+    outcomes.add(isShared);
+    if (isShared) await run(dataDir, '3.7');
+    else await assert.rejects(run(dataDir, '3.7', { force: true }), { code: 'bolt.page.id' });
+    assert.equal(readFileSync(databaseOf(dataDir)).equals(damaged), !isShared);
+  }
+  assert.equal(outcomes.size, 2);
 });
 
 test('only a dry run and a fix read the records', async (t) => {
