@@ -1,6 +1,6 @@
 /** The report of a recovery, and the sentences about it that `recover`, `restore` and `save` share. */
 import { isUtf8 } from 'node:buffer';
-import { plural } from '../bytes/text/humanize.ts';
+import { andMore, plural } from '../bytes/text/humanize.ts';
 import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
 import type { Audit } from '../recovery/audit/audit.ts';
 import type { WalEnds } from '../recovery/audit/end.ts';
@@ -28,7 +28,7 @@ export interface RecoverReport
   paths: string[];
   /** The inputs that can know a higher revision than the result, which a restore must exceed. */
   laterPaths: string[];
-  /** The etcd version that a restore must be written for, if the WAL has downgraded the cluster. */
+  /** The etcd version that a restore must be written for, if the cluster version is below the storage version. */
   downgradedVersion: Version | undefined;
   affected: AffectedGroup[];
   /** The histories among the inputs, beginning with that of the result. Empty if there is only one. */
@@ -73,6 +73,15 @@ export function describeLosses({ losses, affected }: Pick<RecoverReport, 'losses
     ...losses.map(({ message }) => message),
     ...affected.map(({ count, doubt }) => `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`),
   ];
+}
+
+/** The losses that are known so far. Before the audit, `affected` is absent, and there can be more losses. */
+export type KnownLosses = Pick<RecoverReport, 'base' | 'losses'> & Partial<Pick<RecoverReport, 'affected'>>;
+
+/** Returns the first loss, and says whether there are others. */
+export function describeFirstLoss({ losses, affected }: Omit<KnownLosses, 'base'>): string {
+  const [first, ...more] = describeLosses({ losses, affected: affected ?? [] });
+  return `${first}${affected ? andMore(more.length, 'problem') : ' (more may be lost)'}`;
 }
 
 /** Returns what the verdict assumes about the values, if anything. */

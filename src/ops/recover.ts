@@ -41,7 +41,13 @@ import { compareVersions, knownVersion, type Version } from '../store/versions.t
 import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { groupByHistory, planHistories, withHistories } from './recover-histories.ts';
-import { affectedJson, lacksOnlyTail, originOfResult, type RecoverReport } from './recover-summary.ts';
+import {
+  affectedJson,
+  lacksOnlyTail,
+  originOfResult,
+  type RecoverReport,
+  type KnownLosses,
+} from './recover-summary.ts';
 import { writeBackup, type WrittenBackup } from './write-backup.ts';
 
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
@@ -187,9 +193,6 @@ function isUnreadable(error: unknown): error is ToolError {
   if (error instanceof ToolError && error.code === 'kind.unknown') return !(error instanceof UsageError);
   return error instanceof UnsupportedError || (error instanceof CorruptError && affectedBy(error) !== 'path');
 }
-
-/** The losses that are known so far. Before the audit there can be more. */
-export type KnownLosses = Pick<RecoverReport, 'base' | 'losses' | 'affected'>;
 
 interface OpenedOptions extends RecoverOptions {
   /** A sentence for each input that was not opened. */
@@ -368,7 +371,10 @@ function restoreWarningsOf(schema: SchemaState): string[] {
   if (schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
     warnings.push('alarm CORRUPT is active in the result, so restore needs --accept-loss');
   const version = downgradedVersionOf(schema);
-  if (version) warnings.push(`the cluster was downgraded, so restore needs --target-version ${version}`);
+  if (version)
+    warnings.push(
+      `the cluster version is below the storage version, so restore needs --target-version ${version}`,
+    );
   return warnings;
 }
 
@@ -389,7 +395,7 @@ async function planAndAudit(
   const { claim, end, until } = plan;
   // The audit withdraws no loss. But only the audit can tell whether `--keep-tail` would avoid every loss.
   if (options.refusal && plan.losses.length > 0 && !lacksOnlyTail(plan))
-    throw options.refusal({ base: plan.base, losses: mergeLosses(plan.losses, []), affected: [] });
+    throw options.refusal({ base: plan.base, losses: mergeLosses(plan.losses, []) });
   const audit = await auditResult(
     end === undefined ? claim : { ...claim, until: undefined },
     inputs,

@@ -343,7 +343,7 @@ async function findDisagreement(
     if (isFork && !isDamage) throw new DifferentHistories(database.name, other.name);
     other.damage = await findWalContradiction(other, other.live!, readable, { isDisputed: true });
     if (isChecksummed || other.damage) continue;
-    if (!(await outvotes(tree, other, others, pacer))) return differsFrom(other);
+    if (!(await outvotes(tree, other, others, pacer))) return differsFrom(other, UndecidedDifference);
     other.damage = differsFrom(database);
   }
   return undefined;
@@ -423,8 +423,11 @@ async function outvotes(
   return false;
 }
 
-function differsFrom({ name }: InputDatabase): CorruptError {
-  return new CorruptError('agreement.content', `its records differ from those of ${name}`);
+/** Two databases differ, and nothing shows which of them is damaged. */
+export class UndecidedDifference extends CorruptError {}
+
+function differsFrom({ name }: InputDatabase, Damage = CorruptError): CorruptError {
+  return new Damage('agreement.content', `its records differ from those of ${name}`);
 }
 
 /** Counts the records that both views hold, by whether they are equal. `altered` ones differ as by damage. Stops at a damaged page. */

@@ -18,7 +18,7 @@ import {
 import { countRevisions } from '../state/ranges.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
-import type { ReadableInputs } from './bases.ts';
+import { type ReadableInputs, UndecidedDifference } from './bases.ts';
 import { readRecord } from './pages/found-record.ts';
 import { scanRoots } from './pages/page-scan.ts';
 import { addedRecords, type Replayed } from './replay-to.ts';
@@ -89,7 +89,8 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
         message: `a lease, user or role may be old or missing: ${damage.message}`,
       });
   const damage = databases.flatMap(({ name, damage, live, digest }) => {
-    const state = digest === 'good' ? 'matches its SHA-256, but contradicts another input' : 'is damaged';
+    const certainty = damage instanceof UndecidedDifference ? 'may be damaged' : 'is damaged';
+    const state = digest === 'good' ? 'matches its SHA-256, but contradicts another input' : certainty;
     return damage || !live
       ? `${name} ${state}: ${damage?.message ?? 'its root page lists no bucket of etcd'}`
       : [];

@@ -2,7 +2,6 @@
  * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
  * plain copy of `member/snap/db` loses the last acknowledged writes.
  */
-import { andMore } from '../../bytes/text/humanize.ts';
 import { Pacer } from '../../bytes/work/pacer.ts';
 import type { ToolError } from '../../errors.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
@@ -17,8 +16,14 @@ import { isDataError, openBase } from '../../state/base.ts';
 import { DISPUTED_REMEDY } from '../../state/member-replay.ts';
 import type { Version } from '../../store/versions.ts';
 import { OutputFile } from '../output-file.ts';
-import { describeLosses, describeVerdict, lacksOnlyTail } from '../recover-summary.ts';
-import { type KnownLosses, openRecovery } from '../recover.ts';
+import {
+  describeFirstLoss,
+  describeLosses,
+  type KnownLosses,
+  describeVerdict,
+  lacksOnlyTail,
+} from '../recover-summary.ts';
+import { openRecovery } from '../recover.ts';
 import type { WrittenBackup } from '../write-backup.ts';
 
 export interface SaveOptions {
@@ -139,11 +144,9 @@ async function findDamage(
 }
 
 function lossError(judged: KnownLosses, dataDir: string): RefusedError {
-  const [first, ...more] = describeLosses(judged);
-  const rest = andMore(more.length, 'problem');
   const isGuessed = judged.base.kind === 'database' && judged.losses.some(({ kind }) => kind === 'entries');
   const remedy = isGuessed ? `${DISPUTED_REMEDY}, or pass --accept-loss` : '--accept-loss saves what is left';
-  return new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${first}${rest}`, {
+  return new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${describeFirstLoss(judged)}`, {
     hint: lacksOnlyTail(judged) ? 'pass --keep-tail' : remedy,
   });
 }

@@ -1,5 +1,4 @@
 /** The recovery of a restore's input, if that is a stopped member or a damaged file. */
-import { andMore } from '../../../bytes/text/humanize.ts';
 import { listNames } from '../../../bytes/disk/directory.ts';
 import { argument, sh } from '../../../bytes/text/shell.ts';
 import { recoverCommand } from '../../../check/advice.ts';
@@ -7,8 +6,8 @@ import { CorruptError, RefusedError, ToolError, UsageError } from '../../../erro
 import type { OpenedInput } from '../../../input/input.ts';
 import type { RecoveryOptions } from '../../../recovery/plan.ts';
 import { assertOutside } from '../../output-path.ts';
-import { describeLosses, lacksOnlyTail } from '../../recover-summary.ts';
-import type { KnownLosses, Recovery } from '../../recover.ts';
+import { describeFirstLoss, type KnownLosses, lacksOnlyTail } from '../../recover-summary.ts';
+import type { Recovery } from '../../recover.ts';
 import type { PageLayout } from './database.ts';
 import { type MemberTarget, walDirOf } from './target.ts';
 
@@ -88,13 +87,12 @@ export function afterFailedRecovery(damage: unknown, failure: unknown): unknown 
 }
 
 function lossError(plan: KnownLosses, input: OpenedInput, walDir: string | undefined): RefusedError {
-  const [first, ...more] = describeLosses(lacksOnlyTail(plan) ? { ...plan, affected: [] } : plan);
-  const rest = andMore(more.length, 'problem');
+  const loss = describeFirstLoss(lacksOnlyTail(plan) ? { ...plan, affected: [] } : plan);
   const isWalMissing = input.isDirectory && listNames(input.walFiles.walDir).length === 0;
   const remedy = isWalMissing
     ? 'use --source-wal-dir if the WAL is elsewhere'
     : `to see all losses: ${recoverCommand(input.name, walDir)}`;
-  return new RefusedError('recover.loss', `restoring ${input.name} can lose data: ${first}${rest}`, {
+  return new RefusedError('recover.loss', `restoring ${input.name} can lose data: ${loss}`, {
     hint: lacksOnlyTail(plan) ? 'pass --keep-tail' : `${remedy}\n--accept-loss restores what is left`,
   });
 }
