@@ -113,7 +113,7 @@ export async function reportLosses(result: Attempt, inputs: ReadableInputs): Pro
       yield* disputed;
       yield* inGap;
       if (rival)
-        yield* distinct(namedKeys(wal.entriesIn(rival.point?.index ?? 0, wal.lastIndex), 'conflict'));
+        yield* distinct(namedKeys(wal.entriesIn(rival.point?.index ?? 0, wal.lastIndex), 'replayed'));
       const isExact = !salvaged && base.losses.length === 0;
       const certainUpTo = Math.min(
         guessedIndex - 1,
