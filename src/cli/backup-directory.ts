@@ -4,6 +4,7 @@ import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
 import { plainContext } from '../input/context.ts';
 import { FAILED_SUFFIX } from '../input/backup-name.ts';
+import { describeLaterDeltas } from '../input/gardener.ts';
 import { isOutsideLayout } from '../input/layouts.ts';
 import type { CommandLine } from './argv.ts';
 
@@ -29,10 +30,9 @@ export async function withNewestBackup(
   const isSuspect =
     isOutsideLayout(newest.path, backups) || FAILED_SUFFIX.test(newest.path) || !looksLikeBackup(newest);
   const doubt = isSuspect ? `its newest file, ${newest.path}, may not be a good backup` : list.doubt;
-  return new ToolError(error.code, message, {
-    hint: doubt
-      ? `${doubt}; to list them: ${sh`etcdkit verify ${argument(directory)} --summary`}`
-      : `to use the newest backup: ${command}`,
-    cause: error,
-  });
+  const next = doubt
+    ? `${doubt}; to list them: ${sh`etcdkit verify ${argument(directory)} --summary`}`
+    : `to use the newest backup: ${command}`;
+  const deltas = await describeLaterDeltas(newest.path, plainContext());
+  return new ToolError(error.code, message, { hint: deltas ? `${deltas}\n${next}` : next, cause: error });
 }

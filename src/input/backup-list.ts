@@ -13,18 +13,17 @@ import { recogniseWal } from '../member/paths.ts';
 import { doubtAboutNewest, FAILED_SUFFIX } from './backup-name.ts';
 import type { Context } from './context.ts';
 import { childOf, type FolderEntry } from './folder-entry.ts';
-import { type Folder, localEntryOf, readFolder } from './folder.ts';
-import { gardenerFilesOf } from './gardener/files.ts';
+import { type Folder, readFolder } from './folder.ts';
 import {
   type BackupLayout,
   backupOfCompanion,
+  isDelta,
   isGardenerFolder,
   isNamedAsBackup,
   isNamedAsTemporary,
   isOutsideLayout,
   layoutOfCompanion,
   layoutOfFolder,
-  parseGardenerName,
   reasonToSkip,
   timeInName,
   zoneErrorOf,
@@ -38,18 +37,12 @@ export interface ListOptions {
   exclude?: readonly string[] | undefined;
   /** Number of backups to keep from each folder, in the order of {@link inOrderOfTime}. Defaults to all. */
   newest?: number | undefined;
-  /** The point that the caller will stop at. For a time, the full backups of gardener are one backup even without deltas. */
-  until?: object | undefined;
   /** Also lists the dated files in a data directory, so that a stray `member` cannot hide a folder of backups. */
   isNightly?: boolean | undefined;
 }
 
 export interface ListedBackup extends Pick<FolderEntry, 'sizeBytes' | 'modifiedMs'> {
   path: string;
-  /** Set if `path` is a folder of gardener: the files that make up the backup. */
-  parts?: readonly FolderEntry[];
-  /** Whether this is a file of gardener from before the newest full backup. */
-  isSuperseded?: boolean;
 }
 
 export interface SkippedFile {
@@ -84,8 +77,8 @@ const LISTINGS_AT_ONCE = 8;
 export const EXCLUDED = 'excluded';
 
 /**
- * Expands the operands. `FOLDER/*` in a shell means the same as the folder: among several operands, companions and
- * excluded files are skipped, and the files of gardener become one backup.
+ * Expands the operands. `FOLDER/*` in a shell means the same as the folder: among several operands, companions, deltas
+ * and excluded files are skipped.
  */
 export async function listInputs(
   operands: readonly string[],
@@ -104,17 +97,7 @@ export async function listInputs(
   const paths = operands.filter((path) => skipped.every((one) => one.path !== path));
 
   const lists: BackupList[] = [];
-  for (const path of paths) {
-    const siblings = paths.filter(
-      (one) => dirname(one) === dirname(path) && parseGardenerName(basename(one)),
-    );
-    const kinds = new Set(siblings.map((one) => parseGardenerName(basename(one))!.isFull));
-    if (!siblings.includes(path) || kinds.size < 2) lists.push(await listBackups(path, options, context));
-    else if (path === siblings[0]) {
-      const backups = gardenerBackups(dirname(path), siblings.map(localEntryOf), options);
-      lists.push({ path: dirname(path), isFolder: true, backups, skipped: [] });
-    }
-  }
+  for (const path of paths) lists.push(await listBackups(path, options, context));
   lists[0]?.skipped.push(...skipped);
   return lists;
 }
@@ -127,6 +110,7 @@ function knownReasonOf(
 ): string | undefined {
   if (spellings.some((one) => isExcluded(one))) return EXCLUDED;
   const [name] = spellings;
+  if (isDelta(name)) return 'delta of gardener';
   const writer = layoutOfCompanion(name, own)?.writer;
   if (writer === undefined) return undefined;
   return name === MEMBER_DIRECTORY
@@ -156,8 +140,8 @@ export async function listBackups(path: string, options: ListOptions, context: C
   }
 }
 
-function doubtAboutName({ path, parts }: ListedBackup, { backups }: BackupList): string | undefined {
-  if (parts || FAILED_SUFFIX.test(path) || !isOutsideLayout(path, backups)) return undefined;
+function doubtAboutName({ path }: ListedBackup, { backups }: BackupList): string | undefined {
+  if (FAILED_SUFFIX.test(path) || !isOutsideLayout(path, backups)) return undefined;
   return `the newest file, ${path}, is not named like the other backups, and may be an old copy`;
 }
 
@@ -187,27 +171,22 @@ interface Walk {
   context: Context;
 }
 
-/**
- * `parents` are the names of the folders between the operand and the entries. Returns the files of gardener that
- * belong to the backup of the parent folder.
- */
-async function addFolder(
-  list: BackupList,
-  folder: Folder,
-  parents: string[],
-  walk: Walk,
-): Promise<FolderEntry[]> {
+/** `parents` are the names of the folders between the operand and the entries. */
+async function addFolder(list: BackupList, folder: Folder, parents: string[], walk: Walk): Promise<void> {
   const { layout } = folder;
   const countBefore = list.backups.length;
-  const parts: FolderEntry[] = [];
   const directories: FolderEntry[] = [];
-  for (const entry of folder.entries) {
+  const deltaCount = folder.entries.filter(({ name }) => isDelta(name)).length;
+  if (deltaCount > 0) {
+    const reason = `${plural(deltaCount, 'delta')} of gardener, which etcdkit does not read`;
+    list.skipped.push({ path: childOf(folder.path, 'Incr-*'), reason, isKnown: true });
+  }
+  for (const entry of folder.entries.filter(({ name }) => !isDelta(name))) {
     const { name, sizeBytes, modifiedMs } = entry;
     const path = childOf(folder.path, name);
     const known = knownReasonOf([name, [...parents, name].join('/'), path], layout, walk.isExcluded);
     const reason = reasonToSkip(name);
     if (known !== undefined) list.skipped.push({ path, reason: known, isKnown: true });
-    else if (parseGardenerName(name)) parts.push(entry);
     else if (entry.isDirectory) directories.push(entry);
     else if (reason) list.skipped.push({ path, reason });
     else list.backups.push({ path, sizeBytes, modifiedMs });
@@ -227,19 +206,13 @@ async function addFolder(
     );
     for (const [i, { name, modifiedMs }] of batch.entries()) {
       const [path, subfolder] = [paths[i]!, inner[i]];
-      if (subfolder?.layout) {
-        const below = await addFolder(list, subfolder, [...parents, name], walk);
-        for (const part of below) parts.push({ ...part, name: `${name}/${part.name}` });
-      }
+      if (subfolder?.layout) await addFolder(list, subfolder, [...parents, name], walk);
       // The folder of a backup is never skipped, even if it is unreadable or holds only a member.
       else if (layoutOfFolder(name, []))
         list.backups.push(...backupsOfMember({ path, modifiedMs }, subfolder, walk.options));
       else list.skipped.push({ path, reason: 'directory' });
     }
   }
-  if (isGardenerFolder(parents.at(-1) ?? '')) return parts;
-  list.backups.push(...gardenerBackups(folder.path, parts, walk.options));
-  return [];
 }
 
 /** Returns the backups that are absent although their companions exist, as after a job that has failed halfway. */
@@ -306,28 +279,6 @@ function newestTimeOf(entries: readonly FolderEntry[]): number | undefined {
   );
 }
 
-/** Returns the older full backups, and then the folder, which stands for the newest one and the deltas. */
-function gardenerBackups(
-  folder: string,
-  parts: readonly FolderEntry[],
-  { until = {} }: ListOptions,
-): ListedBackup[] {
-  const { fulls, deltas, unfinished } = gardenerFilesOf(folder, parts);
-  const single = ({ path, sizeBytes, modifiedMs }: ListedBackup): ListedBackup => ({
-    path,
-    sizeBytes,
-    modifiedMs,
-  });
-  const isChosenByTime = 'timeMs' in until && fulls.length > 0;
-  if (deltas.length + unfinished.length === 0 && !isChosenByTime) return fulls.map(single);
-  const files = [...fulls.slice(-1), ...deltas].sort((a, b) => a.timeMs - b.timeMs);
-  const sizeBytes = files.reduce((sum, file) => sum + (file.sizeBytes ?? 0), 0);
-  return [
-    ...fulls.slice(0, -1).map((full) => ({ ...single(full), isSuperseded: true })),
-    { path: folder, sizeBytes, modifiedMs: files.at(-1)!.modifiedMs, parts },
-  ];
-}
-
 /** Returns the time in a name from a layout, unless it is in the future. A copy or an upload gives the file a new time. */
 function namedTimeOf(path: string, nowMs: number): number | undefined {
   const timeMs = isNamedAsBackup(path) ? timeInName(path) : NaN;
@@ -351,7 +302,7 @@ function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated
     modifiedMs > nowMs + CLOCK_SKEW_MS && namedTimeOf(path, nowMs) === undefined;
   const dated = backups.filter((one) => !isPostdated(one));
   return {
-    ordered: inOrderOfTime(dated, nowMs).sort((a, b) => Number(!a.isSuperseded) - Number(!b.isSuperseded)),
+    ordered: inOrderOfTime(dated, nowMs),
     postdated: backups.filter(isPostdated),
   };
 }
@@ -376,8 +327,8 @@ function withNewest(list: BackupList, count: number): BackupList {
 }
 
 /** Returns false for a local file that does not begin like a database or an archive. */
-export const looksLikeBackup = ({ path, parts }: ListedBackup): boolean =>
-  parts !== undefined || isS3Url(path) || isBackup(path) || isArchive(path);
+export const looksLikeBackup = ({ path }: ListedBackup): boolean =>
+  isS3Url(path) || isBackup(path) || isArchive(path);
 
 /** Returns the newest backup. Returns undefined if no local file looks like a backup. */
 export function newestBackupOf({ backups }: BackupList): ListedBackup | undefined {
@@ -387,7 +338,7 @@ export function newestBackupOf({ backups }: BackupList): ListedBackup | undefine
 
 /** Returns a backup whose time in the future makes the order unknown, if there is one. */
 export function postdatedBackupOf({ backups }: BackupList): ListedBackup | undefined {
-  return backups.length > 1 ? byTime(backups).postdated.find(({ isSuperseded }) => !isSuperseded) : undefined;
+  return backups.length > 1 ? byTime(backups).postdated[0] : undefined;
 }
 
 function isArchive(path: string): boolean {

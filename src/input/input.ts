@@ -1,13 +1,13 @@
 /**
- * Opens the input of a command once. An archive or a stream is unpacked, objects in S3 are downloaded, the deltas of
- * gardener are applied, and a LevelDB is copied to a bbolt file. All of these go into a temporary directory that the
+ * Opens the input of a command once. An archive or a stream is unpacked, objects in S3 are downloaded, and a
+ * LevelDB is copied to a bbolt file. All of these go into a temporary directory that the
  * returned `OpenedInput` owns. For a plain file, only the first bytes are read.
  *
  * Lower layers work with the real paths in the temporary directory. Their results, errors, findings and log lines pass
  * through `withDisplayPaths` or `context`, which replace those paths with the path that the user gave.
  */
-import { basename, dirname, isAbsolute, join, relative, sep } from 'node:path';
-import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
+import { isAbsolute, join, relative, sep } from 'node:path';
+import { isDirectory, isFile, isThere } from '../bytes/disk/directory.ts';
 import { isLockedByOther } from '../bytes/disk/lock.ts';
 import { argument, sh } from '../bytes/text/shell.ts';
 import { Pacer } from '../bytes/work/pacer.ts';
@@ -28,11 +28,9 @@ import {
 import { archiveOf, type PackedPath, packedPathOf } from './archive.ts';
 import type { Context } from './context.ts';
 import { assertSound } from './damage.ts';
-import { childOf, type FolderEntry } from './folder-entry.ts';
+import { childOf } from './folder-entry.ts';
 import type { Folder } from './folder.ts';
-import { gardenerPartsOf } from './gardener/files.ts';
-import type { MergeOptions } from './gardener/merge.ts';
-import { isGardenerFolder, isUnrelatedToGardener, parseGardenerName } from './layouts.ts';
+import { assertNotDelta, assertNotGardenerFolder, describeLaterDeltas } from './gardener.ts';
 import type { LevelCheck } from './level.ts';
 import { locate, type Location } from './location.ts';
 import type { Manifest } from './manifest.ts';
@@ -40,7 +38,7 @@ import { isS3Url } from './s3/url.ts';
 import type { Scratch, ScratchOrigin } from './scratch.ts';
 import { streamSourceOf } from './sources.ts';
 
-export interface InputOptions extends MergeOptions {
+export interface InputOptions {
   /** Whether the caller changes the input. A folder of backups is then not read as the backup in it. */
   isInPlace?: boolean;
   /** Limits on archives that replace the defaults. */
@@ -72,6 +70,8 @@ export async function openInput(
   const input = await openOperand(operand, options, context);
   try {
     assertWalDirApplies(input, options);
+    input.laterDeltas = await describeLaterDeltas(operand, context);
+    if (input.laterDeltas) context.notice?.(`Warning: ${input.laterDeltas}`);
     if (input.isUnpacked && context.fileCauses) await noteFileCause(input, context.fileCauses);
     return input;
   } catch (error) {
@@ -98,9 +98,7 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
     context.notice?.(`${operand}: reading ${only}, the backup of ${folder!.layout!.writer}`);
     return await openOperand(only, options, context);
   }
-  const origin = folder
-    ? await originOfFolder(folder, options, context)
-    : originOfFile(operand, object, context);
+  const origin = folder ? originOfFolder(folder) : originOfFile(operand, object, context);
   const walInner = walInnerOf(options, origin?.archive);
   if (!origin && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
     return new OpenedInput(operand, options, context);
@@ -128,7 +126,6 @@ function originOfFile(
   context: Context,
 ): ScratchOrigin | undefined {
   assertNotDelta(operand);
-  noteLaterDeltas(operand, context);
   const archive = packedPathOf(object?.url ?? operand, { sizeBytes: object?.sizeBytes }, context);
   return (
     archive && {
@@ -138,19 +135,11 @@ function originOfFile(
 }
 
 /** Returns undefined for a local directory that is read as it is. */
-async function originOfFolder(
-  folder: Folder,
-  options: InputOptions,
-  context: Context,
-): Promise<ScratchOrigin | undefined> {
-  const parts = options.isInPlace ? undefined : (options.parts ?? (await findParts(folder, context)));
-  if (!parts && !isS3Url(folder.path)) return undefined;
-  if (!parts && !folder.isMember) throw severalBackups(folder.path);
-  // A caller that passes the parts has listed the folder, and reports the other entries itself.
-  for (const { name } of parts && !options.parts ? folder.entries : [])
-    if (!parts!.some((part) => part.name.split('/')[0] === name) && !isUnrelatedToGardener(name))
-      noteUnread(childOf(folder.path, name), context);
-  return { folder, parts };
+function originOfFolder(folder: Folder): ScratchOrigin | undefined {
+  assertNotGardenerFolder(folder);
+  if (!isS3Url(folder.path)) return undefined;
+  if (!folder.isMember) throw severalBackups(folder.path);
+  return { folder };
 }
 
 /** Returns an input whose files belong to the context. */
@@ -163,44 +152,6 @@ function borrowed(scratch: Scratch, options: InputOptions): OpenedInput {
 function onlyBackupOf({ path, layout, entries }: Folder): string | undefined {
   const entry = entries.find(({ name }) => name === layout?.folder?.backup);
   return entry && childOf(path, entry.name);
-}
-
-/** Returns the files of gardener in a folder, or in its subfolders. */
-async function findParts(folder: Folder, context: Context): Promise<readonly FolderEntry[] | undefined> {
-  if (!folder.entries.some(({ name }) => isGardenerFolder(name))) return gardenerPartsOf(folder);
-  const { backups, error } = await (await import('./backup-list.ts')).listBackups(folder.path, {}, context);
-  if (error) throw error;
-  for (const { path } of backups)
-    if (
-      isGardenerFolder(basename(dirname(path))) &&
-      path !== folder.path &&
-      !parseGardenerName(basename(path))
-    )
-      noteUnread(path, context);
-  return backups.find(({ path }) => path === folder.path)?.parts ?? gardenerPartsOf(folder);
-}
-
-function noteUnread(path: string, { notice }: Context): void {
-  notice?.(`${path} is not read: it is not a full backup or a delta of gardener`);
-}
-
-function assertNotDelta(operand: string): void {
-  if (parseGardenerName(basename(operand))?.isFull !== false) return;
-  throw new ToolError('kind.unknown', `${operand} is a delta of gardener, which needs its full backup`, {
-    where: { file: operand },
-    hint: `pass the folder: ${argument(dirname(operand))}`,
-    affects: 'path',
-  });
-}
-
-function noteLaterDeltas(operand: string, { notice }: Context): void {
-  const own = parseGardenerName(basename(operand));
-  if (!own || !isFile(operand)) return;
-  const later = listNames(dirname(operand))
-    .flatMap((name) => parseGardenerName(name) ?? [])
-    .filter(({ timeMs }) => timeMs > own.timeMs);
-  if (later.length > 0 && later.every(({ isFull }) => !isFull))
-    notice?.(`the deltas beside ${operand} have later writes; to include them, pass ${dirname(operand)}`);
 }
 
 function severalBackups(url: string): ToolError {
@@ -270,10 +221,8 @@ export class OpenedInput implements Disposable {
   readonly archivePath: string | undefined;
   /** The manifest, if the input is a bundle. */
   readonly manifest: Manifest | undefined;
-  /** Whether the input already ends at the time in `until`, so that the caller must not look for that time. */
-  readonly isAtTime: boolean;
-  /** The highest revision of a folder of gardener, also after `until` or a gap. It is 0 for other inputs. */
-  readonly highestRevision: number;
+  /** A sentence on the deltas of gardener that continue this backup. */
+  laterDeltas: string | undefined;
   /** The WAL directory from the options, resolved within the archive if it lies there. */
   readonly walDir: string | undefined;
   /** The bbolt file that is read instead of a LevelDB. */
@@ -296,8 +245,6 @@ export class OpenedInput implements Disposable {
     this.isUnpacked = path !== name;
     this.archivePath = scratch?.archivePath;
     this.manifest = scratch?.manifest;
-    this.isAtTime = scratch?.isAtTime ?? false;
-    this.highestRevision = scratch?.highestRevision ?? 0;
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;
     this.level = copy?.check;

@@ -24,7 +24,7 @@ export interface BackupLayout {
   };
 }
 
-const GARDENER_NAME = /^\.?(Full|Incr)-(\d+)-(\d+)-(\d+)(?:\D.*)?$/;
+const GARDENER_NAME = /^\.?(Full|Incr)-\d+-(\d+)-(\d+)(?:\D.*)?$/;
 /** A date, with or without a time of day and a zone. It is a lookahead, so that the digits of a host name hide no later date. */
 const DATE_AND_TIME =
   /(?<!\d)(?=((20\d\d)[-_.]?(0[1-9]|1[0-2])[-_.]?([0-3]\d)(?:[T_ -]?([0-2]\d)[:_-]?([0-5]\d)(?:[:_-]?([0-5]\d)(?:\.\d+)?)?(?:([+-][01]\d)[:-]?(00|30|45))?)?)(?!\d))/g;
@@ -100,7 +100,7 @@ const OTHER_NAMES: ReadonlyArray<readonly [pattern: RegExp, reason: string]> = [
   [TEXT_NAME, 'not named like a backup'],
 ];
 
-/** Returns whether gardener uses a subfolder of this name. Its files continue those of its sibling folders. */
+/** Returns whether gardener uses a subfolder of this name. */
 export const isGardenerFolder = (name: string): boolean => /^(?:v[12]|Backup-\d+)$/.test(name);
 
 /** Returns whether a layout gives this path or URL to a backup, so that the file must end with a SHA-256. */
@@ -110,9 +110,7 @@ export function isNamedAsBackup(path: string): boolean {
 
 /** Returns whether a file lacks the name of a layout, although another one in its list has such a name. */
 export const isOutsideLayout = (path: string, list: ReadonlyArray<{ path: string }>): boolean =>
-  !isNamedAsBackup(path) &&
-  !parseGardenerName(basename(path)) &&
-  list.some((one) => isNamedAsBackup(one.path));
+  !isNamedAsBackup(path) && list.some((one) => isNamedAsBackup(one.path));
 
 /** Returns whether `path` is the backup in the zip of RKE1, which has the name of that zip. */
 export const isBackupOfZip = (zip: string, path: string): boolean =>
@@ -182,10 +180,6 @@ export const isNamedAsTemporary = (name: string): boolean => TEMPORARY_NAME.test
 /** Returns whether a skipped file is text by its name. Others, such as temporary files, may hold keys. */
 export const isNamedAsText = (name: string): boolean => CHECKSUM_NAME.test(name) || TEXT_NAME.test(name);
 
-/** Returns whether a file may be left out of a folder of gardener without a notice. */
-export const isUnrelatedToGardener = (name: string): boolean =>
-  GARDENER_NAME.test(name) ? CHECKSUM_NAME.test(name) : isNamedAsText(name);
-
 /** Returns whether this path in an archive is that of a backup, whatever its content. */
 export function isBackupEntry(path: string): boolean {
   return LAYOUTS.some(({ entry }) => entry?.test(path));
@@ -195,24 +189,23 @@ export interface GardenerName {
   isFull: boolean;
   /** Whether the name is that of an unfinished copy: it has a suffix such as `.tmp`, or the leading dot of rsync. */
   isTemporary: boolean;
-  /** The first revision in a delta. */
-  firstRevision: number;
   /** The last revision in the file. For a full backup it can be too low (gardener/etcd-backup-restore#1044). */
   revision: number;
   /** Time of creation in milliseconds since 1970. */
   timeMs: number;
 }
 
+export const isDelta = (name: string): boolean => parseGardenerName(name)?.isFull === false;
+
 /** Parses a name such as `Incr-00000022-00000029-1772442000.gz`. The content tells its wrappers, so any suffix is accepted. */
 export function parseGardenerName(name: string): GardenerName | undefined {
-  const [, kind, first, revision, seconds] = GARDENER_NAME.exec(name) ?? [];
+  const [, kind, revision, seconds] = GARDENER_NAME.exec(name) ?? [];
   // An unpacked delta is JSON.
   const isPlainDelta = /^Incr[-\d]+\.json$/.test(name);
   if (kind === undefined || (isNamedAsText(name) && !isPlainDelta)) return undefined;
   return {
     isFull: kind === 'Full',
     isTemporary: TEMPORARY_NAME.test(name) || name.startsWith('.'),
-    firstRevision: Number(first),
     revision: Number(revision),
     timeMs: Number(seconds) * 1000,
   };

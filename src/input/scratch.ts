@@ -1,21 +1,17 @@
 /** Turns one input into plain local files, in a temporary directory that belongs to it. */
-import { basename, join } from 'node:path';
-import { disposableList } from '../bytes/closing.ts';
+import { join } from 'node:path';
 import { isDirectory } from '../bytes/disk/directory.ts';
 import { humanizeBytes } from '../bytes/text/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { levelDatabaseOf } from '../member/locate.ts';
-import { archiveOf, type PackedPath, packedPathOf } from './archive.ts';
+import { archiveOf, type PackedPath } from './archive.ts';
 import type { Context } from './context.ts';
 import { type Folder, readFolder } from './folder.ts';
-import { gardenerPartsOf } from './gardener/files.ts';
-import type { MergeJob, MergeOptions, PlainFile } from './gardener/merge.ts';
-import { parseGardenerName } from './layouts.ts';
+import { assertNotGardenerFolder } from './gardener.ts';
 import type { LevelCopy } from './level.ts';
 import type { Manifest } from './manifest.ts';
 import { DisplayNames } from './names.ts';
-import { isS3Url } from './s3/url.ts';
 import { ScratchDirectory } from './scratch-directory.ts';
 
 const DIRECTORY_MODE = 0o700;
@@ -23,12 +19,11 @@ const DIRECTORY_MODE = 0o700;
 /** The files to turn into local ones. If it is empty, only a LevelDB is copied. */
 export interface ScratchOrigin {
   archive?: PackedPath | undefined;
-  /** A folder of gardener, or a data directory in S3. */
+  /** A data directory in S3. */
   folder?: Folder;
-  parts?: MergeOptions['parts'];
 }
 
-type PrepareOptions = MergeOptions & { limits?: Partial<ArchiveLimits> | undefined };
+type PrepareOptions = { limits?: Partial<ArchiveLimits> | undefined };
 
 export class Scratch implements Disposable {
   /** The name of the input in messages. */
@@ -45,12 +40,6 @@ export class Scratch implements Disposable {
   archivePath: string | undefined;
   /** The manifest of the innermost archive. */
   manifest: Manifest | undefined;
-  /** Whether the deltas of gardener were applied only up to the time in `until`. */
-  isAtTime = false;
-  /** The highest revision in the names of gardener's files. */
-  highestRevision = 0;
-  /** The full backups of gardener that were unpacked. */
-  readonly #parts = disposableList<Scratch>();
   readonly #directory: ScratchDirectory;
 
   /** Throws `io.` errors. */
@@ -68,25 +57,16 @@ export class Scratch implements Disposable {
 
   [Symbol.dispose](): void {
     this.copy?.close();
-    this.#parts[Symbol.dispose]();
     this.#directory.remove();
   }
 
-  /** Unpacks or downloads the input, applies deltas, and copies a LevelDB. Cleans up on failure. */
-  async prepare({ archive, ...origin }: ScratchOrigin, options: PrepareOptions): Promise<void> {
+  /** Unpacks or downloads the input, and copies a LevelDB. Cleans up on failure. */
+  async prepare({ archive, folder }: ScratchOrigin, options: PrepareOptions): Promise<void> {
     try {
       if (archive) await this.#unpackAll(archive, options.limits);
-      const folder =
-        archive && isDirectory(this.path) ? await readFolder(this.path, this.context) : origin.folder;
-      const parts = folder && (origin.parts ?? gardenerPartsOf(folder));
-      if (parts)
-        await this.#merge({
-          ...options,
-          folder: folder.path,
-          parts,
-          checksOlderFiles: archive && options.checksAllDeltas,
-        });
-      else if (folder && isS3Url(folder.path)) await this.#download(folder);
+      if (archive && isDirectory(this.path))
+        assertNotGardenerFolder(await readFolder(this.path, this.context));
+      if (folder) await this.#download(folder);
       await this.#copyLevel();
     } catch (error) {
       this[Symbol.dispose]();
@@ -121,29 +101,6 @@ export class Scratch implements Disposable {
       this.context.notice?.(`${label}: ${verb} to a temporary file, ${humanizeBytes(sizeBytes)}`);
       archive = archiveOf(join(place, rest));
     }
-  }
-
-  async #merge(
-    options: PrepareOptions & Pick<MergeJob, 'folder' | 'parts' | 'checksOlderFiles'>,
-  ): Promise<void> {
-    const { mergeGardener } = await import('./gardener/merge.ts');
-    const open = async (path: string): Promise<PlainFile> => {
-      const part = new Scratch(path, this.context);
-      this.#parts.push(part);
-      await part.prepare({ archive: packedPathOf(path, {}, this.context) }, { limits: options.limits });
-      if (part.path !== path) this.names.add(part.path, path);
-      return { path: part.path, damage: part.names.withDisplayPaths(part.damage) };
-    };
-    const output = join(this.#directory.path, 'merged backup');
-    const { path, findings } = await mergeGardener({ ...options, output, open }, this.context);
-    this.names.add(output, this.name);
-    this.path = path;
-    this.damage.push(...findings);
-    this.highestRevision = options.parts.reduce(
-      (highest, { name }) => Math.max(highest, parseGardenerName(basename(name))?.revision ?? 0),
-      0,
-    );
-    this.isAtTime = options.until !== undefined && 'timeMs' in options.until;
   }
 
   async #download(folder: Folder): Promise<void> {

@@ -21,7 +21,7 @@ import {
   postdatedBackupOf,
 } from '../input/backup-list.ts';
 import type { Context } from '../input/context.ts';
-import { isNamedAsText, parseGardenerName } from '../input/layouts.ts';
+import { isNamedAsText } from '../input/layouts.ts';
 import { ScratchDirectory } from '../input/scratch-directory.ts';
 import { memberDatabaseOf } from '../member/paths.ts';
 import { hashServedKeys, hashStoredKeys } from './drill/key-hash.ts';
@@ -83,7 +83,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     assertAbsent(output);
     assertOutside(output, operand);
   }
-  const { path, parts } = await chooseBackup(operand, options, context);
+  const { path } = await chooseBackup(operand, options, context);
   const scratch = output === undefined ? new ScratchDirectory(path) : undefined;
   using _ = onDispose(() => scratch?.remove());
   const dataDir = output ?? join(scratch!.path, MEMBER_NAME);
@@ -91,7 +91,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const initialCluster = `${MEMBER_NAME}=${peerUrl}`;
 
   const target = { name: MEMBER_NAME, dataDir, peerUrls: peerUrl };
-  const restoring = { ...options, parts, target, initialCluster, bump: 0, disablesAuth: true };
+  const restoring = { ...options, target, initialCluster, bump: 0, disablesAuth: true };
   const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
   const database = memberDatabaseOf(join(dataDir, 'member'));
@@ -139,7 +139,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   }
   const { origin, verdict } = restored;
   const recoveryNote =
-    verdict && !parts && !options.until
+    verdict && !options.until
       ? `rebuilt by a recovery (${verdict}), so the input itself may be damaged`
       : undefined;
   const digestNote = DIGEST_NOTES[restored.digest];
@@ -176,16 +176,6 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
       },
     );
   const newest = list.isFolder ? (newestBackupOf(list) ?? list.backups.at(-1)) : undefined;
-  // `restore` reads only the files of gardener in such a folder.
-  if (
-    newest &&
-    !newest.parts &&
-    list.backups.some(({ parts }) => parts) &&
-    !parseGardenerName(basename(newest.path))
-  )
-    throw new ToolError('kind.several', `${operand} has the files of gardener, and also ${newest.path}`, {
-      hint: 'name that file, or leave it out with --exclude',
-    });
   if (newest && list.backups.length > 1)
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
   if (list.isFolder && !newest) throw noBackupError(list);

@@ -200,7 +200,6 @@ export function originOfResult(
     changes: [...changes],
     isLossy,
     doubt,
-    isPastIndex: earlier?.isPastIndex,
   };
 }
 

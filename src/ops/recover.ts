@@ -1,7 +1,6 @@
 /** `recover`: writes a verified backup from damaged databases, data directories, backups and WALs. */
 import { realpathSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { disposableList } from '../bytes/closing.ts';
 import { nearestExisting } from '../bytes/disk/directory.ts';
 import { commitAllNew, type StagedFile, stagedList, stageFile } from '../bytes/disk/staging.ts';
@@ -20,7 +19,7 @@ import {
 import type { Context } from '../input/context.ts';
 import { openDamagedInput } from '../input/damaged-input.ts';
 import { hasDatabaseRemains } from '../input/file-cause.ts';
-import type { InputOptions, OpenedInput } from '../input/input.ts';
+import type { OpenedInput } from '../input/input.ts';
 import { isNamedAsText } from '../input/layouts.ts';
 import { listMemberFiles, mayHoldData } from '../input/member-files.ts';
 import { isS3Url } from '../input/s3/url.ts';
@@ -35,10 +34,9 @@ import { describeRanges, subtractRanges } from '../state/ranges.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
 import { viewSource } from '../store/rewrite.ts';
-import { assertHasPosition, encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
+import { encodeOrigin, ORIGIN_KEY } from '../store/schema/origin.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { compareVersions, knownVersion, type Version } from '../store/versions.ts';
-import { checkFullBackup } from './full-backup-check.ts';
 import { assertAbsent, assertOutside } from './output-path.ts';
 import { groupByHistory, planHistories, withHistories } from './recover-histories.ts';
 import {
@@ -53,7 +51,7 @@ import { writeBackup, type WrittenBackup } from './write-backup.ts';
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
 const STRAY_BYTES_MAX = 4096;
 
-export interface RecoverOptions extends RecoveryOptions, Omit<ListOptions, 'until'> {
+export interface RecoverOptions extends RecoveryOptions, ListOptions {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */
   output?: string | undefined;
   /** Path of a new file that lists every loss and every affected key, one JSON object per line. */
@@ -89,12 +87,12 @@ export async function recover(
   const lists = (await listInputs(paths, options, context)).map(withInputs);
   for (const { doubt } of lists) if (doubt) context.notice?.(`Warning: ${doubt}`);
   const listed = new Map(lists.flatMap((list) => list.backups).map((backup) => [backup.path, backup]));
-  for (const { path, parts, sizeBytes = Infinity } of listed.values()) {
+  for (const { path, sizeBytes = Infinity } of listed.values()) {
     try {
       const isSmallFile =
-        !paths.includes(path) && !parts && !isS3Url(path) && sizeBytes > 0 && sizeBytes < STRAY_BYTES_MAX;
+        !paths.includes(path) && !isS3Url(path) && sizeBytes > 0 && sizeBytes < STRAY_BYTES_MAX;
       if (isSmallFile) await assertOfEtcd(path, context);
-      inputs.push(await openWithFiles(path, { ...options, parts }, context));
+      inputs.push(await openWithFiles(path, options, context));
     } catch (error) {
       const isListed =
         error instanceof ToolError &&
@@ -122,6 +120,7 @@ export async function recover(
     ([path, { code, message, hint }]) =>
       `${path} is unreadable: ${message}${code === 'bundle.identity' ? `; ${hint}` : ''}`,
   );
+  reasons.push(...inputs.flatMap(({ laterDeltas }) => laterDeltas ?? []));
   for (const { path } of withData)
     reasons.push(`${path} may hold data of etcd, so pass it on its own or leave it out with --exclude`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
@@ -138,17 +137,6 @@ async function mayBeInput(path: string, context: Context): Promise<boolean> {
   return !isNamedAsText(basename(path)) && (await mayHoldRemoteData(path, context));
 }
 
-/** Throws `delta.alone` if the audit would have to place a state without a raft index. */
-function assertPlaceable(inputs: RecoveryInputs, { until }: RecoverOptions): void {
-  const databases = [...inputs.databases, ...inputs.derived].filter(({ file }) => file.size > 0);
-  for (const { name, origin } of databases) {
-    const other =
-      inputs.wals[0]?.path ?? databases.find((one) => !isDeepStrictEqual(one.origin, origin))?.name;
-    if (other !== undefined) assertHasPosition(origin, { name, use: `a comparison with ${other}` });
-    if (until && 'index' in until) assertHasPosition(origin, { name, use: '--until index:' });
-  }
-}
-
 /** Throws `kind.unknown` for a file in a folder that is neither an archive nor what is left of a database. */
 async function assertOfEtcd(path: string, { signal }: Context): Promise<void> {
   if (looksLikeBackup({ path }) || (await hasDatabaseRemains(path, new Pacer({ signal })))) return;
@@ -158,14 +146,10 @@ async function assertOfEtcd(path: string, { signal }: Context): Promise<void> {
 /** Throws if the input does not exist, or is a directory without a file of etcd. */
 async function openWithFiles(
   path: string,
-  { walDir, until, parts }: RecoverOptions & Pick<InputOptions, 'parts'>,
+  { walDir }: RecoverOptions,
   context: Context,
 ): Promise<OpenedInput> {
-  const input = await openDamagedInput(
-    path,
-    { walDir, appliesWalToFile: true, until, parts, compacts: true, checkFull: checkFullBackup },
-    context,
-  );
+  const input = await openDamagedInput(path, { walDir, appliesWalToFile: true }, context);
   try {
     listMemberFiles(input);
     return input;
@@ -179,7 +163,7 @@ async function openWithFiles(
 function withInputs(list: BackupList): BackupList {
   const { path, isFolder, backups, skipped, error } = list;
   if (error) throw error;
-  if (isFolder && backups.length > 0) return { ...list, backups: backups.filter((one) => !one.isSuperseded) };
+  if (isFolder && backups.length > 0) return list;
   if (isFolder && skipped.some(({ isKnown }) => isKnown)) throw noBackupError(list);
   return {
     ...list,
@@ -276,14 +260,7 @@ async function openOneHistory(
     throw error;
   });
   try {
-    assertPlaceable(recoveryInputs, options);
-    const point = inputs.every(({ isAtTime }) => isAtTime) ? undefined : options.until;
-    const { plan, audit } = await planAndAudit(
-      recoveryInputs,
-      inputs,
-      { ...options, until: point },
-      { unreadable, facts, disk },
-    );
+    const { plan, audit } = await planAndAudit(recoveryInputs, inputs, options, { unreadable, facts, disk });
     const { base, replay, revision, until, sources } = plan;
     const losses = mergeLosses(plan.losses, audit.losses);
     const verdict = losses.length > 0 ? 'PARTIAL' : audit.verdict;

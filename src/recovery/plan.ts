@@ -499,6 +499,6 @@ function nothingLeft({ databases, wals, derived }: Planning): ToolError {
 function compactedAway({ revision, index }: Goal): ToolError {
   const point = revision < Infinity ? `revision ${revision}` : `the state after entry ${index}`;
   return new ToolError('mvcc.compacted', `${point} is compacted or lost in every input`, {
-    hint: 'add a backup from before that point to the inputs, with a WAL or deltas that reach it',
+    hint: 'add a backup from before that point to the inputs, with a WAL that reaches it',
   });
 }

@@ -168,11 +168,10 @@ export async function readState<T>(
  */
 export async function readOpenedState<T>(
   input: OpenedInput,
-  { isWalIgnored, ...given }: StateOptions & { isWalIgnored?: boolean },
+  { isWalIgnored, ...options }: StateOptions & { isWalIgnored?: boolean },
   read: (state: State) => Promise<T>,
 ): Promise<T> {
   const { damage, context } = input;
-  const options = { ...given, until: input.isAtTime ? undefined : given.until };
   const report = input.withDisplayPaths(options.report);
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
   const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;

@@ -4,9 +4,7 @@ import { argument, option, sh, type ShellText } from '../bytes/text/shell.ts';
 import type { Pacer } from '../bytes/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import { type EffectiveWal, type WalEntry } from '../member/effective-wal.ts';
-import { schemaOfView } from '../member/schema-reader.ts';
 import type { BackendView } from '../store/backend/backend.ts';
-import { assertHasPosition, originOf } from '../store/schema/origin.ts';
 import { indexOf } from '../store/schema/rows.ts';
 import { findDeletion } from './deletion.ts';
 import { bracketTime, type DatedRevision } from './kube-clock.ts';
@@ -101,11 +99,6 @@ function notFound(message: string, hint: string): ToolError {
 
 async function revisionAtIndex(wanted: number, subject: UntilSubject): Promise<number> {
   const { rows, entries, index, revision, compactRevision, pacer } = subject;
-  const origin = originOf(
-    schemaOfView(rows, 'the input', () => {}),
-    revision,
-  );
-  assertHasPosition(origin, { name: 'the input', use: '--until index:' });
   if (wanted === index) return revision;
   if (index !== undefined && wanted > index)
     throw notFound(
@@ -157,7 +150,7 @@ async function beforeDelete(
     throw notFound(
       `cannot find a deletion of key ${showBytes(key)}${since}`,
       since
-        ? 'pass the whole key; for an earlier deletion, run etcdkit recover on an older backup with its WAL or deltas'
+        ? 'pass the whole key; for an earlier deletion, run etcdkit recover on an older backup with its WAL'
         : 'pass the whole key; etcdkit kv events lists the deletions',
     );
   }

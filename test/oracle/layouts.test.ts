@@ -5,26 +5,13 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { gzipSync } from 'node:zlib';
 import { Client } from '../../src/client/client.ts';
-import { decodeEvent } from '../../src/client/kv.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { UPLOAD_PART_SIZE } from '../../src/input/s3/write.ts';
 import { takeBackup } from '../../src/ops/backup.ts';
 import { drill } from '../../src/ops/drill.ts';
 import { hashServedKeys, type KeyHash } from '../../src/ops/drill/key-hash.ts';
-import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import {
-  deltaOf,
-  type Files,
-  gardenerName,
-  IDENTITY,
-  LAYOUTS,
-  RECIPIENT,
-  type TestEvent,
-  verifyAll,
-  writeFiles,
-} from '../support/layouts.ts';
+import { IDENTITY, LAYOUTS, RECIPIENT, verifyAll, writeFiles } from '../support/layouts.ts';
 import { s3Variables, SECRET_KEY, setVariables } from '../support/s3-stub.ts';
 import { scratch } from '../support/scratch.ts';
 import { SEED } from '../support/tier.ts';
@@ -32,7 +19,6 @@ import { until } from '../support/wait.ts';
 import { cacheFolder, program } from './cache.ts';
 import {
   type EtcdServer,
-  hashKv,
   runLoad,
   skipReason,
   snapshotSave,
@@ -104,16 +90,6 @@ async function write(client: Client, round: number): Promise<number> {
   return await revisionOf(client);
 }
 
-async function eventsOf(client: Client, first: number, last: number): Promise<TestEvent[]> {
-  const events: TestEvent[] = [];
-  const all = Uint8Array.of(0);
-  for await (const response of client.watch({ key: all, rangeEnd: all, startRevision: BigInt(first) })) {
-    events.push(...response.events.map((event) => decodeEvent(event).kv!));
-    if ((events.at(-1)?.modRevision ?? 0) >= last) break;
-  }
-  return events;
-}
-
 for (const version of VERSIONS) {
   const skip = skipReason(version) || (!canInstall && 'needs micromamba');
 
@@ -144,32 +120,6 @@ for (const version of VERSIONS) {
         const { outcome, backups } = await verifyAll([operand]);
         assert.deepEqual([outcome, backups[0]!.path], ['damage', `${operand}/${name}`]);
       }
-    }
-  });
-
-  test(`the deltas of gardener give each state of etcd ${version}`, { skip }, async (t) => {
-    const bucket = await startRclone(t);
-    const { etcd, client } = await startMember(t, version);
-    const first = await write(client, 1);
-    const files: Files = { [gardenerName('Full', 0, first, '.gz')]: gzipSync(await backupOf(t, etcd)) };
-    let last = first;
-    for (let round = 2; round <= 4; round++) {
-      const from = last - 2;
-      last = await write(client, round);
-      files[gardenerName('Incr', from, last, '.gz')] = gzipSync(deltaOf(await eventsOf(client, from, last)));
-    }
-    const folder = writeFiles(join(bucket, 'v2'), files);
-    for (let revision = first; revision <= last; revision++)
-      assert.equal((await hashKV(folder, { revision }, context)).hash, (await hashKv(etcd, revision)).hash);
-    for (const revision of [first + 5, last]) {
-      const options = {
-        etcd: etcdProgram(t, version),
-        until: revision < last ? { revision } : undefined,
-      };
-      assert.equal(
-        (await drill('s3://bucket/v2/', options, context)).hash,
-        (await keysAt(client, revision)).hash,
-      );
     }
   });
 

@@ -1,12 +1,10 @@
 /** Builds the folders in which each distribution keeps its backups. */
-import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { Readable } from 'node:stream';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { startEncryption } from '../../src/format/archive/age.ts';
-import type { KeyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { listInputs, type ListOptions } from '../../src/input/backup-list.ts';
 import type { BackupSummary } from '../../src/ops/snapshot/backup-summary.ts';
@@ -38,39 +36,8 @@ function zstdOf(bytes: Uint8Array): Buffer {
   return Buffer.concat(parts);
 }
 
-export interface TestEvent extends Partial<KeyValue> {
-  key: Uint8Array;
-  modRevision: number;
-  /** Seconds after `EPOCH_SECONDS`. Defaults to the revision. */
-  timeSeconds?: number;
-}
-
 /** Revision N is dated N seconds after this time. */
-export const EPOCH_SECONDS = 1_772_442_000;
-
-/** Returns a delta of gardener. An event without a version is a deletion. */
-export function deltaOf(events: readonly TestEvent[]): Buffer {
-  const base64 = (bytes: Uint8Array | undefined): string | undefined =>
-    bytes?.length ? Buffer.from(bytes).toString('base64') : undefined;
-  const items = events.map(
-    ({ key, value, createRevision, modRevision, version, lease, timeSeconds = modRevision }) => ({
-      etcdEvent: {
-        type: version ? undefined : 1,
-        kv: {
-          key: base64(key),
-          create_revision: createRevision || undefined,
-          mod_revision: modRevision,
-          version: version || undefined,
-          value: base64(value),
-          lease: lease ? String(lease) : undefined,
-        },
-      },
-      time: new Date((EPOCH_SECONDS + timeSeconds) * 1000).toISOString(),
-    }),
-  );
-  const text = Buffer.from(JSON.stringify(items).replaceAll(/"lease":"(-?\d+)"/g, '"lease":$1'));
-  return Buffer.concat([text, createHash('sha256').update(text).digest()]);
-}
+const EPOCH_SECONDS = 1_772_442_000;
 
 export function gardenerName(kind: 'Full' | 'Incr', first: number, last: number, suffix = ''): string {
   const [from, to] = [first, last].map((revision) => String(revision).padStart(8, '0'));
@@ -131,7 +98,7 @@ export async function verifyAll(paths: readonly string[], options: ListOptions =
   const lists = await listInputs(paths, options, context);
   return await verifySeries(
     lists,
-    { ...options, verify: ({ path, parts }) => verifySnapshot(path, { parts }, context) },
+    { ...options, verify: ({ path }) => verifySnapshot(path, {}, context) },
     context,
   );
 }

@@ -23,10 +23,10 @@ export const WRAPPERS = {
   },
   // The second form is a skippable frame, which pzstd writes first.
   zstd: { start: /^(?:28b52ffd|5.2a4d18)/, load: async () => (await import('./zstd.ts')).decompressZstd },
-  // LZW has no magic number. These are the encoded starts of a database and of a delta of gardener,
-  // each with and without the clear code that only newer versions of Go write first.
+  // LZW has no magic number. These are the encoded starts of a database,
+  // with and without the clear code that only newer versions of Go write first.
   lzw: {
-    start: /^(?:0001081c28|00040e14|00b7ec11|5bf68828)/,
+    start: /^(?:0001081c28|00040e14)/,
     load: async () => (await import('./lzw.ts')).decompressLzw,
   },
   age: { start: textStart('age-encryption.org/'), load: async () => (await import('./age.ts')).decryptAge },

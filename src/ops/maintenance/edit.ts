@@ -318,7 +318,6 @@ async function change(
       command: 'edit',
       changes: [...(earlier?.changes ?? []), ...losses, ...changes],
       isLossy: earlier?.isLossy || losses.length > 0,
-      isPastIndex: earlier?.isPastIndex,
     },
     { ...schema, revision },
   );

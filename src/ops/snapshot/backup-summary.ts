@@ -35,8 +35,6 @@ export interface CheckedBackup {
   verdict: Verdict;
   /** Modification time in milliseconds since 1970. */
   modifiedMs: number | undefined;
-  /** Path of the file whose name dates the backup. For a folder of gardener, this is its last file. */
-  datedPath?: string;
   sizeBytes: number | undefined;
   /** Device and inode, which links to one file share, or else the path. */
   identity: string | undefined;
@@ -77,12 +75,11 @@ export interface BackupSummary {
 export function checkedBackup(report: VerifyReport, listed?: ListedBackup): CheckedBackup {
   const { path, kind, verdict, facts, findings, cluster } = report;
   // A local file may have been replaced since it was listed.
-  const stat = listed?.parts ? undefined : statInput(path);
+  const stat = statInput(path);
   const { modifiedMs, sizeBytes } = stat
     ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
     : (listed ?? {});
-  const datedPath = lastPartOf(listed?.parts ?? []) ?? path;
-  const takenMs = latestTimeOf(datedPath);
+  const takenMs = latestTimeOf(path);
   const state = stateOf(report, sizeBytes !== undefined);
   const finding = findings.find(countsAsDamage);
   const problem = finding
@@ -98,7 +95,6 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
     kind,
     verdict,
     modifiedMs: modifiedMs && Math.min(modifiedMs, takenMs),
-    datedPath,
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
@@ -113,13 +109,6 @@ function latestTimeOf(path: string): number {
   const namedMs = isNamedAsBackup(path) ? timeInName(path, Infinity) + zoneErrorOf(path) : Infinity;
   return parsed?.timeMs ?? (namedMs || Infinity);
 }
-
-const lastPartOf = (parts: ReadonlyArray<{ name: string }>): string | undefined =>
-  parts
-    .map(({ name }) => name)
-    .filter((name) => timeInName(name) > 0)
-    .sort((a, b) => timeInName(a) - timeInName(b))
-    .at(-1);
 
 function stateOf(report: VerifyReport, exists: boolean): BackupState {
   const outcome = worstOutcome([report]);
@@ -171,8 +160,8 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
     isOldByName:
       !isTooOld &&
       newest?.state !== 'missing' &&
-      nowMs - timeInName(newest?.datedPath ?? '', nowMs) >
-        (maxAgeMs ?? Infinity) + zoneErrorOf(newest?.datedPath ?? ''),
+      nowMs - timeInName(newest?.path ?? '', nowMs) >
+        (maxAgeMs ?? Infinity) + zoneErrorOf(newest?.path ?? ''),
     postdated,
   };
 }

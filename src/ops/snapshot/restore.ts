@@ -17,7 +17,7 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../input/context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import { findFileCause, withCause } from '../../input/file-cause.ts';
-import { type InputOptions, type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
+import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
 import { memberAround } from '../../member/locate.ts';
 import { describePeers } from '../../member/membership.ts';
 import { recognise } from '../../member/paths.ts';
@@ -25,7 +25,6 @@ import { hasMemberData, readMemberSummary } from '../../member/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
-import { checkFullBackup } from '../full-backup-check.ts';
 import { assertOutside } from '../output-path.ts';
 import { describeLosses, describeRecovery } from '../recover-summary.ts';
 import { type Bump, hasKubernetesData, planBump } from './restore/bump.ts';
@@ -65,7 +64,6 @@ import {
   type OldPaths,
   readOldMembers,
 } from './restore/old-members.ts';
-import { readOldRevision } from './restore/old-revision.ts';
 import type { RestoreSource } from './restore/restore-source.ts';
 import { makeReport, type RestoreReport } from './restore/report.ts';
 import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './restore/source.ts';
@@ -83,7 +81,7 @@ import { logChanges, logPaths } from './restore/upstream-log.ts';
 export type { RestoreReport } from './restore/report.ts';
 export { assertSpace, type RestoreTarget } from './restore/target.ts';
 
-export interface RestoreOptions extends DirectoryOptions, NewClusterOptions, Pick<InputOptions, 'parts'> {
+export interface RestoreOptions extends DirectoryOptions, NewClusterOptions {
   /** Turns authentication off in the result. Users and roles are kept. */
   disablesAuth?: boolean;
   isHashCheckSkipped?: boolean;
@@ -122,18 +120,10 @@ export async function restoreSnapshot(
 ): Promise<RestoreReport> {
   const open = options.acceptsLoss ? openDamagedInput : openInput;
   await using sharing = sharingInputs(context);
-  using input = await open(
-    path,
-    {
-      walDir: options.sourceWalDir,
-      until: options.until,
-      parts: options.parts,
-      compacts: true,
-      checkFull: checkFullBackup,
-    },
-    sharing,
-  );
-  return await input.withDisplayPaths(restoreOpened(input, options));
+  using input = await open(path, { walDir: options.sourceWalDir }, sharing);
+  const report = await input.withDisplayPaths(restoreOpened(input, options));
+  if (input.laterDeltas) report.warnings.push(input.laterDeltas);
+  return report;
 }
 
 /** Like `restoreSnapshot`, for an input that is already open. */
@@ -143,7 +133,7 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   requestedBump(options);
   const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
   if (options.isHashCheckSkipped && !options.acceptsLoss && input.damage.some(countsAsDamage))
-    context.notice?.('--skip-hash-check covers no archive and no folder of gardener; --accept-loss does');
+    context.notice?.('--skip-hash-check covers no archive; --accept-loss does');
   if (!options.acceptsLoss) input.assertSound();
   for (const { message } of input.damage)
     if (context.notice) context.notice(`Warning: ${message}`);
@@ -216,7 +206,6 @@ async function restoreBackup(input: OpenedInput, options: RestoreOptions): Promi
     const facts = readFacts(database, { isQuick: layout === 'quick' });
     if (layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
     if (!options.acceptsLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
-    const hasLaterRevisions = input.highestRevision > 0 && input.damage.some(countsAsDamage);
     const source: RestoreSource = {
       path,
       facts,
@@ -224,7 +213,7 @@ async function restoreBackup(input: OpenedInput, options: RestoreOptions): Promi
       sizeBytes: database.source.size,
       digest: digest.kind,
       layout,
-      readOwnRevision: hasLaterRevisions ? () => readOldRevision(input) : undefined,
+      readOwnRevision: undefined,
       hasKubernetesData: (pacer) => hasKubernetesData(database.source, pacer),
       async write(changes, output) {
         const job = { ...changes, database, facts, layout };

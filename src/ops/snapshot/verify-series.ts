@@ -1,6 +1,6 @@
 /** `snapshot verify` over all its operands: expands folders of backups, verifies each one, and summarizes. */
 import { isWalOnly, type VerifyReport } from '../../check/report.ts';
-import { CorruptError, type ErrorCode, ToolError } from '../../errors.ts';
+import type { ErrorCode } from '../../errors.ts';
 import {
   type BackupList,
   listBackups,
@@ -10,7 +10,6 @@ import {
   noBackupError,
 } from '../../input/backup-list.ts';
 import type { Context } from '../../input/context.ts';
-import { type GardenerFile, gardenerFilesOf, olderDeltasOf } from '../../input/gardener/files.ts';
 import { unreadableReport } from '../verdict.ts';
 import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
 import { isWholeWal, type VerifySnapshotOptions } from './verify.ts';
@@ -55,42 +54,14 @@ export async function verifySeries(
     for (const backup of list.backups) {
       const report = await options.verify(backup);
       const isMissing = report.findings.some(({ code }) => SIGNS_OF_REMOVAL.includes(code));
-      const isFileOfFolder = list.isFolder && !backup.parts;
-      if (isFileOfFolder && isMissing && !(await isStillListed(backup, list, options, context)))
+      if (list.isFolder && isMissing && !(await isStillListed(backup, list, options, context)))
         skipped.push({ path: backup.path, reason: 'removed during the check' });
       else add(report, backup);
-      if (options.newest === undefined)
-        for await (const [delta, error] of checkOlderDeltas(backup, context))
-          add(unreadableReport(delta.path, error), delta);
     }
     if (checked.length === countBefore) add(unreadableReport(list.path, list.error ?? noBackupError(list)));
   }
   const doubts = inputs.flatMap(({ doubt }) => doubt ?? []);
   return summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs, skipped, doubts });
-}
-
-/** Yields the deltas from before the newest full backup that are damaged, and stops at one that cannot be read. */
-async function* checkOlderDeltas(
-  { path, parts }: ListedBackup,
-  context: Context,
-): AsyncGenerator<[GardenerFile, ToolError]> {
-  if (!parts) return;
-  const { assertDeltaIntact } = await import('../../input/gardener/delta.ts');
-  for (const delta of olderDeltasOf(gardenerFilesOf(path, parts))) {
-    try {
-      await assertDeltaIntact(delta, context);
-    } catch (error) {
-      if (!(error instanceof ToolError)) throw error;
-      // gardener removes old deltas at any time.
-      if (SIGNS_OF_REMOVAL.includes(error.code)) continue;
-      if (!(error instanceof CorruptError)) return yield [delta, error];
-      const hint = `this delta is older than the newest full backup, so see the verdict of ${path}`;
-      yield [
-        delta,
-        new CorruptError(error.code, error.message, { where: { file: delta.path }, hint, cause: error }),
-      ];
-    }
-  }
 }
 
 /** Lists the folder again. A retention job removes a backup with its companions, whereas a lost one is still expected. */

@@ -13,7 +13,6 @@ import { displayNameOf, type InputOptions, type OpenedInput, openInput } from '.
 import { isBackupOfZip, isNamedAsBackup } from '../../input/layouts.ts';
 import { isSeparateWal } from '../../member/paths.ts';
 import { assertNotV2Backup } from '../../member/v2-backup.ts';
-import { checkFullBackup } from '../full-backup-check.ts';
 import {
   type LayerFindingSink,
   reportForEngine,
@@ -25,16 +24,7 @@ import {
 export interface VerifySnapshotOptions
   extends
     Pick<VerifyOptions, 'follower' | 'isStrict'>,
-    Omit<
-      InputOptions,
-      | 'skipsLevelCopy'
-      | 'appliesWalToFile'
-      | 'isInPlace'
-      | 'until'
-      | 'compacts'
-      | 'checksAllDeltas'
-      | 'checkFull'
-    > {
+    Omit<InputOptions, 'skipsLevelCopy' | 'appliesWalToFile' | 'isInPlace'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean;
   /** Compares an input with a cluster. Returns undefined if damage prevents that. Errors of the server are thrown. */
@@ -52,11 +42,7 @@ export async function verifySnapshot(
   const options: VerifySnapshotOptions = isWholeWal(path, asked) ? { ...asked, layers: ['WAL'] } : asked;
   const onFinding: LayerFindingSink = (finding) => options.onFinding?.(path, finding);
   try {
-    using input = await openInput(
-      path,
-      { ...options, checksAllDeltas: true, checkFull: checkFullBackup },
-      context,
-    );
+    using input = await openInput(path, options, context);
     const checked = await input.withDisplayPaths(
       verifyOpened(input, {
         ...options,

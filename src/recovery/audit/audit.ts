@@ -73,17 +73,9 @@ export async function auditResult(
   context: Pick<AuditCase, 'disk'> & { facts: InputFacts; unreadable?: readonly string[] },
 ): Promise<Audit> {
   const { unreadable = [], facts } = context;
-  // A merged backup has such a gap in its origin record, which a salvage may not get.
-  const gaps = inputs
-    .flatMap(({ damage }) => (claim.source ? [] : damage))
-    .filter(({ code }) => code === 'delta.gap')
-    .map(({ message }): Loss => ({ kind: 'later-writes', message }));
   // One damaged file cannot confirm or contradict what was salvaged from it.
   const isAlone = !claim.source && inputs.length === 1 && inputs[0]!.isFile && unreadable.length === 0;
-  const audit = isAlone
-    ? await auditAlone(claim, inputs[0]!, facts)
-    : await auditInputs(claim, inputs, context);
-  return { ...audit, losses: [...gaps, ...audit.losses] };
+  return isAlone ? await auditAlone(claim, inputs[0]!, facts) : await auditInputs(claim, inputs, context);
 }
 
 async function auditAlone(claim: RecoveryClaim, input: OpenedInput, facts: InputFacts): Promise<Audit> {

@@ -103,9 +103,8 @@ export class Witnesses {
 
   async #add(input: OpenedInput, facts: InputFacts): Promise<void> {
     const { name, damage } = input;
-    const { code, message: outerDamage } = damage.find(countsAsDamage) ?? {};
-    const state = code === 'delta.gap' ? 'lacks deltas' : 'is damaged';
-    if (outerDamage !== undefined) this.unreadable.push(`${name} ${state}: ${outerDamage}`);
+    const outerDamage = damage.find(countsAsDamage)?.message;
+    if (outerDamage !== undefined) this.unreadable.push(`${name} is damaged: ${outerDamage}`);
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
     const member: MemberWitness | undefined =
       snapDir === undefined ? undefined : { name, input, snapDir, walDir };

@@ -125,7 +125,7 @@ export class RecoveryInputs {
       if (isNamedAsBackup(name) && file.live && !file.hasDigest)
         this.warnings.push(`${name} is named like a backup, but has lost its SHA-256`);
       const revision = file.live?.isOpenEnded === false ? file.live.revision : undefined;
-      this.#ends.push({ name, revision: revision && Math.max(revision, input.highestRevision) });
+      this.#ends.push({ name, revision });
       return void this.databases.push(file);
     }
     if (!input.isFile) this.#watch(input);

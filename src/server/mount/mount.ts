@@ -55,13 +55,13 @@ export interface Mountable {
 
 /** Checks the whole input. Throws `CorruptError` if it is damaged, and `lock.held` if etcd is running on it. */
 export async function openMountable(
-  { target: { path, walDir, until, identities, networkTimeoutMs }, config }: MountOptions,
+  { target: { path, walDir, identities, networkTimeoutMs }, config }: MountOptions,
   { log, disk, signal }: ServerContext,
 ): Promise<Mountable> {
   const notice = (line: string): void => log.info({ path }, line);
   const input = await openInput(
     path,
-    { walDir, until },
+    { walDir },
     { log, disk, signal, notice, identities, networkTimeoutMs },
   );
   const pacer = new Pacer({ signal });
@@ -143,8 +143,7 @@ async function mount(
   const last = state?.rows ?? new BoltView(database.source);
   const segments = base?.wal.segments ?? [];
   const hasTerm = last.get('meta', TERM) !== undefined;
-  const point =
-    target.until && !input.isAtTime ? await findUntil(target.until, last, base, pacer) : undefined;
+  const point = target.until ? await findUntil(target.until, last, base, pacer) : undefined;
   if (point) log.info({ path: target.path }, `serving ${point.message}`);
   const revision = point?.revision ?? target.revision;
   const shown = revision === undefined ? last : new AtRevision(last, revision);

@@ -5,7 +5,7 @@
  * record therefore names the state that it describes, and is void in any other state.
  */
 import { plural } from '../../bytes/text/humanize.ts';
-import { CorruptError, RefusedError } from '../../errors.ts';
+import { CorruptError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 
@@ -21,8 +21,6 @@ export interface Origin {
   isLossy?: true;
   /** Why a write may be absent. The SHA-256 of the backup would otherwise hide that its source was in doubt. */
   doubt?: string;
-  /** Set if the state has revisions from after its consistent index, whose entries are unknown. */
-  isPastIndex?: true;
   consistentIndex: number;
   revision: number;
   /** Member ids in hex, sorted. */
@@ -33,7 +31,6 @@ export interface Origin {
 export type OriginFacts = Pick<Origin, 'command' | 'changes'> & {
   isLossy?: boolean | undefined;
   doubt?: string | undefined;
-  isPastIndex?: boolean | undefined;
 };
 
 /** The fields of a database that identify its state, apart from the revision. */
@@ -49,7 +46,7 @@ const idsOf = ({ members }: Identity): string[] => members.map(({ id }) => forma
 
 /** Returns the record for a backup in the given state. */
 export function encodeOrigin(
-  { command, changes, isLossy, doubt, isPastIndex }: OriginFacts,
+  { command, changes, isLossy, doubt }: OriginFacts,
   state: Identity & { revision: number },
 ): Uint8Array {
   const rest = changes.length - CHANGES_MAX;
@@ -58,7 +55,6 @@ export function encodeOrigin(
     changes: rest > 0 ? [...changes.slice(0, CHANGES_MAX), `made ${plural(rest, 'more change')}`] : changes,
     ...(isLossy && { isLossy }),
     ...(doubt !== undefined && { doubt }),
-    ...(isPastIndex && { isPastIndex }),
     consistentIndex: state.consistentIndex ?? 0,
     revision: state.revision,
     members: idsOf(state),
@@ -104,21 +100,6 @@ export function isEdited(origin: Origin | undefined): boolean {
 /** Returns whether the backup differs from the state at its consistent index, so that no WAL continues it. */
 export function startsHistory(origin: Origin | undefined): boolean {
   return origin !== undefined && (isEdited(origin) || origin.changes.length > 0);
-}
-
-/** Throws `delta.alone` if the position of a state in the raft log is unknown. `use` is what needs it, such as `--until index:`. */
-export function assertHasPosition(
-  origin: Origin | undefined,
-  { name, use }: { name: string; use: string },
-): void {
-  if (!origin?.isPastIndex) return;
-  throw new RefusedError(
-    'delta.alone',
-    `${name} holds deltas of gardener, so it has no raft index for ${use}`,
-    {
-      hint: 'read it on its own and by revision, and compare results with etcdkit diff; or pass only a file Full-*',
-    },
-  );
 }
 
 /** Returns the record as lines for the operator. */

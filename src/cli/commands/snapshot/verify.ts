@@ -1,6 +1,6 @@
 /** The `snapshot verify` command. */
 import { isDirectory, isFile } from '../../../bytes/disk/directory.ts';
-import { option, sh } from '../../../bytes/text/shell.ts';
+import { sh } from '../../../bytes/text/shell.ts';
 import { ToolError } from '../../../errors.ts';
 import { plainContext } from '../../../input/context.ts';
 import { isOutsideLayout } from '../../../input/layouts.ts';
@@ -98,14 +98,10 @@ async function run(call: VerifyCall): Promise<ExitStatus> {
       exclude: flags.exclude,
       newest: flags.newest,
       isNightly,
-      async verify({ path, parts }) {
+      async verify({ path }) {
         const walDir = options.walDir ?? (await walDirOfHost(path, call));
-        const report = await verifyOne(path, { ...options, parts, walDir }, context);
-        // Other commands read the whole folder of gardener.
-        const isSelection = parts !== undefined && (flags.exclude.length > 0 || operands.length > 1);
-        const { revision } = report.facts;
-        const until = isSelection && revision !== undefined ? sh` ${option('until', String(revision))}` : '';
-        return { ...report, next: { ...report.next, inputFlags: sh`${inputFlags}${until}` } };
+        const report = await verifyOne(path, { ...options, walDir }, context);
+        return { ...report, next: { ...report.next, inputFlags } };
       },
       onReport: printer?.add,
     },
@@ -147,8 +143,8 @@ function printSummary(call: VerifyCall, format: Format | 'prometheus', summary: 
 /** Writes the skipped files, the warnings and an exceeded age to stderr. */
 function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
   const limit = `${flagText('max-age')} ${given.get('max-age')}`;
-  const mayBeOther = ({ state, path, datedPath = path }: CheckedBackup): boolean =>
-    state === 'unchecked' && isOutsideLayout(datedPath, summary.backups);
+  const mayBeOther = ({ state, path }: CheckedBackup): boolean =>
+    state === 'unchecked' && isOutsideLayout(path, summary.backups);
   const lines = [
     ...summary.skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
     ...backupWarnings(summary).map((warning) => `Warning: ${warning}`),

@@ -19,7 +19,6 @@ import { examineWal } from '../../../member/wal-reading.ts';
 import { assertHasRoot, changedWhileRead, type Database, openDatabase } from '../../../store/database.ts';
 import { compactRevisionOf, readMarks } from '../../../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../../store/mvcc/newest-revision.ts';
-import { assertHasPosition } from '../../../store/schema/origin.ts';
 import { type SchemaState, schemaVersionOf } from '../../../store/schema/state.ts';
 import { verifyOpened } from '../../snapshot/verify.ts';
 
@@ -87,7 +86,6 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const snapNames = files.memberDir === undefined ? [] : listNames(join(files.memberDir, SNAP_DIRECTORY));
   const receivedIndex = damageCount === 0 ? report.receivedIndex : undefined;
   const stored = isRead ? readStored(comparedPathOf(input, receivedIndex)) : undefined;
-  assertHasPosition(report.origin, { name: input.name, use: 'a comparison of members' });
   const { members = [], removedMembers = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
   const [memberId, clusterId] = [parseId(facts.memberId ?? ''), parseId(facts.clusterId ?? '')];

@@ -75,7 +75,7 @@ async function readFile(input: OpenedInput): Promise<number | undefined> {
   using database = openDatabase(input.files.database);
   const { schema } = await assertUndamaged(database.source, new Pacer({ signal: input.context.signal }));
   const revision = Math.max(EMPTY_STORE_REVISION, newestRevision(database.bolt));
-  return originOf(schema, revision)?.isLossy ? undefined : Math.max(revision, input.highestRevision);
+  return originOf(schema, revision)?.isLossy ? undefined : revision;
 }
 
 /** Returns the revision of a verified base, plus one for each later write. Returns undefined or throws if there is none. */
@@ -105,7 +105,7 @@ export async function readUnverifiedRevision(input: OpenedInput): Promise<OldRev
   const stored = storedRevisionOf(input) ?? EMPTY_STORE_REVISION;
   const showsBumps = stored > EMPTY_STORE_REVISION;
   const unread = files.databases.filter((path) => !showsBumps || path !== input.files.database);
-  let revision = Math.max(stored, input.highestRevision, await scanRevision(unread, pacer));
+  let revision = Math.max(stored, await scanRevision(unread, pacer));
   if (!showsBumps) return { path: input.name, revision, isLowerBound: true };
   using database = openDatabase(input.files.database);
   const { consistentIndex = 0 } = schemaOfBolt(database.bolt);

@@ -29,8 +29,7 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
   const smallRows = schemaRows(rows);
   const state = decodeSchema(smallRows, { file: path });
   const facts = { rows: smallRows, state, version: knownVersionOf(state, path), revision: report.revision };
-  const hasLaterRevisions =
-    isDirectory || report.until !== undefined || input.isAtTime || input.highestRevision > 0;
+  const hasLaterRevisions = isDirectory || report.until !== undefined;
   return {
     path,
     facts,
