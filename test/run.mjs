@@ -1,10 +1,10 @@
 // Builds the checkout, then runs one tier of tests: `node test/run.mjs fast|gate|full|search [AREA…]`.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { runtimeOf, RUNTIMES } from '../packaging/runtime.mjs';
+import { runtimeOf, RUNTIMES } from '../scripts/runtime.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const build = spawnSync('sh', ['-c', '"$0" build.mjs >&2 && times', process.execPath], {
+const build = spawnSync('sh', ['-c', '"$0" scripts/build.mjs >&2 && times', process.execPath], {
   stdio: ['ignore', 'pipe', 'inherit'],
   encoding: 'utf8',
 });

@@ -22,7 +22,7 @@ import { readAll, serveAt, serveInChild } from '../support/served.ts';
 /** Directory that outlives the server of a test. */
 const home = scratch({ after });
 const ENDPOINT = '127.0.0.1:2379';
-const DEMO = join(projectRoot(), 'demo.mjs');
+const DEMO = join(projectRoot(), 'scripts/demo.mjs');
 const GUIDES = readdirSync(join(projectRoot(), 'docs/guides')).filter((name) => name.endsWith('.md'));
 const PAGES = ['README.md', ...GUIDES.map((name) => `docs/guides/${name}`)];
 /** The section of the README whose commands need a damaged host. */

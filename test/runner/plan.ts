@@ -92,7 +92,7 @@ export function jobsOfFiles(files: readonly string[]): Job[] {
 
 function buildJobs(tier: Tier): Job[] {
   const etcdBuilds = ['3.4', ...BUILT_VERSIONS, ...(tier === 'full' ? ['tools'] : [])];
-  const release = tier === 'full' ? ['packaging/image.mjs'] : ['packaging/binary.mjs', process.arch];
+  const release = tier === 'full' ? ['scripts/image.mjs'] : ['scripts/binary.mjs', process.arch];
   return [
     { name: 'build etcd', command: [process.execPath, 'dist/test/oracle/build.js', ...etcdBuilds] },
     { name: 'build release', command: [process.execPath, ...release, '--fast'] },

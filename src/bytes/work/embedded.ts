@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { onDispose } from '../closing.ts';
 
-/** JSON object with the code of each worker by file name. Only `packaging/bundle.mjs` defines it. */
+/** JSON object with the code of each worker by file name. Only `scripts/bundle.mjs` defines it. */
 declare const EMBEDDED_WORKERS: string | undefined;
 
 /** URL of the program, relative to this file. The bundles define it. */

@@ -110,7 +110,7 @@ share_etcd() {
 share_etcdkit() {
   local name
   name=etcdkit-$(jq -r .version "$CHECKOUT/package.json")-linux-$(node -p process.arch)
-  (cd "$CHECKOUT" && node packaging/binary.mjs "${name##*-}" --fast)
+  (cd "$CHECKOUT" && node scripts/binary.mjs "${name##*-}" --fast)
   install -D -m 644 -t "$SHARE/release" "$CHECKOUT/release/"{"$name.tar.gz",SHA256SUMS}
   install "$CHECKOUT/release/$name/etcdkit" "$SHARE/bin/etcdkit"
 }

@@ -26,12 +26,12 @@ function addBlob(type, content) {
 }
 
 const name = releaseName(process.arch);
-execFileSync(process.execPath, ['packaging/binary.mjs', process.arch, ...process.argv.slice(2)], {
+execFileSync(process.execPath, ['scripts/binary.mjs', process.arch, ...process.argv.slice(2)], {
   stdio: 'inherit',
 });
 rmSync(WORK, { recursive: true, force: true });
 mkdirSync(join(LAYOUT, 'blobs/sha256'), { recursive: true });
-run('sh', ['packaging/image-root.sh', `release/${name}.tar.gz`, join(WORK, 'root')]);
+run('sh', ['scripts/image-root.sh', `release/${name}.tar.gz`, join(WORK, 'root')]);
 run('tar', [...TAR, '-cf', join(WORK, 'layer.tar'), '-C', join(WORK, 'root'), '.']);
 
 const files = readFileSync(join(WORK, 'layer.tar'));

@@ -6,9 +6,9 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { styleText } from 'node:util';
 import { gunzipSync } from 'node:zlib';
-import { readFixture, unpackInto } from './dist/test/support/fixtures.js';
+import { readFixture, unpackInto } from '../dist/test/support/fixtures.js';
 
-const PROGRAM = fileURLToPath(new URL('bin/etcdkit.js', import.meta.url));
+const PROGRAM = fileURLToPath(new URL('../bin/etcdkit.js', import.meta.url));
 const PAGE_SIZE = 4096;
 const EXIT_DAMAGE = 3;
 const OWN_MEMBERS = ['member.etcd', 'damaged.etcd', 'a.etcd', 'b.etcd', 'c.etcd'];
