@@ -98,7 +98,10 @@ async function runCommand(
     return command.run(call);
   };
   const outputs = outputsOf(command, flags);
-  const words = [...line.operands, ...Object.values(flags).flat()].filter((word) => typeof word === 'string');
+  const given = Object.entries(flags).filter(([name]) => line.flags.some((flag) => flag.name === name));
+  const words = [...line.operands, ...given.flatMap(([, value]) => value)].filter(
+    (word) => typeof word === 'string',
+  );
   checkUtf8(words);
   using _ = trustForReading(words);
   const ending = await (outputs.length === 0
