@@ -12,12 +12,14 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { licensesOf } from './bundle.mjs';
+import { bundle, licensesOf } from './bundle.mjs';
 import { readArguments, releaseName, run, say, TAR, writeSums } from './release.mjs';
 import { ARCHITECTURES, CACHE, runtimeOf, RUNTIMES } from './runtime.mjs';
 
 const NODE_MAJOR = 24;
-const PROGRAM = 'dist/package/etcdkit.cjs';
+const PROGRAM = 'dist/program/etcdkit.cjs';
+/** The workers of a single executable cannot run its program. A copy of all of it would cost each of them 70 MB. */
+const WORKER = join(CACHE, 'worker.cjs');
 const POSTJECT = fileURLToPath(import.meta.resolve('postject/dist/cli.js'));
 const FUSE = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 const CRC_ADDON = 'node_modules/@node-rs/crc32-linux-x64-gnu/crc32.linux-x64-gnu.node';
@@ -41,8 +43,11 @@ function writeExecutable(arch, path) {
     disableExperimentalSEAWarning: true,
     // A code cache is valid only on the architecture that wrote it.
     useCodeCache: isNative,
-    // Node documents that addons can crash an arm64 executable that postject has modified.
-    assets: isNative && arch === 'x64' ? { 'crc32.node': CRC_ADDON } : {},
+    assets: {
+      'worker.cjs': WORKER,
+      // Node documents that addons can crash an arm64 executable that postject has modified.
+      ...(isNative && arch === 'x64' && { 'crc32.node': CRC_ADDON }),
+    },
   };
   writeFileSync(config, JSON.stringify(settings));
   run(join(runtimeOf(NODE_MAJOR, process.arch), 'bin/node'), ['--experimental-sea-config', config]);
@@ -64,7 +69,7 @@ function writeArchive(arch) {
   for (const path of DOCUMENTS) cpSync(path, join(folder, path), { recursive: true });
   copyFileSync('LICENSE', join(folder, 'LICENSE'));
   const notices = join(folder, 'THIRD-PARTY.txt');
-  copyFileSync('dist/package/THIRD-PARTY.txt', notices);
+  copyFileSync('dist/program/THIRD-PARTY.txt', notices);
   appendFileSync(notices, licensesOf(['node_modules/@node-rs/crc32']));
   appendFileSync(
     notices,
@@ -87,6 +92,7 @@ if (
   process.exit(2);
 }
 mkdirSync(CACHE, { recursive: true });
+await bundle('dist/src/cli/worker.js', WORKER);
 for (const arch of architectures) writeArchive(arch);
 copyFileSync(PROGRAM, 'release/etcdkit.cjs');
 writeSums();

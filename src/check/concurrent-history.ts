@@ -5,7 +5,7 @@
  * the main thread. Results and errors are therefore the same with any number of cores.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { spawnWorker } from '../bytes/work/embedded.ts';
+import { spawnWorker } from '../bytes/work/program.ts';
 import { isWorthWorker, type PendingJob, startJob, untilCoreIsFree } from '../bytes/work/worker-job.ts';
 import { CorruptError, UnsupportedError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
@@ -46,8 +46,7 @@ export async function rewriteCheckingHistory<Written>(
 
   let job: PendingJob<CheckedHistory> | undefined;
   let isOver = false;
-  const start = (): PendingJob<CheckedHistory> =>
-    (job ??= startJob(spawnWorker(new URL('./history-worker.js', import.meta.url)), path));
+  const start = (): PendingJob<CheckedHistory> => (job ??= startJob(spawnWorker('history'), path));
   const confirm = async (): Promise<void> => {
     const checked = await start().result.catch(() => undefined);
     if (checked?.fingerprint !== source.fingerprint) await onMainThread(new BoltFile(source), NO_TARGET);

@@ -7,7 +7,7 @@ import { basename, join } from 'node:path';
 import { onDispose } from '../bytes/closing.ts';
 import { removeTree } from '../bytes/disk/staging.ts';
 import { plural } from '../bytes/text/humanize.ts';
-import { ownCommand } from '../bytes/work/embedded.ts';
+import { ownCommand } from '../bytes/work/program.ts';
 import { withClient } from '../client/with-client.ts';
 import { ToolError } from '../errors.ts';
 import { alarmName } from '../format/proto/rpcpb.ts';

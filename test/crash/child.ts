@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { BIN } from '../cli/program.ts';
 import type { Job } from './victim.ts';
 
-/** `victim.ts`, as `scripts/build.mjs` bundles it. */
+/** `victim.ts`, as `scripts/bundle.mjs` bundles it. */
 const VICTIM = fileURLToPath(new URL('../victim/main.js', import.meta.url));
 
 export interface ExitStatus {

@@ -5,7 +5,7 @@ import { chmodSync, existsSync, readdirSync, readFileSync, utimesSync, writeFile
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { ownCommand } from '../../src/bytes/work/embedded.ts';
+import { ownCommand } from '../../src/bytes/work/program.ts';
 import * as library from '../../src/index.ts';
 import { plainContext } from '../../src/input/context.ts';
 import { readDatabaseSchema } from '../../src/member/schema-reader.ts';

@@ -35,7 +35,7 @@ async function outcomeOf(script: string, args: readonly string[]): Promise<Outco
 describe('the CLI without node_modules', () => {
   const folder = scratch({ after });
   const bare = join(folder, 'etcdkit.cjs');
-  before(() => cpSync(join(ROOT, 'dist', 'package', 'etcdkit.cjs'), bare));
+  before(() => cpSync(join(ROOT, 'dist', 'program', 'etcdkit.cjs'), bare));
 
   for (const name of ['@node-rs/crc32', 'crc-32', 'yargs', 'pino', 'yauzl']) {
     test(`cannot resolve ${name}`, () => {

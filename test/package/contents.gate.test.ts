@@ -1,16 +1,17 @@
-/** Checks the files that `npm pack` selects, the joined type declarations, and the check of Node's version. */
+/** Checks the files that `npm pack` selects, the library and its types in them, and the check of Node's version. */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 
 const ROOT = projectRoot();
 
-test('the package has few files, includes the docs, and provides the program and the types', (t) => {
+test('the package includes the docs, and provides the program, the library and its types', (t) => {
   const listing = execFileSync('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], {
     cwd: ROOT,
     stdio: 'pipe',
@@ -18,13 +19,34 @@ test('the package has few files, includes the docs, and provides the program and
   const [{ files }] = JSON.parse(listing.toString()) as [{ files: Array<{ path: string }> }];
   const paths = files.map(({ path }) => path);
   assert.ok(paths.includes('docs/guides/install.md'));
-  assert.ok(paths.filter((path) => !path.startsWith('docs/')).length <= 17, paths.join('\n'));
+  assert.deepEqual(
+    paths.filter((path) => /^dist\/test\/|\.map$/.test(path)),
+    [],
+  );
 
   const cwd = scratch(t);
   const installed = join(cwd, 'node_modules/etcdkit');
   for (const path of paths) cpSync(join(ROOT, path), join(installed, path));
   const verify = [join(installed, 'bin/etcdkit.js'), 'snapshot', 'verify', fixture('snap/snap-3.6.db')];
   assert.match(execFileSync(process.execPath, verify).toString(), /GOOD/);
+
+  // The library needs the declared dependencies. It hashes a large backup in a worker, and a drill starts the program.
+  const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  for (const name of Object.keys(dependencies)) {
+    const link = join(cwd, 'node_modules', name);
+    mkdirSync(dirname(link), { recursive: true });
+    symlinkSync(join(ROOT, 'node_modules', name), link);
+  }
+  const large = Buffer.concat([buildDatabase({ records: [put(2, 'a')] }), Buffer.alloc(31 << 20)]);
+  writeFileSync(join(cwd, 'large.db'), sealed(large));
+  writeFileSync(
+    join(cwd, 'call.mjs'),
+    `import { drill, status } from 'etcdkit';
+    const { verdict } = await drill(process.argv[2], { timeout: 0 });
+    console.log((await status('large.db')).totalKey, verdict);`,
+  );
+  const output = execFileSync(process.execPath, ['call.mjs', fixture('snap/snap-3.6.db')], { cwd });
+  assert.equal(output.toString(), '1 COMES UP\n');
 
   writeFileSync(
     join(cwd, 'use.mts'),
@@ -53,7 +75,7 @@ test('the package has few files, includes the docs, and provides the program and
   );
 });
 
-for (const program of ['bin/etcdkit.js', 'dist/package/etcdkit.cjs']) {
+for (const program of ['bin/etcdkit.js', 'dist/program/etcdkit.cjs']) {
   test(`${program} rejects a Node that is too old`, (t) => {
     const preload = join(scratch(t), 'version.cjs');
     for (const [version, code] of [

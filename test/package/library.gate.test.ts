@@ -36,7 +36,7 @@ test('every file in package.json exists, including type declarations', () => {
   const paths = [
     ...Object.values<string>(exports['.']),
     ...Object.values<string>(bin),
-    ...(files as string[]),
+    ...(files as string[]).filter((pattern) => !pattern.startsWith('!')),
   ];
   assert.ok(paths.length > 5);
   for (const path of paths) assert.ok(existsSync(join(root, path)), path);

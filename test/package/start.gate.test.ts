@@ -1,44 +1,14 @@
-/** Tests what the bundler removes from the start of yargs. An update of yargs could bring it back silently. */
-import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+/** Tests the start of the bundle. An update of yargs could make it depend on the working directory. */
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
-import { BIN } from '../cli/program.ts';
-import { scratch } from '../support/scratch.ts';
+import { test } from 'node:test';
+import { BIN, ROOT } from '../cli/program.ts';
+import { traceSkip } from '../crash/traced-disk.ts';
+import { assertIgnoresSurroundings, assertRunsInRemovedDirectory } from './surroundings.ts';
 
-/** Reports each use of a costly global to stderr. `string-width` and `wrap-ansi` create a segmenter on import. */
-const PROBE = `
-const { writeSync } = require('node:fs');
-for (const [owner, name] of [[process, 'stdout'], [Intl, 'Segmenter']]) {
-  const { get, value } = Object.getOwnPropertyDescriptor(owner, name);
-  Object.defineProperty(owner, name, { get: () => (writeSync(2, name + '\\n'), value ?? get.call(owner)) });
-}`;
+test('runs in a directory that has been removed', (t) => {
+  assertRunsInRemovedDirectory(t, [process.execPath, BIN]);
+});
 
-function stderrOf(t: TestContext, args: readonly string[], preload = PROBE): string {
-  const folder = scratch(t);
-  const [script, cwd] = [join(folder, 'preload.cjs'), join(folder, 'cwd')];
-  writeFileSync(script, preload);
-  mkdirSync(cwd);
-  const { status, stderr } = spawnSync(process.execPath, ['--require', script, BIN, ...args], {
-    cwd,
-    encoding: 'utf8',
-  });
-  assert.equal(status, 0, stderr);
-  return stderr;
-}
-
-for (const args of [['version'], ['ctl', 'version']]) {
-  test(`${args.join(' ')} touches neither process.stdout nor the text layout`, (t) => {
-    assert.equal(stderrOf(t, args), '');
-  });
-
-  test(`${args.join(' ')} --help loads the text layout`, (t) => {
-    assert.match(stderrOf(t, [...args, '--help']), /^(?:Segmenter\n)+$/);
-  });
-}
-
-test('ctl runs in a directory that has been removed', (t) => {
-  const preload = `require('node:fs').rmdirSync('../cwd'); process.chdir('.');`;
-  assert.equal(stderrOf(t, ['ctl', 'version'], preload), '');
+test('reads no file of the working directory, and none around the program', { skip: traceSkip }, (t) => {
+  assertIgnoresSurroundings(t, [process.execPath, join(ROOT, 'dist/program/etcdkit.cjs')]);
 });

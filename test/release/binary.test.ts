@@ -16,8 +16,10 @@ import {
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import { promisify } from 'node:util';
+import { traceSkip } from '../crash/traced-disk.ts';
 import { debianPackages } from '../oracle/debian.ts';
 import { ask, freeMemberPorts, hashKv, peerUrlOf, startAlone } from '../oracle/etcd.ts';
+import { assertIgnoresSurroundings, assertRunsInRemovedDirectory } from '../package/surroundings.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { zipOf } from '../support/archives.ts';
 import { startBackupSource } from '../support/backup-source.ts';
@@ -169,6 +171,14 @@ test('behaves as etcdutl under that name', (t) => {
     execFileSync(join(cwd, 'etcdutl'), ['version'], optionsIn(cwd)).toString(),
     /^etcdutl version: 3\.6/,
   );
+});
+
+test('runs in a directory that has been removed', (t) => {
+  assertRunsInRemovedDirectory(t, [BINARY]);
+});
+
+test('reads no file of the working directory, and none around the binary', { skip: traceSkip }, (t) => {
+  assertIgnoresSurroundings(t, [BINARY]);
 });
 
 test('prints no warning if NODE_OPTIONS invalidates the code cache', () => {

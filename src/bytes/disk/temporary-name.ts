@@ -1,4 +1,5 @@
 /** Names of staged files and directories: hidden, next to the target, and recognisable as etcdkit's. */
+import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 
 /**
@@ -6,9 +7,7 @@ import { basename, dirname, join } from 'node:path';
  * usually the same in every run.
  */
 export function newMark(): string {
-  // The global `crypto` loads on first use. Importing `node:crypto` would slow down the start of every command.
-  const random = Buffer.from(crypto.getRandomValues(new Uint8Array(4)));
-  return `etcdkit-${process.pid}-${random.toString('hex')}`;
+  return `etcdkit-${process.pid}-${randomBytes(4).toString('hex')}`;
 }
 
 /** Returns a unique path in the directory of `path`. */

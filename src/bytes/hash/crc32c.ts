@@ -5,7 +5,7 @@
 import { createRequire } from 'node:module';
 import { isSea } from 'node:sea';
 import portable from 'crc-32/crc32c.js';
-import { loadEmbeddedAddon } from '../work/embedded.ts';
+import { loadEmbeddedAddon, PROGRAM_PATH } from '../work/program.ts';
 
 type Crc = (bytes: Uint8Array, crc: number) => number;
 
@@ -22,9 +22,7 @@ let isNativeTried = false;
 function loadNative(): Crc | undefined {
   isNativeTried = true;
   try {
-    const addon = isSea()
-      ? loadEmbeddedAddon('crc32.node')
-      : createRequire(import.meta.url)('@node-rs/crc32');
+    const addon = isSea() ? loadEmbeddedAddon('crc32.node') : createRequire(PROGRAM_PATH)('@node-rs/crc32');
     native = (addon as { crc32c: Crc }).crc32c;
   } catch {
     native = undefined;

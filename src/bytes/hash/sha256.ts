@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { statSync } from 'node:fs';
 import type { Worker } from 'node:worker_threads';
 import { openFile } from '../disk/source.ts';
-import { spawnWorker } from '../work/embedded.ts';
+import { spawnWorker } from '../work/program.ts';
 import { Pacer } from '../work/pacer.ts';
 import { isWorthWorker, type PendingJob, startJob } from '../work/worker-job.ts';
 
@@ -33,15 +33,13 @@ export async function hashFile({ path, length }: DigestRequest, pacer?: Pacer): 
   return hash.digest();
 }
 
-const startWorker = (): Worker => spawnWorker(new URL('./sha256-worker.js', import.meta.url));
-
 /** An idle worker that was started in advance. */
 let waiting: Worker | undefined;
 
 /** Starts a worker for the next `startSha256` if the file needs one. Never throws. */
 export function prepareSha256(path: string): void {
   if (waiting || !isWorthWorker(sizeOf(path))) return;
-  waiting = startWorker();
+  waiting = spawnWorker('sha256');
   waiting.unref();
 }
 
@@ -55,7 +53,7 @@ function sizeOf(path: string): number {
 }
 
 function takeWorker(): Worker {
-  const worker = waiting ?? startWorker();
+  const worker = waiting ?? spawnWorker('sha256');
   waiting = undefined;
   worker.ref();
   return worker;

@@ -5,7 +5,7 @@ import { type CommandCall, defineCommand } from '../command.ts';
 import { writeOut } from '../output.ts';
 import { wrapped } from '../print/text.ts';
 
-/** JSON array with the file name and the Markdown of each runbook. Only `scripts/bundle.mjs` defines it. */
+/** JSON array with the file name and the Markdown of each runbook. Only the bundle defines it. */
 declare const EMBEDDED_RUNBOOKS: string | undefined;
 
 const LINK = /\[([^\]]+)\]\(([^)#]*)[^)]*\)/g;

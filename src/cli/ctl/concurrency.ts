@@ -1,4 +1,5 @@
 /** The commands `lock` and `elect` of `ctl`. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
 import type { Contender } from '../../client/concurrency.ts';
@@ -76,7 +77,6 @@ async function runLocked(
   own: RangeResponse,
   contender: Contender,
 ): Promise<void> {
-  const { spawn } = await import('node:child_process');
   const env = {
     ...environment,
     ETCD_LOCK_KEY: decodeString(contender.key),

@@ -1,4 +1,5 @@
 /** The commands `put`, `get`, `del` and `compaction`. */
+import { setFlagsFromString } from 'node:v8';
 import { rangePages, streamedPages } from '../../client/range-pages.ts';
 import {
   deleteRangeResponse,
@@ -129,7 +130,6 @@ async function* withSmallHeap(pages: AsyncIterable<RangeResponse>): AsyncGenerat
   let count = 0;
   for await (const page of pages) {
     if (++count === 2) {
-      const { setFlagsFromString } = await import('node:v8');
       for (const setting of SMALL_HEAP) setFlagsFromString(`--${setting}`);
     }
     yield page;

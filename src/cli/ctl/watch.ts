@@ -1,4 +1,5 @@
 /** The `watch` command. */
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { quote } from '../../bytes/text/go-text.ts';
 import { lacksLeader } from '../../client/retry.ts';
@@ -176,7 +177,6 @@ async function runForEvent(
   revision: number,
   environment: WatchCall['environment'],
 ): Promise<void> {
-  const { spawn } = await import('node:child_process');
   const env = {
     ...environment,
     ETCD_WATCH_REVISION: String(revision),

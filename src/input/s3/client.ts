@@ -11,7 +11,7 @@ import { ioError } from '../../bytes/disk/io-error.ts';
 import { formatDuration } from '../../bytes/text/duration.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
 import type { Context } from '../context.ts';
-import type * as Sdk from './sdk-package.ts';
+import type * as Sdk from './sdk.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** Twelve days. The SDK adds to a timeout, and a timer overflows at twice this value. */
@@ -50,7 +50,7 @@ function hasHome(): boolean {
 }
 
 async function connect(timeoutMs: number): Promise<S3Connection> {
-  const sdk = await import('./sdk-package.ts');
+  const sdk = await import('./sdk.ts');
   const { configFile, credentialsFile } = await sdk.loadSharedConfigFiles({ ignoreCache: true });
   const name = sdk.getProfileName({});
   if (process.env['AWS_PROFILE'] && !configFile[name] && !credentialsFile[name])

@@ -7,7 +7,7 @@
  * The thread starts with the first job, does not keep the process alive, and is restarted if it dies.
  */
 import type { Worker } from 'node:worker_threads';
-import { spawnWorker } from '../../bytes/work/embedded.ts';
+import { spawnWorker } from '../../bytes/work/program.ts';
 import { ToolError } from '../../errors.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { type Clock, MONOTONIC_CLOCK } from '../clock.ts';
@@ -240,7 +240,7 @@ export class Passwords {
 }
 
 function startWorker(): Worker {
-  return spawnWorker(new URL('./password-worker.js', import.meta.url));
+  return spawnWorker('password');
 }
 
 function isTooLong(password: string): boolean {

@@ -1,4 +1,4 @@
-/** The used parts of the AWS SDK. The build stores this module as text, so that other commands do not parse it. */
+/** The used parts of the AWS SDK. They are large, so `client.ts` imports this module on demand. */
 export {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,

@@ -1,29 +1,34 @@
-/** Loads the parts that a single-file build carries inside: the program, the code of workers, and native addons. */
+/** Starts the program again, as a process or as a worker, and loads the addons inside the binary. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
-import { getRawAsset, isSea } from 'node:sea';
+import { join } from 'node:path';
+import { getAsset, getRawAsset, isSea } from 'node:sea';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { onDispose } from '../closing.ts';
 
-/** JSON object with the code of each worker by file name. Only `scripts/bundle.mjs` defines it. */
-declare const EMBEDDED_WORKERS: string | undefined;
+/** Path of the file that started the bundle. The compiler's output does not define it. */
+declare const BUNDLE_PATH: string | undefined;
 
-/** URL of the program, relative to this file. The bundles define it. */
-declare const PROGRAM_URL: string | undefined;
+/** The file that starts the program. */
+export const PROGRAM_PATH =
+  typeof BUNDLE_PATH === 'string'
+    ? BUNDLE_PATH
+    : fileURLToPath(new URL('../../cli/entry.js', import.meta.url));
+
+export type WorkerName = 'sha256' | 'history' | 'password';
 
 /** Returns the command that starts etcdkit again, without arguments. */
 export function ownCommand(): string[] {
-  const program = typeof PROGRAM_URL === 'string' ? PROGRAM_URL : '../../cli/main.js';
-  return isSea() ? [process.execPath] : [process.execPath, fileURLToPath(new URL(program, import.meta.url))];
+  return isSea() ? [process.execPath] : [process.execPath, PROGRAM_PATH];
 }
 
 /** Starts a worker that does not inherit Node's command-line options, because some, such as `-e`, break its startup. */
-export function spawnWorker(file: URL): Worker {
-  const workers = JSON.parse(typeof EMBEDDED_WORKERS === 'string' ? EMBEDDED_WORKERS : '{}');
-  const code = (workers as Record<string, string>)[basename(file.pathname)];
-  return new Worker(code ?? file, { eval: code !== undefined, execArgv: [] });
+export function spawnWorker(name: WorkerName): Worker {
+  const options = { workerData: name, execArgv: [] };
+  if (!isSea()) return new Worker(PROGRAM_PATH, options);
+  // Node starts a worker only from a file or from text. The binary is no such file, and may be unable to write one.
+  return new Worker(getAsset('worker.cjs', 'utf8'), { ...options, eval: true });
 }
 
 /**
