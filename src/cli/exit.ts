@@ -148,7 +148,7 @@ export function endWith(code: number): void {
   process.exitCode = code;
 }
 
-/** Exits immediately. Used for a second signal and for uncaught errors. */
+/** Exits immediately, even if the event loop has pending work. */
 export function endNow(code: number): never {
   process.exit(code);
 }

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { MethodName } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
-import { type CallOptions, ConnectionError, TIMER_MS_MAX, UnsentError } from './client-stream.ts';
+import { type CallOptions, ConnectionError, TIMER_MS_MAX, UnsentError } from './call.ts';
 import type { Link, Pool } from './pool.ts';
 import { classify, hasOldAuthRevision, isExpiry, lacksLeader, REPEATABLE } from './retry.ts';
 

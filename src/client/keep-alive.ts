@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ResponseOf } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { RequestOptions } from './attempts.ts';
-import { TIMER_MS_MAX } from './client-stream.ts';
+import { TIMER_MS_MAX } from './call.ts';
 
 /** The TTL that is assumed until the first response. */
 const FIRST_TTL_MS = 6000;

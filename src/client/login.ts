@@ -3,7 +3,7 @@ import { authenticateRequest, authenticateResponse } from '../format/proto/auth-
 import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
-import type { CallOptions } from './client-stream.ts';
+import type { CallOptions } from './call.ts';
 
 const OFF = 'etcdserver: authentication is not enabled';
 

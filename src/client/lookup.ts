@@ -6,6 +6,7 @@ import { execFile } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
 import { isIP, type LookupFunction } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
+import type { ChannelOptions } from './endpoint.ts';
 
 /** Exit status of getent for an unknown name. */
 const NOT_FOUND = 2;
@@ -53,6 +54,21 @@ export function redirectionOf(
   return { host: 'refused.invalid', lookup: (_, __, done) => process.nextTick(done, refusal, []) };
 }
 
+/** Returns the IP addresses of a host, or of its replacement in `connectTo`. Fails like {@link createLookup}. */
+export async function resolveHost(
+  host: string,
+  { timeoutMs, signal, connectTo }: Pick<ChannelOptions, 'signal' | 'connectTo'> & { timeoutMs: number },
+): Promise<string[]> {
+  const name = connectTo?.get(host) ?? host;
+  if (name === '') throw new LookupError('ECONNREFUSED', host, 'connect');
+  // These need no DNS server, and so no process for their lookup.
+  return isIP(name) || name === 'localhost' ? lookUpAll(name) : resolveName(name, timeoutMs, signal);
+}
+
+async function lookUpAll(name: string): Promise<string[]> {
+  return (await lookup(name, { all: true })).map(({ address }) => address);
+}
+
 function resolveName(name: string, timeoutMs: number, signal: AbortSignal | undefined): Promise<string[]> {
   return new Promise((resolve, reject) => {
     const fail = (code: string): void => reject(new LookupError(code, name));
@@ -66,7 +82,7 @@ function resolveName(name: string, timeoutMs: number, signal: AbortSignal | unde
         else if (error?.killed || signal?.aborted) fail('EAI_AGAIN');
         else if (error?.code === NOT_FOUND) fail('ENOTFOUND');
         // The host has no getent of glibc.
-        else resolve(lookup(name, { all: true }).then((found) => found.map(({ address }) => address)));
+        else resolve(lookUpAll(name));
       },
     );
   });

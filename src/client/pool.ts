@@ -9,8 +9,9 @@ import { UsageError } from '../errors.ts';
 import { withoutBrokenBlocks } from '../format/tls/pem.ts';
 import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
-import { Channel, type ChannelOptions, CONNECT_TIMEOUT_MS, parseEndpoint } from './channel.ts';
-import { UnsentError } from './client-stream.ts';
+import { UnsentError } from './call.ts';
+import type { Channel } from './channel.ts';
+import { type ChannelOptions, CONNECT_TIMEOUT_MS, parseEndpoint } from './endpoint.ts';
 import { logIn, type UserLogin } from './login.ts';
 import { classify, lacksLeader } from './retry.ts';
 
@@ -109,7 +110,9 @@ class Endpoint {
   async #open(): Promise<Link> {
     let channel = this.#channels.at(-1);
     if (!channel || channel.isClosed) {
+      const { Channel } = await import('./channel.ts');
       channel = await Channel.connect(this.#address, this.#settings);
+      for (const old of this.#channels) if (!old.hasCalls) old.close();
       this.#channels = [...this.#channels.filter(({ hasCalls }) => hasCalls), channel];
     }
     try {
@@ -129,7 +132,7 @@ class Endpoint {
 
   async close(): Promise<void> {
     await this.#opening?.catch(() => {});
-    await Promise.all(this.#channels.map((channel) => channel.close()));
+    for (const channel of this.#channels) channel.close();
   }
 }
 

@@ -1,7 +1,7 @@
 /** Shows whether a member serves reads through its quorum, without a user and without a raft entry. */
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
-import { ConnectionError } from './client-stream.ts';
+import { ConnectionError } from './call.ts';
 import { callOnce } from './client.ts';
 import { PROBE_READ } from './pool.ts';
 

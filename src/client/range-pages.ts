@@ -7,7 +7,7 @@ import type { RangeResponse } from '../format/proto/kvpb.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../format/proto/rpcpb.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
-import { TIMER_MS_MAX } from './client-stream.ts';
+import { TIMER_MS_MAX } from './call.ts';
 import type { Client } from './client.ts';
 
 /** Number of keys in the first page. It is small, because the size of the values is still unknown. */

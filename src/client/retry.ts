@@ -1,7 +1,7 @@
 /** Decides which failed calls are sent again. The rules are those of etcd v3.6 client/v3/retry.go. */
 import type { MethodName, RequestOf } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
-import { UnsentError } from './client-stream.ts';
+import { UnsentError } from './call.ts';
 
 /** Methods that are repeated even if a server may have run them. All others run at most once. */
 export const REPEATABLE: ReadonlySet<MethodName> = new Set<MethodName>([

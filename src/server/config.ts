@@ -58,21 +58,6 @@ export interface LogSettings {
   outputs: readonly string[];
 }
 
-export interface ClientLimits {
-  connectionsMax: number;
-  /** Maximum number of calls across all connections. */
-  streamsMax: number;
-  /** Maximum total size of incomplete requests and unread replies. */
-  queuedBytesMax: number;
-  /** Maximum size of one request's headers. */
-  headerBytesMax: number;
-  /** Maximum number of queued password checks. */
-  pendingLoginsMax: number;
-  /** Time limits for a new connection to send its first data, and for the transfer of a request or reply. */
-  handshakeTimeoutMs: number;
-  requestTimeoutMs: number;
-}
-
 export interface AuthSettings {
   /** `--auth-token`: `simple`, or `jwt,sign-method=…`. */
   token: string;
@@ -123,10 +108,10 @@ export interface ServerConfig {
   requestBytesMax: number;
   txnOpsMax: number;
   streamsMax: number;
-  /** Resource limits for all clients combined. */
-  clients: ClientLimits;
-  /** gRPC keepalive settings. Zero disables the corresponding limit or ping. */
-  keepAlive: { minTimeMs: number; intervalMs: number; timeoutMs: number };
+  /** Maximum number of queued password checks. */
+  pendingLoginsMax: number;
+  /** gRPC keepalive settings. Zero turns the pings off. */
+  keepAlive: { intervalMs: number; timeoutMs: number };
   watchProgressIntervalMs: number;
   heartbeatMs: number;
   electionMs: number;
@@ -200,16 +185,8 @@ export function defaultConfig(): ServerConfig {
     requestBytesMax: 1.5 * 1024 * 1024,
     txnOpsMax: 128,
     streamsMax: 2 ** 32 - 1,
-    clients: {
-      connectionsMax: DEFAULT_LIMITS.connectionsMax,
-      streamsMax: DEFAULT_LIMITS.streamsMax,
-      queuedBytesMax: DEFAULT_LIMITS.heldBytesMax,
-      headerBytesMax: DEFAULT_LIMITS.headerListSizeMax,
-      pendingLoginsMax: 128,
-      handshakeTimeoutMs: DEFAULT_LIMITS.handshakeTimeoutMs,
-      requestTimeoutMs: DEFAULT_LIMITS.requestTimeoutMs,
-    },
-    keepAlive: { minTimeMs: 5000, intervalMs: 2 * 3_600_000, timeoutMs: 20_000 },
+    pendingLoginsMax: 128,
+    keepAlive: DEFAULT_LIMITS.keepAlive,
     watchProgressIntervalMs: 600_000,
     heartbeatMs: 100,
     electionMs: 1000,

@@ -29,8 +29,6 @@ export interface MemberCoreOptions {
   commitIntervalMs: number;
   commitChangesMax: number;
   requestSizeMax: number;
-  /** Maximum total size of writes waiting for the disk. */
-  waitingBytesMax: number;
   /** Called once, on the first fatal error. */
   onFailure: (error: unknown) => void;
   /** Time after which a pending request fails with a timeout. */
@@ -107,7 +105,6 @@ export class MemberCore implements Core {
       memberId: identity.memberId,
       nextRequestId: () => opened.requestIds.next(),
       requestSizeMax: options.requestSizeMax,
-      waitingBytesMax: options.waitingBytesMax,
       timeoutMs: options.requestTimeoutMs,
       zeros: TRAITS[version].zeros,
       onFailure,

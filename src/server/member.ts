@@ -53,7 +53,6 @@ export async function startMember(options: MemberOptions, context: ServerContext
     commitIntervalMs: config.backendBatchIntervalMs,
     commitChangesMax: config.backendBatchLimit,
     requestSizeMax: config.requestBytesMax,
-    waitingBytesMax: config.clients.queuedBytesMax,
     requestTimeoutMs: requestTimeoutMs(config),
     warningApplyMs: config.warningApplyMs,
     onFailure: options.onFailure,

@@ -78,6 +78,7 @@ interface Batch {
 
 /** Default limit on pending requests. etcd rejects requests when this many are committed but not yet applied. */
 const PENDING_MAX = 5000;
+const WAITING_BYTES_MAX = 512 * 1024 * 1024;
 const TIMEOUT_MS = 7000;
 const EXPIRY_INTERVAL_MS = 500;
 /**
@@ -142,7 +143,7 @@ export class Proposer {
   }
 
   #enqueue(type: number, data: Uint8Array): Promise<Applied> {
-    const { pendingMax = PENDING_MAX, waitingBytesMax = Number.POSITIVE_INFINITY } = this.#options;
+    const { pendingMax = PENDING_MAX, waitingBytesMax = WAITING_BYTES_MAX } = this.#options;
     if (this.#isStopped || this.#failure !== undefined) throw this.#stopped();
     // Limit the queued bytes as well as the request count, so that a stalled disk cannot exhaust memory. etcd limits
     // only the count, to 5000.

@@ -96,7 +96,7 @@ async function measureSpace(engine: EngineName, folder: string): Promise<void> {
     reader.end();
     for (let i = 1; i <= REWRITES_BESIDE_READER; i++) await rewrite(server, 100 + i);
     note(`after ${REWRITES_BESIDE_READER} more beside a reader, MB`, engine, spaceOf(server));
-    await channel.close();
+    channel.close();
     const before = spaceOf(server);
     let most = before;
     const timer = setInterval(() => (most = Math.max(most, spaceOf(server))), SAMPLE_MS);

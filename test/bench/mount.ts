@@ -30,7 +30,7 @@ async function measureMount(path: string): Promise<Round> {
     const request = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true };
     const reply = await channel.unary('/etcdserverpb.KV/Range', rangeRequest.encode(request));
     const answersSeconds = since();
-    await channel.close();
+    channel.close();
     const keys = rangeResponse.decode(reply).count;
     return { listensSeconds, answersSeconds, keys, residentBytes: memory(mount.pid).residentBytes };
   } finally {

@@ -6,13 +6,13 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
 import { Channel } from '../../src/client/channel.ts';
 import { putRequest, rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { watchRequest } from '../../src/format/proto/watchpb.ts';
-import { frames } from '../../src/rpc/framing.ts';
 import type { EtcdServer } from '../oracle/etcd.ts';
 import {
   callFrame,
   encodeFrame,
   FLAG,
   FRAME,
+  framed,
   RawClient,
   resetFrame,
 } from '../server/transport/raw-client.ts';
@@ -110,7 +110,7 @@ export const SCENARIOS: readonly Scenario[] = [
 
 function bodyOf(prefix: keyof typeof RANGES): Buffer {
   const request = { key: Buffer.from(`${prefix}/`), rangeEnd: Buffer.from(`${prefix}0`) };
-  return Buffer.concat(frames([rangeRequest.encode(request)]));
+  return framed(rangeRequest.encode(request));
 }
 
 async function dial(endpoint: string): Promise<ClientHttp2Session> {
@@ -169,7 +169,7 @@ export async function fillRanges(server: EtcdServer): Promise<void> {
       channel.unary(PUT, putRequest.encode({ key: Buffer.from(`${prefix}/${i}`), value }));
     await Promise.all(Array.from({ length: count }, (_, i) => put(i)));
   }
-  await channel.close();
+  channel.close();
 }
 
 export interface ScenarioResult {
@@ -213,7 +213,7 @@ export async function runScenario(
   const [readsPerSecond] = (await done) as [number];
   await worker.terminate();
   watch.cancel();
-  await channel.close();
+  channel.close();
   delays.sort((a, b) => a - b);
   const delayMs = delays[Math.ceil(scenario.quantile * delays.length) - 1]!;
   return { delayMs, readsPerSecond, peakBytes: memory(server.pid).peakBytes };

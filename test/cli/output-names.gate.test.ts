@@ -53,7 +53,7 @@ async function run(
 async function serveBackup(t: { after(run: () => unknown): void }, backup: Buffer): Promise<string> {
   const sent = { database: backup.subarray(0, -32), digest: backup.subarray(-32) };
   const { server, endpoint } = await startSnapshotServer((stream) => sendBackup(stream, sent));
-  t.after(() => server.close({ graceMs: 0 }));
+  t.after(() => server.close(0));
   return endpoint;
 }
 
@@ -104,7 +104,7 @@ test('every stream writes the same content to a file, to gzip and to stdout', as
   const member = await serveAt(dataDir);
   const channel = await openChannel(member.endpoint);
   await put(channel, 'a', 'b');
-  await channel.close();
+  channel.close();
   await member.server.stop(1000);
   const lines = [
     ['snapshot', 'save', '--endpoints', endpoint],

@@ -8,7 +8,7 @@ import { PROBE_READ } from '../../src/client/pool.ts';
 import { API, type MethodName } from '../../src/rpc/api.ts';
 import { RpcError, STATUS } from '../../src/rpc/status.ts';
 import type { StreamHandler, UnaryHandler } from '../../src/server/transport/handler-types.ts';
-import { startRpcServer } from '../../src/server/transport/http2-server.ts';
+import { startTestServer } from '../server/transport/server-under-test.ts';
 import { NEVER_MS } from '../support/fake-time.ts';
 
 /** An endpoint that refuses connections. */
@@ -69,10 +69,8 @@ export async function fakeMember(
     if (isStalled) return never();
     return PROBE.equals(request) ? EMPTY : range(request, call);
   };
-  const server = await startRpcServer({
-    listen: { host: '127.0.0.1', port: 0 },
+  const server = await startTestServer({
     methods: [{ unary: handlers, stream: byPath(stream) }],
-    http1: (_, response) => response.end(),
   });
   const sockets: Socket[] = [];
   let held: Socket[] | undefined;
@@ -96,7 +94,7 @@ export async function fakeMember(
   const disconnect = (): void => sockets.splice(0).forEach((socket) => socket.destroy());
   t.after(() => {
     disconnect();
-    return server.close({ graceMs: 0 });
+    return server.close(0);
   });
   const freeze = (): void => {
     hold();

@@ -14,7 +14,7 @@ async function channelTo(t: TestContext, authenticate: UnaryHandler): Promise<Ch
   const { server, endpoint } = await startSnapshotServer(async () => {}, {
     '/etcdserverpb.Auth/Authenticate': authenticate,
   });
-  t.after(() => server.close({ graceMs: 0 }));
+  t.after(() => server.close(0));
   const channel = await openChannel(endpoint);
   t.after(() => channel.close());
   return channel;

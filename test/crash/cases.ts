@@ -44,7 +44,7 @@ async function fetchFromServer(output: string, context: Context): Promise<void> 
   try {
     await fetchSnapshot({ endpoint, dialTimeoutMs: NEVER_MS, output }, context);
   } finally {
-    await server.close({ graceMs: 0 });
+    await server.close(0);
   }
 }
 

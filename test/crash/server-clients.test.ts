@@ -80,7 +80,7 @@ describe('the server withstands', () => {
   });
 
   after(async () => {
-    await other.close();
+    other.close();
     served.child.kill('SIGTERM');
     const { code } = await served.ended;
     for (const clean of cleanups) clean();
@@ -100,7 +100,7 @@ describe('the server withstands', () => {
     let seen = 0;
     while (seen < COUNT) seen += watchResponse.decode((await watch.receive())!).events.length;
     assert.equal(seen, COUNT);
-    await deaf.close();
+    deaf.close();
     t.diagnostic(`${COUNT} events of ${SIZE} bytes: ${JSON.stringify(found)}`);
   });
 
@@ -174,7 +174,7 @@ describe('the server withstands', () => {
             assert.ok(error instanceof RpcError, String(error));
           }
         }
-        await channel.close();
+        channel.close();
       }
     }, 150 * MB);
     t.diagnostic(`${cancelled} cancelled: ${JSON.stringify(found)}`);

@@ -183,7 +183,7 @@ describe('SIGTERM', () => {
     const again = await serveInChild(t, flagsAt(dataDir));
     const other = await Channel.connect(again.endpoint);
     assert.equal((await readAll(other)).size, 1);
-    await other.close();
+    other.close();
   });
 });
 

@@ -61,7 +61,7 @@ class Load {
 
   /** Stops the clients after the server has exited. */
   async end(): Promise<void> {
-    await Promise.all(this.#channels.map((channel) => channel.close()));
+    for (const channel of this.#channels) channel.close();
     for (const writer of this.#writers) {
       await writer.stop();
       for (const [key, value] of writer.acknowledged) this.acknowledged.set(key, value);
@@ -86,7 +86,7 @@ async function restart(
   assert.notEqual(served.endpoint, 'http://127.0.0.1:0', served.log().slice(-2000));
   const channel = await Channel.connect(served.endpoint);
   assert.deepEqual(lost(await readAll(channel), acknowledged).slice(0, 5), []);
-  await channel.close();
+  channel.close();
   return served;
 }
 
@@ -102,7 +102,7 @@ const call = async (endpoint: string, path: string, request: Uint8Array): Promis
   try {
     const channel = await Channel.connect(endpoint);
     await channel.unary(path, request);
-    await channel.close();
+    channel.close();
   } catch {
     // The kill is expected to interrupt the call.
   }

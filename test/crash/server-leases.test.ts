@@ -71,7 +71,7 @@ describe('a lease', { concurrency: 2 }, () => {
       await delay(AGE_MS);
       first.child.kill(signal);
       await first.ended;
-      await before.close();
+      before.close();
       await assertSound(dataDir);
 
       const started = performance.now();
@@ -89,14 +89,14 @@ describe('a lease', { concurrency: 2 }, () => {
       assert.deepEqual([...(await readAll(channel)).keys()].sort(), ['kept', 'long']);
       stop();
       await untilGone(channel, 'kept');
-      await channel.close();
+      channel.close();
       second.child.kill('SIGTERM');
       assert.equal((await second.ended).code, 0);
       await assertSound(dataDir);
       const third = await serveInChild(t, flagsAt(dataDir));
       const again = await Channel.connect(third.endpoint);
       assert.deepEqual([...(await readAll(again)).keys()], ['long']);
-      await again.close();
+      again.close();
     });
   }
 
@@ -117,6 +117,6 @@ describe('a lease', { concurrency: 2 }, () => {
     assert.ok((await ttlOf(channel, kept)) > 0);
     assert.ok((await readAll(channel)).has('kept'));
     stop();
-    await channel.close();
+    channel.close();
   });
 });

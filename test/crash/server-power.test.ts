@@ -81,7 +81,7 @@ async function record(root: string, number: number): Promise<Run> {
     }
   })();
   await Promise.all([...clients, maintenance]);
-  await Promise.all(channels.map((channel) => channel.close()));
+  for (const channel of channels) channel.close();
   await server.stop(1000);
   return { root, calls, told };
 }

@@ -113,7 +113,7 @@ describe('the program refuses', () => {
     await assert.rejects(channel.unary('/etcdserverpb.KV/Range', request), {
       message: 'etcdserver: user name is empty',
     });
-    await channel.close();
+    channel.close();
     served.child.kill('SIGTERM');
     assert.equal((await served.ended).code, 0, served.log().slice(-2000));
   });

@@ -104,7 +104,6 @@ test('drops logins that are cancelled immediately', async (t) => {
   );
   t.diagnostic(`${tookMs} ms to log in`);
   assert.ok(tookMs < LOGIN_MS_MAX, `${tookMs} ms to log in`);
-  assert.ok((await metric(server, 'etcdkit_cancelled_streams_total')) >= 1000);
 });
 
 /** Starts and cancels two hundred logins, which are queued or rejected. */

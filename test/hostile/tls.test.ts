@@ -1,4 +1,4 @@
-/** TLS clients that stall, are unauthorized or send garbage must be rejected and counted while others are served. */
+/** TLS clients that are unauthorized or send garbage must be rejected and counted while others are served. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -13,7 +13,6 @@ import { scratch } from '../support/scratch.ts';
 import { metric } from './accounts.ts';
 import { type Attacked, MB, underAttackByTls, until, type Victim } from './under-attack.ts';
 
-const CONNECTIONS = 300;
 const BOUNDS = { growthMb: 150, waitMs: 15_000 };
 
 const authority = await Authority.create();
@@ -22,7 +21,7 @@ const good = await authority.issue({ commonName: 'good', names: ['client.example
 const revoked = await authority.issue({ commonName: 'revoked', names: ['client.example'] });
 
 /** Starts a server that requires a client certificate that is not revoked. */
-async function secured(t: TestContext, ...flags: string[]): Promise<Attacked> {
+async function secured(t: TestContext): Promise<Attacked> {
   const folder = scratch(t);
   const server = await authority.issue({ commonName: 'server', names: ['127.0.0.1', 'localhost'] });
   const { certFile, keyFile } = writePair(folder, 'server', server);
@@ -36,7 +35,6 @@ async function secured(t: TestContext, ...flags: string[]): Promise<Attacked> {
     `--trusted-ca-file=${caFile}`,
     `--client-crl-file=${crlFile}`,
     '--client-cert-allowed-hostname=client.example',
-    ...flags,
   ]);
 }
 
@@ -57,31 +55,6 @@ async function clientHello(): Promise<Buffer> {
 }
 
 const areClosed = (dialled: readonly Victim[]): boolean => dialled.every(({ isClosed }) => isClosed);
-
-test('closes handshakes that stall after ClientHello or arrive a byte at a time', async (t) => {
-  const server = await secured(t, '--handshake-timeout=3s');
-  const hello = await clientHello();
-  await server.bears(
-    t,
-    async () => {
-      const half = Array.from({ length: CONNECTIONS }, () => server.dial(hello));
-      const slow = Array.from({ length: CONNECTIONS }, () => server.dial(hello.subarray(0, 1)));
-      let at = 1;
-      await until(async () => {
-        for (const { socket, isClosed } of slow) if (!isClosed) socket.write(hello.subarray(at, at + 1));
-        at++;
-        await delay(1000);
-        return areClosed(half) && areClosed(slow);
-      }, 'all are closed');
-      const channel = await server.connect();
-      await channel.close();
-    },
-    BOUNDS,
-  );
-  assert.equal(await turnedAway(server, 'timeout'), 2 * CONNECTIONS);
-  assert.equal(await server.refused('handshake'), 0);
-  assert.equal(await metric(server, 'etcdkit_connections{protocol="unknown"}'), 0);
-});
 
 test('rejects invalid and aborted handshakes', async (t) => {
   const server = await secured(t);
@@ -175,13 +148,6 @@ const GREETINGS: Readonly<Record<string, Buffer>> = {
 };
 const GARBLED = 50;
 
-/** Returns the number of client connections of all protocols. */
-async function connectionsOf(server: Attacked): Promise<number> {
-  const found = await server.metrics();
-  const kinds = ['http1', 'http2', 'unknown'];
-  return kinds.reduce((sum, kind) => sum + found.get(`etcdkit_connections{protocol="${kind}"}`)!, 0);
-}
-
 test('closes a connection that sends garbage after the handshake', async (t) => {
   const server = await secured(t);
   let expected = 0;
@@ -203,8 +169,7 @@ test('closes a connection that sends garbage after the handshake', async (t) => 
           async () => (await turnedAway(server, 'record')) === expected,
           `all of ${protocol} are counted`,
         );
-        await until(async () => (await connectionsOf(server)) === 1, 'all are closed');
-        for (const { raw } of dialled) raw.destroy();
+        await until(() => dialled.every(({ secure }) => secure.resume().destroyed), 'all are closed');
       }
     },
     BOUNDS,

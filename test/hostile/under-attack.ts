@@ -6,7 +6,8 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Channel, type ChannelOptions, type ChannelTls } from '../../src/client/channel.ts';
+import { Channel } from '../../src/client/channel.ts';
+import type { ChannelOptions, ChannelTls } from '../../src/client/endpoint.ts';
 import { scratch } from '../support/scratch.ts';
 import { flagsAt, put, serveInChild } from '../support/served.ts';
 import { HANG_MS } from '../support/tier.ts';
@@ -47,8 +48,6 @@ export interface Attacked {
   connect(options?: ChannelOptions): Promise<Channel>;
   /** Reads the metrics port, and returns values by name and labels. */
   metrics(): Promise<Map<string, number>>;
-  /** Returns the number of rejections for `reason`. */
-  refused(reason: string): Promise<number>;
   /** Replaces the well-behaved client, for example with an authenticated one. */
   setOther(other: Channel): void;
   /** Returns the server's log output. */
@@ -101,7 +100,7 @@ async function attacked(t: TestContext, flags: string[], tls?: ChannelTls): Prom
   const sockets = new Set<Socket>();
   t.after(async () => {
     for (const socket of sockets) socket.destroy();
-    for (const channel of channels) await channel.close();
+    for (const channel of channels) channel.close();
     child.kill('SIGTERM');
     const { code } = await served.ended;
     for (const clean of cleanups) clean();
@@ -121,7 +120,6 @@ async function attacked(t: TestContext, flags: string[], tls?: ChannelTls): Prom
       other = next;
     },
     log: () => served.log(),
-    refused: async (reason) => (await metrics()).get(`etcdkit_refused_total{reason="${reason}"}`)!,
     dial: (...said) => {
       const victim = dial(port, said);
       sockets.add(victim.socket);

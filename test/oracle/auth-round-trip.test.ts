@@ -63,7 +63,7 @@ async function call(
   try {
     return await channel.unary(path, message, token === undefined ? {} : { metadata: { token } });
   } finally {
-    await channel.close();
+    channel.close();
   }
 }
 

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { listenHttp } from '../../src/server/monitor/http-listener.ts';
 import { http1Handler, type HttpOptions, metricsHandler } from '../../src/server/monitor/http.ts';
 import { CallStats, measured } from '../../src/server/monitor/measure.ts';
 import { createMetrics } from '../../src/server/monitor/metrics.ts';
@@ -12,6 +11,7 @@ import { healthyView, keptLog } from '../server/monitor/healthy-view.ts';
 import { type Answer, ask } from '../server/monitor/http-client.ts';
 import { scratch } from '../support/scratch.ts';
 import { etcdctl, freeMemberPorts, skipReason, startEtcd, type Version } from './etcd.ts';
+import { serveHttp } from '../server/transport/server-under-test.ts';
 
 const RELEASES = {
   '3.5': { serverVersion: '3.5.35', clusterVersion: '3.5.0', storageVersion: undefined },
@@ -39,9 +39,8 @@ async function ours(
     hostWhitelist: ['*'],
     corsOrigins: ['*'],
   };
-  const listener = await listenHttp('http://127.0.0.1:0', make(options));
-  t.after(() => listener.close(0));
-  return listener.url;
+  const url = await serveHttp(t, make(options));
+  return url;
 }
 
 const HEADERS = ['content-type', 'allow', 'x-content-type-options', 'access-control-allow-origin'];

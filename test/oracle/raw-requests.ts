@@ -17,7 +17,7 @@ export async function call<Q>(
   try {
     await channel.unary(`/etcdserverpb.${method}`, type.encode(request), { timeoutMs: 60_000 });
   } finally {
-    await channel.close();
+    channel.close();
   }
 }
 

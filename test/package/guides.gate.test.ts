@@ -59,7 +59,7 @@ async function runServer(t: TestContext, line: string): Promise<void> {
   const { child, endpoint, ended } = await serveInChild(t, [...words, ...urls]);
   const channel = await openChannel(endpoint);
   assert.equal((await readAll(channel)).size, 12);
-  await channel.close();
+  channel.close();
   child.kill('SIGTERM');
   await ended;
 }

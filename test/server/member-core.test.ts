@@ -41,7 +41,6 @@ async function begin(
     commitIntervalMs: 20,
     commitChangesMax: 10_000,
     requestSizeMax: 1000,
-    waitingBytesMax: 1 << 20,
     requestTimeoutMs: NEVER_MS,
     warningApplyMs: NEVER_MS,
     onFailure: (error) => failures.push(error),

@@ -111,7 +111,7 @@ test('serves gRPC and HTTP on an ephemeral port and keeps data across a restart'
   assert.equal(await valueOf(channel, 'a'), 'first');
   const health = await fetch(`${server.urls[0]}/health`);
   assert.deepEqual(await health.json(), { health: 'true', reason: '' });
-  await channel.close();
+  channel.close();
   await server.stop(1000);
   await server.done;
   await assertClosed(server.urls[0]!);
@@ -177,32 +177,6 @@ test('serves metrics and HTTP on separate ports and closes them on stop', async 
     const [error] = await once(connect(join(folder, path)), 'error');
     assert.match(String(error.message), /ENOENT|ECONNREFUSED/);
   }
-});
-
-test('shares one connection limit between client ports but exempts metrics ports', async (t) => {
-  const folder = scratch(t);
-  const { server } = await start(t, memberAt(join(folder, 'data')), {
-    config: {
-      listenClientHttpUrls: [`unix://${folder}/http.sock`],
-      listenMetricsUrls: [`unix://${folder}/metrics.sock`],
-      clients: { ...defaultConfig().clients, connectionsMax: 2 },
-    },
-  });
-  await channelTo(t, server);
-  const kept = connect(join(folder, 'http.sock'));
-  t.after(() => kept.destroy());
-  kept.write('GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n');
-  await once(kept, 'data');
-  await assert.rejects(channelTo(t, server), 'the port for gRPC is full');
-  const third = connect(join(folder, 'http.sock'));
-  third.on('error', () => {});
-  await once(third, 'close');
-  const socket = connect(join(folder, 'metrics.sock'));
-  socket.end('GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n');
-  let text = '';
-  for await (const chunk of socket) text += String(chunk);
-  assert.match(text, /^etcdkit_refused_total\{reason="connections"\} 2$/m);
-  assert.match(text, /^etcdkit_connections\{protocol="http1"\} 1$/m);
 });
 
 test('reports a port in use and releases the directory', async (t) => {

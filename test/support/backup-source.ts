@@ -81,6 +81,6 @@ export async function startBackupSource(
       '/etcdserverpb.KV/Range': () => rangeResponse.encode({ header: header() }),
     },
   );
-  t.after(() => server.close({ graceMs: 0 }));
+  t.after(() => server.close(0));
   return Object.assign(source, { endpoint });
 }

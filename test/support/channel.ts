@@ -1,4 +1,5 @@
-import { Channel, type ChannelOptions } from '../../src/client/channel.ts';
+import { Channel } from '../../src/client/channel.ts';
+import type { ChannelOptions } from '../../src/client/endpoint.ts';
 import { NEVER_MS } from './fake-time.ts';
 
 /** Connects without the default timeout, which a busy machine can exceed. */

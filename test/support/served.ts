@@ -34,7 +34,6 @@ export function configAt(dataDir: string, over: Partial<ServerConfig> = {}): Ser
     target: { kind: 'member', dataDir, walDir: undefined, isForcedNew: false },
     listenClientUrls: [URL],
     noLock: true,
-    clients: { ...defaultConfig().clients, handshakeTimeoutMs: NEVER_MS, requestTimeoutMs: NEVER_MS },
     ...over,
   };
 }
@@ -158,7 +157,7 @@ export async function assertHolds(dataDir: string, acknowledged: ReadonlyMap<str
   try {
     const channel = await openChannel(endpoint);
     assert.deepEqual(lost(await readAll(channel), acknowledged).slice(0, 5), []);
-    await channel.close();
+    channel.close();
   } finally {
     await server.stop(1000);
   }

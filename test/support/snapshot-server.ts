@@ -1,7 +1,8 @@
 /** A server that streams a backup, or any other data that a test supplies. */
 import { snapshotResponse } from '../../src/format/proto/maintenance-service.ts';
 import type { Methods, Stream } from '../../src/server/transport/handler-types.ts';
-import { type RpcServer, startRpcServer } from '../../src/server/transport/http2-server.ts';
+import type { RpcServer } from '../../src/server/transport/rpc-server.ts';
+import { startTestServer } from '../server/transport/server-under-test.ts';
 
 export const BLOB_SIZE = 8192;
 
@@ -31,10 +32,8 @@ export async function startSnapshotServer(
   snapshot: (stream: Stream) => Promise<void>,
   unary: Methods['unary'] = {},
 ): Promise<{ server: RpcServer; endpoint: string }> {
-  const server = await startRpcServer({
-    listen: { host: '127.0.0.1', port: 0 },
+  const server = await startTestServer({
     methods: [{ unary, stream: { '/etcdserverpb.Maintenance/Snapshot': snapshot } }],
-    http1: (_, response) => response.end(),
   });
   return { server, endpoint: `http://127.0.0.1:${server.ports[0]}` };
 }

@@ -31,7 +31,7 @@ export const explicitTimeoutMs = ({ flags, given }: CtlCall): number | undefined
   given.has('command-timeout') ? flags['command-timeout'] : undefined;
 
 async function saveBackup(call: CtlCall, output: string): Promise<void> {
-  const { TIMER_MS_MAX } = await import('../../client/client-stream.ts');
+  const { TIMER_MS_MAX } = await import('../../client/call.ts');
   const { endpoints, ...connection } = await clientOptions(call);
   if (endpoints.length !== 1)
     throw new CtlError(

@@ -22,13 +22,7 @@ export const OWN_FLAGS: readonly ServeFlag[] = [
   'scratch',
   'insecure-skip-auth',
   'ignore-cluster-id',
-  'max-connections',
-  'max-total-streams',
-  'max-queued-bytes',
-  'max-header-bytes',
   'max-pending-logins',
-  'handshake-timeout',
-  'request-read-timeout',
 ];
 
 export function isServeFlag(name: string): name is ServeFlag {

@@ -45,6 +45,7 @@ export const OTHER_FLAGS = {
     'text',
     'the type affects only the in-memory freelist of etcd, not the file',
   ),
+  'grpc-keepalive-min-time': idle('duration', 'clients may ping at any rate'),
   'socket-reuse-address': idle('boolean', 'listeners always use SO_REUSEADDR'),
   'discovery-fallback': idle('text', NO_DISCOVERY_USE),
   'discovery-dial-timeout': idle('duration', NO_DISCOVERY_USE),

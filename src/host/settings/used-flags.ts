@@ -158,46 +158,9 @@ export const USED_FLAGS = {
     min: 0,
     default: '4294967295',
   }),
-  'max-connections': used(
-    LIMITS,
-    'integer',
-    'Limit client connections; also capped at the open file limit minus 150',
-    { min: 1, default: '16384' },
-  ),
-  'max-total-streams': used(
-    LIMITS,
-    'integer',
-    'Limit concurrent calls overall; beyond this, each connection gets eight',
-    { min: 1, default: '32768' },
-  ),
-  'max-queued-bytes': used(
-    LIMITS,
-    'integer',
-    'Limit buffered requests and replies; one connection may use a quarter',
-    { min: 1, default: '536870912' },
-  ),
-  'max-header-bytes': used(LIMITS, 'integer', 'Limit the size of request headers', {
-    min: 1024,
-    default: '65536',
-  }),
   'max-pending-logins': used(LIMITS, 'integer', 'Limit queued password checks; one user may have an eighth', {
     min: 1,
     default: '128',
-  }),
-  'handshake-timeout': used(
-    LIMITS,
-    'duration',
-    'Close connections silent this long at the start or between HTTP requests',
-    { default: '10s' },
-  ),
-  'request-read-timeout': used(
-    LIMITS,
-    'duration',
-    'Limit the time to receive a request or to deliver an HTTP response',
-    { default: '1m' },
-  ),
-  'grpc-keepalive-min-time': used(LIMITS, 'duration', 'Require this minimum time between client pings', {
-    default: '5s',
   }),
   'grpc-keepalive-interval': used(LIMITS, 'duration', 'Ping clients at this interval; 0 disables pings', {
     default: '2h',

@@ -62,10 +62,10 @@ export class Access {
       const verdict = tokens.infoOf(text, authority.users.revision);
       return verdict instanceof Promise ? verdict.then((late) => this.#judged(late)) : this.#judged(verdict);
     }
-    const { commonName } = call;
+    // Reading the certificate is costly.
+    const commonName = isNamedByCertificate ? call.commonName : undefined;
     // A gateway in front of the server presents its own certificate, which does not identify the client.
-    const isNamed =
-      isNamedByCertificate && commonName !== undefined && !call.metadata.has('grpcgateway-accept');
+    const isNamed = commonName !== undefined && !call.metadata.has('grpcgateway-accept');
     return new Caller(
       authority,
       isNamed ? { username: commonName, revision: authority.users.revision } : undefined,

@@ -1,25 +1,17 @@
 /**
  * HTTP endpoints: `/version`, `/health`, `/livez`, `/readyz`, `/metrics`, `/debug/vars` and the gateway. Bodies,
  * headers and status codes match Go's net/http and etcd v3.6 (server/etcdserver/api/etcdhttp, server/embed/serve.go).
- * Only the gateway uses request bodies. Other bodies are discarded, and a large one closes the connection.
+ * Only the gateway uses request bodies.
  */
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { parseVersion, traitsOf } from '../../store/versions.ts';
 import type { ServerLog } from '../log.ts';
 import { debugVars } from './debug-vars.ts';
 import { checksOf, type HealthCheck, readHealth, runChecks } from './health.ts';
-import {
-  fail,
-  type EndpointHandler,
-  type HttpRequest,
-  type HttpResponse,
-  PLAIN,
-  takeBody,
-} from './http-exchange.ts';
+import { fail, PLAIN } from './http-exchange.ts';
 import type { Metrics } from './metrics.ts';
 import type { ServerView } from './server-view.ts';
 import type { HealthStats } from './stats.ts';
-
-export type { EndpointHandler as HttpHandler } from './http-exchange.ts';
 
 export interface HttpOptions {
   view: ServerView;
@@ -39,12 +31,12 @@ export interface HttpOptions {
 /** The part of the JSON gateway that the HTTP handlers use. Both methods return whether they sent a response. */
 interface HttpGateway {
   /** Runs before any response header is set, including CORS headers. */
-  refuse(request: HttpRequest, response: HttpResponse): boolean;
-  answer(request: HttpRequest, response: HttpResponse): boolean;
+  refuse(request: IncomingMessage, response: ServerResponse): boolean;
+  answer(request: IncomingMessage, response: ServerResponse): boolean;
 }
 
 /** Returns the handler for client URLs, which serves all endpoints. */
-export function http1Handler(options: HttpOptions): EndpointHandler {
+export function http1Handler(options: HttpOptions): RequestListener {
   const routes = routesOf(options);
   routes.set('/version', (exchange) => answerVersion(exchange, options));
   routes.set('/debug/vars', (exchange) => answerVars(exchange, options));
@@ -52,7 +44,7 @@ export function http1Handler(options: HttpOptions): EndpointHandler {
 }
 
 /** Returns the handler for client URLs during startup. Gateway calls wait; other endpoints return 503. */
-export function startingHttp1Handler(options: ClientOptions): EndpointHandler {
+export function startingHttp1Handler(options: ClientOptions): RequestListener {
   return clientHandler(options, startingHandler);
 }
 
@@ -61,47 +53,43 @@ type ClientOptions = Pick<
   'log' | 'hostWhitelist' | 'corsOrigins' | 'refusesOtherOrigins' | 'gateway'
 >;
 
-function clientHandler(options: ClientOptions, others: EndpointHandler): EndpointHandler {
+function clientHandler(options: ClientOptions, others: RequestListener): RequestListener {
   return (request, response) => {
     if (!isAllowedHost(request, options)) {
       rejectHost(request, response, options.log);
       return;
     }
     if (!isAllowedOrigin(request, options)) {
-      takeBody(request, response);
       fail(response, 403, 'the origin of the request is not in --cors');
       return;
     }
     if (options.gateway?.refuse(request, response)) return;
     addCorsHeaders(request, response, options.corsOrigins);
     if (request.method === 'OPTIONS') {
-      takeBody(request, response);
       response.writeHead(200).end();
     } else if (!options.gateway?.answer(request, response)) others(request, response);
   };
 }
 
 /** Returns the handler for `--listen-metrics-urls`. It serves metrics and health without host checks. */
-export function metricsHandler(options: HttpOptions): EndpointHandler {
+export function metricsHandler(options: HttpOptions): RequestListener {
   const routes = routesOf(options);
   return (request, response) => route(routes, request, response, options.log);
 }
 
 /** Responds with 404. Used on the client URLs when `--listen-client-http-urls` moves HTTP to other ports. */
-export const nothingHandler: EndpointHandler = (request, response) => {
-  takeBody(request, response);
+export const nothingHandler: RequestListener = (_request, response) => {
   fail(response, 404, '404 page not found');
 };
 
 /** Handler used while the server is loading keys. */
-export const startingHandler: EndpointHandler = (request, response) => {
-  takeBody(request, response);
+export const startingHandler: RequestListener = (_request, response) => {
   fail(response, 503, 'the server is still loading keys');
 };
 
 interface Exchange {
-  request: HttpRequest;
-  response: HttpResponse;
+  request: IncomingMessage;
+  response: ServerResponse;
   path: string;
   query: URLSearchParams;
 }
@@ -132,11 +120,10 @@ function routesOf(options: HttpOptions): Map<string, Route> {
 
 function route(
   routes: ReadonlyMap<string, Route>,
-  request: HttpRequest,
-  response: HttpResponse,
+  request: IncomingMessage,
+  response: ServerResponse,
   log: ServerLog,
 ): void {
-  takeBody(request, response);
   const [path = '', query = ''] = (request.url ?? '').split('?', 2);
   const found = routes.get(path);
   if (found === undefined) {
@@ -218,32 +205,31 @@ async function answerChecks(
     .end(`${query.has('verbose') ? report : ''}ok\n`);
 }
 
-function hostOf({ headers }: HttpRequest): string {
-  const host = headers[':authority']?.toString() ?? headers.host ?? '';
+function hostOf({ headers }: IncomingMessage): string {
+  const host = headers.host ?? '';
   return /^\[([^\]]*)\]/.exec(host)?.[1] ?? host.replace(/:\d*$/, '');
 }
 
 /** Checks the host whitelist. TLS requests are exempt, because the certificate identifies the server. */
-function isAllowedHost(request: HttpRequest, { hostWhitelist }: ClientOptions): boolean {
+function isAllowedHost(request: IncomingMessage, { hostWhitelist }: ClientOptions): boolean {
   if ('encrypted' in request.socket) return true;
   return hostWhitelist.length === 0 || hostWhitelist.includes('*') || hostWhitelist.includes(hostOf(request));
 }
 
-function isAllowedOrigin({ headers: { origin } }: HttpRequest, options: ClientOptions): boolean {
+function isAllowedOrigin({ headers: { origin } }: IncomingMessage, options: ClientOptions): boolean {
   if (origin === undefined || !options.refusesOtherOrigins) return true;
   return options.corsOrigins.includes('*') || options.corsOrigins.includes(origin);
 }
 
-function rejectHost(request: HttpRequest, response: HttpResponse, log: ServerLog): void {
-  takeBody(request, response);
+function rejectHost(request: IncomingMessage, response: ServerResponse, log: ServerLog): void {
   const host = hostOf(request);
   log.warn({ host }, 'rejecting HTTP request to prevent DNS rebinding attacks');
   fail(response, 421, `the host name ${JSON.stringify(host)} is not in --host-whitelist (CVE-2018-5702)`);
 }
 
 function addCorsHeaders(
-  { headers: { origin } }: HttpRequest,
-  response: HttpResponse,
+  { headers: { origin } }: IncomingMessage,
+  response: ServerResponse,
   origins: readonly string[],
 ): void {
   const allowed =

@@ -2,17 +2,9 @@
  * Middleware that counts calls, statuses, messages, bytes and durations. It allocates nothing for a synchronous call,
  * and one promise and two closures for an asynchronous call.
  */
-import type { Work } from '../../bytes/work/steps.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import type { ServerLog } from '../log.ts';
-import {
-  type Call,
-  inTurns,
-  type Methods,
-  type Stream,
-  type StreamHandler,
-  type UnaryHandler,
-} from '../transport/handler-types.ts';
+import type { Call, Methods, Stream, StreamHandler, UnaryHandler } from '../transport/handler-types.ts';
 import { Histogram } from './histogram.ts';
 
 type CallType = 'unary' | 'client_stream' | 'server_stream' | 'bidi_stream';
@@ -254,10 +246,6 @@ class MeasuredStream implements Stream {
     this.#method.sent++;
     this.#stats.sentBytes += message.length;
     return this.#inner.send(message);
-  }
-
-  inTurns(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array> {
-    return inTurns(this.#inner, work);
   }
 
   drained(): Promise<void> {

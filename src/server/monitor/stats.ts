@@ -4,7 +4,7 @@
  */
 import type { RequestName } from '../../format/proto/request.ts';
 import { AccessStats } from '../auth/access-stats.ts';
-import { ServerStats } from '../transport/stats.ts';
+import { HandshakeStats } from '../transport/secure.ts';
 import { doublingBounds, Durations, Histogram } from './histogram.ts';
 
 /** Returns a histogram of seconds, from 1 ms to 8 s. */
@@ -103,7 +103,5 @@ export class Stats {
   readonly disk = new DiskStats();
   readonly health = new HealthStats();
   readonly access = new AccessStats();
-  /** Connection and rejection counters for the client ports and for the metrics ports. */
-  readonly rpc = new ServerStats();
-  readonly metrics = new ServerStats();
+  readonly handshakes = new HandshakeStats();
 }

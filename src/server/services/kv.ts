@@ -3,7 +3,7 @@
  * current. A large read runs in slices, at the revision of its first slice.
  * etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
  */
-import type { Meter, Steps } from '../../bytes/work/steps.ts';
+import { type Meter, runInSlices, type Steps } from '../../bytes/work/steps.ts';
 import {
   compactionResponse,
   type DeleteRangeResponse,
@@ -29,7 +29,7 @@ import { readTxn } from '../../store/apply/txn.ts';
 import { type Access, type Caller } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import type { RequestStats } from '../monitor/stats.ts';
-import { type Call, inTurns, type Methods } from '../transport/handler-types.ts';
+import type { Call, Methods } from '../transport/handler-types.ts';
 import { checkDelete, checkPut, checkRange, checkTxn } from './kv-checks.ts';
 import { unary } from './method.ts';
 import { encodeRange, encodeRanges } from './read-replies.ts';
@@ -76,7 +76,7 @@ export function kvService(core: Core, { access, stats, txnOperationsMax, admit }
         return stats
           .of('range')
           .time(() =>
-            access.as(call, (caller) => inTurns(call, (meter) => rangeReply(request, caller, meter))),
+            access.as(call, (caller) => runInSlices(call, (meter) => rangeReply(request, caller, meter))),
           );
       }),
 
@@ -104,7 +104,9 @@ export function kvService(core: Core, { access, stats, txnOperationsMax, admit }
         if (!isReadOnly(txn)) return proposeTxn(txn, call);
         return stats
           .of('readonlyTxn')
-          .time(() => access.as(call, (caller) => inTurns(call, (meter) => txnReply(txn, caller, meter))));
+          .time(() =>
+            access.as(call, (caller) => runInSlices(call, (meter) => txnReply(txn, caller, meter))),
+          );
       }),
 
       [`${SERVICE}/Compact`]: unary(compactionRequest, compactionResponse, async (compaction) => {

@@ -2,7 +2,7 @@
  * `KV.RangeStream` of etcd 3.7: the answer to a range in chunks, all read at one revision.
  * Source: etcd v3.7 server/etcdserver/v3_server.go, api/v3rpc/key.go.
  */
-import type { Steps } from '../../bytes/work/steps.ts';
+import { runInSlices, type Steps } from '../../bytes/work/steps.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { type RangeResponse, rangeStreamResponse, type ResponseHeader } from '../../format/proto/kvpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER } from '../../format/proto/rpcpb.ts';
@@ -16,7 +16,7 @@ import type { Access } from '../auth/access.ts';
 import type { Core } from '../core.ts';
 import { emulationOf } from '../emulation.ts';
 import type { RequestStats } from '../monitor/stats.ts';
-import { inTurns, type Methods } from '../transport/handler-types.ts';
+import type { Methods } from '../transport/handler-types.ts';
 import { checkRange } from './kv-checks.ts';
 import { sendWaiting, serverStream } from './method.ts';
 
@@ -50,7 +50,7 @@ export function rangeStreamService(
     caller.checkRead(request);
     let progress: Progress | undefined;
     for (let isLast = false; !isLast; isLast = !progress) {
-      const message = await inTurns(call, function* (meter) {
+      const message = await runInSlices(call, function* (meter) {
         const { rangeResponse, next } = yield* core.keys.pinned((held) =>
           stats.ranges.timeSteps(readChunk(core, request, { progress, meter, held })),
         );
@@ -103,7 +103,6 @@ function* readChunk(
   let sizeBytes = 0;
   yield* core.keys.walk({ ...range, key: progress?.key ?? range.key }, at, (bytes) => {
     kvs.push(request.keysOnly ? withoutValue(bytes) : bytes);
-    at.meter.hold(bytes.length);
     sizeBytes += bytes.length;
     return --left > 0 && sizeBytes < CHUNK_BYTES;
   });

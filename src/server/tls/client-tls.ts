@@ -15,8 +15,6 @@ export interface ClientTlsOptions extends TlsUrls {
   /** Directory that stores a generated certificate. If unset, the certificate is kept only in memory. */
   dataDir: string | undefined;
   stats: HandshakeStats;
-  /** Time limit for the TLS handshake. Defaults to ten seconds. */
-  handshakeTimeoutMs?: number;
   disk: Disk;
   log: ServerLog;
 }
@@ -39,9 +37,7 @@ export async function openClientTls(options: ClientTlsOptions): Promise<ClientTl
   if (info.ownCertFile !== '' && !isSelfSigned(options.info)) readKeyPair(info.ownCertFile, info.ownKeyFile);
   const revocations =
     info.crlFile !== '' && isClientCertRequired(info) ? new Revocations(info.crlFile, log) : undefined;
-  const { handshakeTimeoutMs: timeoutMs } = options;
-  const timeout = timeoutMs === undefined ? {} : { timeoutMs };
-  const shared = { info, certificates, revocations, stats, log, ...timeout };
+  const shared = { info, certificates, revocations, stats, log };
   log.info(
     {
       cert: info.certFile,

@@ -3,7 +3,7 @@ import type { Methods } from './handler-types.ts';
 
 /**
  * Returns handlers for `paths` that wait for `methods` and delegate to them. Calls fail if `methods` rejects. Once the
- * methods are available, a call reaches its handler synchronously, so that its cost is known before the next call runs.
+ * methods are available, a call reaches its handler synchronously.
  */
 export function deferred(
   paths: { unary: readonly string[]; stream: readonly string[] },

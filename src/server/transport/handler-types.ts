@@ -2,9 +2,8 @@
  * The interface between transports and services. Requests and replies are passed as bytes, so services do not depend on
  * HTTP and transports do not depend on message types.
  */
-import { runAtOnce, type Work } from '../../bytes/work/steps.ts';
 
-/** The context of a call. Metadata names are lower-case, and the first value of a repeated name wins. */
+/** The context of a call. Metadata names are lower-case. */
 export interface Call {
   /** Method path, such as `/etcdserverpb.KV/Put`. */
   path: string;
@@ -15,11 +14,6 @@ export interface Call {
   peer: string;
   /** Common name of the client's certificate, if the server trusts that certificate. */
   commonName: string | undefined;
-  /**
-   * Runs work that builds a reply, in slices between which other calls run. Work that fits into one slice usually
-   * finishes synchronously. Throws CANCELLED if the call ends first. Absent if the call has no connection.
-   */
-  inTurns?(work: Work<Uint8Array>): Uint8Array | Promise<Uint8Array>;
 }
 
 /**
@@ -51,12 +45,4 @@ export type StreamHandler = (stream: Stream) => Promise<void>;
 export interface Methods {
   unary?: Readonly<Record<string, UnaryHandler>>;
   stream?: Readonly<Record<string, StreamHandler>>;
-}
-
-/** Runs work in the turns of the call's connection, or at once if it has none. */
-export function inTurns(
-  call: Pick<Call, 'inTurns'>,
-  work: Work<Uint8Array>,
-): Uint8Array | Promise<Uint8Array> {
-  return call.inTurns ? call.inTurns(work) : runAtOnce(work);
 }

@@ -1,12 +1,8 @@
-/**
- * Serves HTTP/2 and HTTP/1.1 on one port, like etcd. The protocol is detected from a connection's first bytes. A
- * connection that does not send them in time is closed.
- */
-import type { Server as HttpServer } from 'node:http';
+/** Serves HTTP/2 and HTTP/1.1 on one port, like etcd. The protocol is detected from a connection's first bytes. */
+import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { RefusedError } from '../../errors.ts';
 import type { SecureLayer } from './secure.ts';
-import type { ServerStats } from './stats.ts';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 /** First byte of a TLS handshake record. */
@@ -20,127 +16,88 @@ export type Listen = ({ host: string; port: number } | { path: string }) & {
   isMixed?: boolean;
 };
 
-interface PortHandlers {
-  /** Serves an HTTP/2 connection. `commonName` is set if the client's certificate identifies a user. */
-  http2(socket: Socket, commonName?: string): void;
-  http1: HttpServer;
-  /** Reports whether the connection limit is reached. */
-  isFull(): boolean;
-  stats: ServerStats;
-  handshakeTimeoutMs: number;
+/** The servers that take over a connection, after its TLS handshake. */
+export interface Protocols {
+  http1(socket: Socket): void;
+  http2(socket: Socket): void;
 }
 
 export class Port {
+  /** Open connections, before TLS. */
+  readonly sockets = new Set<Socket>();
   readonly #server: Server;
-  readonly #handlers: PortHandlers;
-  /** Connections whose protocol is not yet known, each with the time at which it was accepted. */
-  readonly #silent = new Map<Socket, number>();
-  #secure: SecureLayer | undefined;
-  #isMixed = false;
+  readonly #listen: Listen;
+  readonly #protocols: Protocols;
+  /** Connections whose protocol is not yet known. */
+  readonly #silent = new WeakSet<Socket>();
 
-  constructor(handlers: PortHandlers) {
-    this.#handlers = handlers;
-    this.#server = createServer({ noDelay: true }, (socket) => this.accept(socket));
+  constructor(listen: Listen, protocols: Protocols, connectionsMax: number) {
+    this.#listen = listen;
+    this.#protocols = protocols;
+    this.#server = createServer({ noDelay: true }, (socket) => this.#accept(socket));
+    this.#server.maxConnections = connectionsMax;
   }
 
-  /** Starts listening. Returns the port number, or 0 for a Unix socket. */
-  async listen({ secure, isMixed = false, ...listen }: Listen): Promise<number> {
-    this.#secure = secure;
-    this.#isMixed = isMixed;
-    await new Promise<void>((resolve, reject) => {
-      const fail = (cause: Error): void => {
-        const what = 'path' in listen ? listen.path : `${listen.host}:${listen.port}`;
-        reject(new RefusedError('server.listen', `cannot listen on ${what}: ${cause.message}`, { cause }));
-      };
-      this.#server.once('error', fail);
-      this.#server.listen(listen, () => {
-        this.#server.off('error', fail);
-        resolve();
+  /** Starts listening. Returns the port number, or 0 for a Unix socket. Throws `server.listen`. */
+  async open(): Promise<number> {
+    const listen = this.#listen;
+    try {
+      await once(this.#server.listen(listen), 'listening');
+    } catch (cause) {
+      const what = 'path' in listen ? listen.path : `${listen.host}:${listen.port}`;
+      throw new RefusedError('server.listen', `cannot listen on ${what}: ${(cause as Error).message}`, {
+        cause,
       });
-    });
+    }
     const address = this.#server.address();
     return typeof address === 'object' && address ? address.port : 0;
-  }
-
-  /** Serves a connection accepted by this or another listener. */
-  accept(socket: Socket): void {
-    const { stats } = this.#handlers;
-    if (this.#handlers.isFull()) {
-      stats.refused.connections++;
-      socket.destroy();
-      return;
-    }
-    // With TLS, Node leaves the socket open after an error.
-    socket.on('error', () => socket.destroy());
-    this.#silent.set(socket, performance.now());
-    stats.silent++;
-    socket.on('close', () => this.#heard(socket));
-    if (!this.#secure) this.#sniff(socket, socket);
-    else if (this.#isMixed) this.#sniffRecord(socket, this.#secure);
-    else this.#openSecure(socket, this.#secure);
-  }
-
-  /** Starts the TLS handshake, which counts towards the handshake timeout. */
-  #openSecure(raw: Socket, secure: SecureLayer): void {
-    secure.open(raw, (socket, commonName) => this.#sniff(raw, socket, commonName));
-  }
-
-  #sniffRecord(raw: Socket, secure: SecureLayer): void {
-    raw.once('readable', () => {
-      const bytes = raw.read() as Buffer | null;
-      if (!bytes) return;
-      raw.unshift(bytes);
-      if (bytes[0] === TLS_RECORD) this.#openSecure(raw, secure);
-      else this.#sniff(raw, raw);
-    });
-  }
-
-  /** Detects the protocol on `socket`, which is `raw` itself or its TLS wrapper. */
-  #sniff(raw: Socket, socket: Socket, commonName?: string): void {
-    // Bytes are buffered only until they match the HTTP/2 preface or differ from it.
-    let bytes: Buffer = Buffer.alloc(0);
-    const sniff = (): void => {
-      const more = socket.read() as Buffer | null;
-      if (!more) return;
-      bytes = Buffer.concat([bytes, more]);
-      const isPreface = PREFACE.subarray(0, bytes.length).equals(bytes.subarray(0, PREFACE.length));
-      if (isPreface && bytes.length < PREFACE.length) return;
-      socket.off('readable', sniff);
-      if (bytes[0] === TLS_RECORD) {
-        this.#handlers.stats.refused.malformed++;
-        socket.destroy();
-        return;
-      }
-      socket.unshift(bytes);
-      this.#heard(raw);
-      if (isPreface) this.#handlers.http2(socket, commonName);
-      else this.#handlers.http1.emit('connection', socket);
-    };
-    socket.on('readable', sniff);
-  }
-
-  #heard(socket: Socket): void {
-    if (this.#silent.delete(socket)) this.#handlers.stats.silent--;
-  }
-
-  /** Closes connections that have exceeded the handshake timeout. */
-  watch(nowMs: number): void {
-    for (const [socket, sinceMs] of this.#silent) {
-      if (nowMs - sinceMs <= this.#handlers.handshakeTimeoutMs) return;
-      if (this.#secure?.isHandshaking(socket)) continue;
-      this.#handlers.stats.refused.handshake++;
-      socket.destroy();
-    }
-  }
-
-  /** Whether the port expects TLS. */
-  get isSecure(): boolean {
-    return this.#secure !== undefined;
   }
 
   /** Stops listening and drops the connections whose protocol is not yet known. */
   close(): void {
     this.#server.close();
-    for (const socket of this.#silent.keys()) socket.destroy();
+    for (const socket of this.sockets) if (this.#silent.has(socket)) socket.destroy();
   }
+
+  #accept(raw: Socket): void {
+    const { secure, isMixed } = this.#listen;
+    // With TLS, Node leaves the socket open after an error.
+    raw.on('error', () => raw.destroy());
+    raw.on('close', () => this.sockets.delete(raw));
+    this.sockets.add(raw);
+    this.#silent.add(raw);
+    if (!secure) return this.#dispatch(raw, raw);
+    const openTls = (): void => secure.open(raw, (socket) => this.#dispatch(raw, socket));
+    if (!isMixed) return openTls();
+    peek(raw, (bytes) => (bytes[0] === TLS_RECORD ? openTls() : this.#dispatch(raw, raw)));
+  }
+
+  /** Passes on `socket`, which is `raw` itself or its TLS wrapper. */
+  #dispatch(raw: Socket, socket: Socket): void {
+    peek(socket, (bytes) => {
+      this.#silent.delete(raw);
+      if (bytes[0] === TLS_RECORD) socket.destroy();
+      else if (startsLikePreface(bytes)) this.#protocols.http2(socket);
+      else this.#protocols.http1(socket);
+    });
+  }
+}
+
+/** Calls `use` with the first bytes once they match the HTTP/2 preface or differ from it. They stay in the socket. */
+function peek(socket: Socket, use: (bytes: Buffer) => void): void {
+  let bytes: Buffer = Buffer.alloc(0);
+  const read = (): void => {
+    const more = socket.read() as Buffer | null;
+    if (!more) return;
+    bytes = Buffer.concat([bytes, more]);
+    if (bytes.length < PREFACE.length && startsLikePreface(bytes)) return;
+    socket.off('readable', read);
+    socket.unshift(bytes);
+    use(bytes);
+  };
+  socket.on('readable', read);
+}
+
+function startsLikePreface(bytes: Buffer): boolean {
+  return PREFACE.subarray(0, bytes.length).equals(bytes.subarray(0, PREFACE.length));
 }

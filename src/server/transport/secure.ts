@@ -1,14 +1,10 @@
 /** The TLS layer as seen by a port. TLS setup and certificate checks are implemented elsewhere. */
 import type { Socket } from 'node:net';
 
-/** A callback that receives an accepted connection and the common name of its client certificate, if any. */
-export type Deliver = (socket: Socket, commonName?: string) => void;
-
 /** Performs the handshake on each connection of a port, and closes the connections that it rejects. */
 export interface SecureLayer {
-  open(raw: Socket, deliver: Deliver): void;
-  /** Returns whether the handshake is in progress. The layer enforces its own timeout during that time. */
-  isHandshaking(raw: Socket): boolean;
+  /** Passes the TLS socket to `deliver` if the client is accepted. */
+  open(raw: Socket, deliver: (socket: Socket) => void): void;
 }
 
 /** Reasons for rejecting a TLS client. `record` means that it sent invalid TLS data after a successful handshake. */

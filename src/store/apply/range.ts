@@ -7,9 +7,6 @@ import { valueOf, viewKeyValue, withoutValue } from '../mvcc/key-value.ts';
 import { assertAmong, type HeldRevisions, type MvccStore, rangeOf } from '../mvcc/store.ts';
 import { planOf, type RangePlan } from './range-plan.ts';
 
-/** Memory of a key that is kept for a response, in addition to its record. */
-const KEPT_SIZE = 256;
-
 /** Context of a read in steps. */
 export interface ReadContext {
   meter: Meter;
@@ -44,23 +41,13 @@ export function* readRange(
   const keptMax = isInOrder ? limit + 1 : plan.lookedAtMax;
   const isCutEarly = request.keysOnly && rank !== 'value';
   const found: Uint8Array[] = [];
-  const buffers = new Set<ArrayBufferLike>();
   const visited = yield* keys.walk(range, at, (record) => {
     if (isWanted && !isWanted(viewKeyValue(record))) return true;
-    const kept = isCutEarly ? withoutValue(record) : record;
-    meter.hold(KEPT_SIZE + addedSize(kept, buffers));
-    return found.push(kept) < keptMax;
+    return found.push(isCutEarly ? withoutValue(record) : record) < keptMax;
   });
   const given = sorted(found, plan).slice(0, limit);
   const kvs = request.keysOnly && !isCutEarly ? given.map(withoutValue) : given;
   return { kvs, more: found.length > limit, count: total ?? visited };
-}
-
-/** Returns the memory that keeping a record adds. A record may be a view, which keeps its whole buffer alive. */
-function addedSize(record: Uint8Array, buffers: Set<ArrayBufferLike>): number {
-  if (record.length < KEPT_SIZE) return record.length;
-  const { size } = buffers;
-  return buffers.add(record.buffer).size > size ? record.buffer.byteLength : 0;
 }
 
 /** Sorts `found`, which must be in ascending key order. */

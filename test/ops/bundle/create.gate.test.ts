@@ -336,7 +336,7 @@ test('leaves no files of a running member after any disk failure', async (t) => 
   const { server, endpoint } = await startSnapshotServer((stream) => sendBackup(stream, sent), {
     '/etcdserverpb.Maintenance/Status': () => statusResponse.encode({ header }),
   });
-  t.after(() => server.close({ graceMs: 0 }));
+  t.after(() => server.close(0));
   const output = join(folder, 'x.tar.gz');
   const before = treeOf(folder);
   const calls: DiskCall[] = [];

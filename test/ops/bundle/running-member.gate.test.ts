@@ -54,7 +54,7 @@ async function copy(
       '/etcdserverpb.Maintenance/Status': () => statusResponse.encode({ header: { memberId } }),
     },
   );
-  t.after(() => server.close({ graceMs: 0 }));
+  t.after(() => server.close(0));
   const target = join(folder, 'copy');
   const from = {
     server: { endpoint, dialTimeoutMs: NEVER_MS },

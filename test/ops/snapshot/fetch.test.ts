@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
@@ -11,7 +13,7 @@ import { plainContext } from '../../../src/input/context.ts';
 import { type FetchOptions, fetchSnapshot } from '../../../src/ops/snapshot/fetch.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import type { Stream } from '../../../src/server/transport/handler-types.ts';
-import type { RpcServer } from '../../../src/server/transport/http2-server.ts';
+import type { RpcServer } from '../../../src/server/transport/rpc-server.ts';
 import { selfSigned } from '../../support/authority.ts';
 import { NEVER_MS, untilSteady } from '../../support/fake-time.ts';
 import { fixture } from '../../support/fixtures.ts';
@@ -34,7 +36,7 @@ interface Given {
 
 async function given(t: TestContext, snapshot: Snapshot): Promise<Given> {
   const { server, endpoint } = await startSnapshotServer(snapshot);
-  t.after(() => server.close({ graceMs: 0 }));
+  t.after(() => server.close(0));
   const folder = scratch(t);
   return {
     server,
@@ -125,7 +127,7 @@ test('reports a lost connection and leaves no file', async (t) => {
   const server: Given = await given(t, async (stream) => {
     await send(stream, DATABASE, DIGEST, BLOB_SIZE);
     await untilSteady(() => stream.queuedBytes);
-    await server.server.close({ graceMs: 0 });
+    await server.server.close(0);
     await new Promise(() => {});
   });
   await assertRefused(server, { code: 'rpc.status', message: /127\.0\.0\.1/ });
@@ -152,7 +154,10 @@ test('does not overwrite an existing file', async (t) => {
 test('verifies the TLS certificate of the server unless that is disabled', async (t) => {
   const { server, folder, options } = await given(t, (stream) => send(stream, DATABASE, DIGEST));
   const identity = await selfSigned();
-  const secure = createTlsServer({ ...identity, ALPNProtocols: ['h2'] }, (socket) => server.accept(socket));
+  const secure = createTlsServer({ ...identity, ALPNProtocols: ['h2'] }, (socket) => {
+    const plain = connect(server.ports[0]!, '127.0.0.1');
+    pipeline(socket, plain, socket, () => {});
+  });
   t.after(() => secure.close());
   await new Promise<void>((resolve) => {
     secure.listen(0, '127.0.0.1', resolve);

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
-import { type ClientHttp2Session, connect, constants } from 'node:http2';
 import { request as requestTls } from 'node:https';
 import { test, type TestContext } from 'node:test';
 import { rangeResponse } from '../../../src/format/proto/kvpb.ts';
@@ -10,19 +9,18 @@ import { rangeRequest } from '../../../src/format/proto/rpcpb.ts';
 import { watchRequest, watchResponse } from '../../../src/format/proto/watchpb.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import { Gateway, type GatewayOptions } from '../../../src/server/gateway/gateway.ts';
-import type { EndpointHandler } from '../../../src/server/monitor/http-exchange.ts';
-import { listenHttp } from '../../../src/server/monitor/http-listener.ts';
 import type { Call, Methods, Stream } from '../../../src/server/transport/handler-types.ts';
-import { startRpcServer } from '../../../src/server/transport/http2-server.ts';
-import { MethodTable } from '../../../src/server/transport/methods.ts';
+import { methodTable } from '../../../src/server/transport/methods.ts';
 import { untilSteady } from '../../support/fake-time.ts';
 import { keptLog } from '../monitor/healthy-view.ts';
 import { ask } from '../monitor/http-client.ts';
-import { IDENTITY, listenTls } from './tls-port.ts';
+import { selfSigned } from '../../support/authority.ts';
+import { FREE_PORT, nodeTls, serveHttp, startTestServer } from '../transport/server-under-test.ts';
 
 const RANGE = '/etcdserverpb.KV/Range';
 const WATCH = '/etcdserverpb.Watch/Watch';
 const SIZE_MAX = 1000;
+const IDENTITY = await selfSigned();
 
 interface Started {
   url: string;
@@ -36,7 +34,7 @@ async function start(
   change: Partial<GatewayOptions> = {},
 ): Promise<Started> {
   const log = keptLog();
-  const table = new MethodTable([methods], [WATCH]);
+  const table = methodTable([methods], [WATCH]);
   const gateway = new Gateway({
     methods: () => table,
     emulated: () => '3.6',
@@ -44,12 +42,11 @@ async function start(
     log,
     ...change,
   });
-  const listener = await listenHttp('http://127.0.0.1:0', (asked, response) => {
+  const url = await serveHttp(t, (asked, response) => {
     if (gateway.refuse(asked, response)) return;
     if (!gateway.answer(asked, response)) response.writeHead(418).end();
   });
-  t.after(() => listener.close(0));
-  return { url: listener.url, gateway, log };
+  return { url, gateway, log };
 }
 
 const post = (url: string, path: string, body = '{}', headers = {}) =>
@@ -247,83 +244,19 @@ test('accepts plain HTTP when certificate names are rejected', async (t) => {
   assert.equal((await post(url, '/v3/kv/range')).code, 200);
 });
 
-/** Starts a gateway behind TLS and returns its port. */
-async function startTls(t: TestContext, change: Partial<GatewayOptions> = {}): Promise<number> {
-  const unary = { [RANGE]: () => rangeResponse.encode({ count: 1 }) };
-  const watch = async (stream: Stream): Promise<void> => {
-    stream.send(note(1n));
-    await stream.receive();
-    const big = watchResponse.encode({ cancelReason: 'x'.repeat(10_000) });
-    for (let i = 0; i < 500; i++) if (!stream.send(big)) await stream.drained();
-  };
-  const methods = { unary, stream: { [WATCH]: watch } };
-  const table = new MethodTable([methods]);
-  const log = keptLog();
-  const gateway = new Gateway({
-    methods: () => table,
-    emulated: () => '3.6',
-    messageSizeMax: SIZE_MAX,
-    log,
-    ...change,
-  });
-  const answer: EndpointHandler = (asked, response) => {
-    if (gateway.refuse(asked, response)) return;
-    if (!gateway.answer(asked, response)) response.writeHead(404).end('nothing');
-  };
-  const server = await startRpcServer({
-    listen: { host: '127.0.0.1', port: 0 },
-    methods: [methods],
-    http1: answer,
-    http2: answer,
-  });
-  t.after(() => server.close({ graceMs: 0 }));
-  return listenTls(t, (socket) => server.accept(socket));
-}
-
-async function over2(
-  session: ClientHttp2Session,
-  path: string,
-  { type = 'application/json', body = '{}' }: { type?: string; body?: string | Uint8Array } = {},
-): Promise<[status: unknown, body: string]> {
-  const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': type });
-  const answered = once(stream, 'response');
-  stream.end(body);
-  const [headers] = (await answered) as [Record<string, unknown>];
-  let text = '';
-  for await (const part of stream.setEncoding('utf8')) text += part as string;
-  return [headers[':status'], text];
-}
-
-test('serves gRPC and plain requests over HTTP/2 with TLS', async (t) => {
-  const port = await startTls(t);
-  const session = connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false });
-  t.after(() => session.destroy());
-  assert.deepEqual(await over2(session, '/v3/kv/range'), [200, '{"count":"1"}']);
-  assert.deepEqual(await over2(session, '/v3/kv/nothing'), [404, '{"code":5,"message":"Not Found"}']);
-  assert.deepEqual(await over2(session, '/health'), [404, 'nothing']);
-  const large = JSON.stringify({ key: 'A'.repeat(200_000) });
-  assert.equal((await over2(session, '/v3/kv/range', { body: large }))[0], 429);
-  const framed = Buffer.alloc(5);
-  const grpc = await over2(session, RANGE, { type: 'application/grpc', body: framed });
-  assert.deepEqual(grpc, [200, '\0\0\0\0\u0002 \u0001']);
-  const stream = session.request({ ':method': 'POST', ':path': '/v3/watch' });
-  stream.setEncoding('utf8').end('{}');
-  assert.deepEqual(await once(stream, 'data'), ['{"result":{"watch_id":"1"}}\n']);
-  let lines = 0;
-  for await (const part of stream) lines += (part as string).split('\n').length - 1;
-  assert.equal(lines, 500);
-  // Cancelled requests must not affect other requests.
-  for (const path of ['/v3/kv/range', '/v3/watch', '/health']) {
-    const given = session.request({ ':method': 'POST', ':path': path });
-    given.on('error', () => {}).write('{"key');
-    setImmediate(() => given.close(constants.NGHTTP2_CANCEL));
-    await once(given, 'close');
-  }
-  assert.deepEqual(await over2(session, '/v3/kv/range'), [200, '{"count":"1"}']);
-});
-
 test('serves HTTP/1.1 with TLS and rejects a certificate name that would be ignored', async (t) => {
-  const port = await startTls(t, { refusesNames: () => true });
+  const { gateway } = await start(
+    t,
+    { unary: { [RANGE]: () => new Uint8Array() } },
+    { refusesNames: () => true },
+  );
+  const secure = nodeTls({ ...IDENTITY, ca: IDENTITY.cert, requestCert: true, rejectUnauthorized: false });
+  const server = await startTestServer({
+    listen: { ...FREE_PORT, secure },
+    http: (asked, response) => gateway.refuse(asked, response) || gateway.answer(asked, response),
+  });
+  t.after(() => server.close(0));
+  const [port] = server.ports;
   const options = {
     method: 'POST',
     port,

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
+import type { RequestListener } from 'node:http';
 import { connect } from 'node:net';
 import { test, type TestContext } from 'node:test';
-import { listenHttp } from '../../../src/server/monitor/http-listener.ts';
 import {
   http1Handler,
-  type HttpHandler,
   type HttpOptions,
   metricsHandler,
   nothingHandler,
@@ -15,6 +14,7 @@ import type { ServerView } from '../../../src/server/monitor/server-view.ts';
 import { Stats } from '../../../src/server/monitor/stats.ts';
 import { healthyView, keptLog } from './healthy-view.ts';
 import { ask } from './http-client.ts';
+import { serveHttp } from '../transport/server-under-test.ts';
 
 interface Started {
   url: string;
@@ -28,7 +28,7 @@ type Change = Partial<ServerView> & Partial<Pick<HttpOptions, 'hostWhitelist' | 
 async function start(
   t: TestContext,
   change: Change = {},
-  make: (options: HttpOptions) => HttpHandler = http1Handler,
+  make: (options: HttpOptions) => RequestListener = http1Handler,
 ): Promise<Started> {
   const { hostWhitelist = ['*'], corsOrigins = ['*'], metrics, ...viewChange } = change;
   const view = healthyView(viewChange);
@@ -42,9 +42,8 @@ async function start(
     corsOrigins,
     metrics: metrics ?? createMetrics({ stats, calls: new CallStats(), view, isExtensive: false }),
   };
-  const listener = await listenHttp('http://127.0.0.1:0', make(options));
-  t.after(() => listener.close(0));
-  return { url: listener.url, view, stats, log };
+  const url = await serveHttp(t, make(options));
+  return { url, view, stats, log };
 }
 
 const PLAIN = 'text/plain; charset=utf-8';

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { CallStats, MethodStats } from '../../../src/server/monitor/measure.ts';
 import { createMetrics, type MetricsOptions } from '../../../src/server/monitor/metrics.ts';
 import { Stats } from '../../../src/server/monitor/stats.ts';
-import { DEFAULT_LIMITS } from '../../../src/server/transport/limits.ts';
 import { KeyTally } from '../../../src/store/mvcc/key-change.ts';
 import { healthyView } from './healthy-view.ts';
 
@@ -141,26 +140,6 @@ test('uses a separate registry for each server', async () => {
   assert.match(await second.text(), /^etcd_mvcc_range_total 2$/m);
 });
 
-test('exports client resource use, rejections and limits', async () => {
-  const from = options({ limits: { ...DEFAULT_LIMITS, connectionsMax: 7 } });
-  const { rpc } = from.stats;
-  rpc.connections = 2;
-  rpc.silent = 3;
-  rpc.replyBytes = 1000;
-  rpc.refused.pings = 4;
-  const found = await samples(from);
-  const expected: Record<string, number> = {
-    'etcdkit_connections{protocol="http2"}': 2,
-    'etcdkit_connections{protocol="unknown"}': 3,
-    'etcdkit_queued_bytes{what="replies"}': 1000,
-    'etcdkit_refused_total{reason="pings"}': 4,
-    'etcdkit_refused_total{reason="resets"}': 0,
-    'etcdkit_limit{flag="max-connections"}': 7,
-    'etcdkit_timeout_seconds{flag="handshake-timeout"}': 10,
-  };
-  for (const [key, value] of Object.entries(expected)) assert.equal(found.get(key), value, key);
-});
-
 test('exports apply durations by operation and success', async () => {
   const from = options();
   from.stats.writes.applied('put', { isDone: true, tookMs: 0.15 });
@@ -185,7 +164,7 @@ test('shares one result between concurrent scrapes', async () => {
 });
 
 test('exports password, login and token counters', async () => {
-  const from = options({ tokens: { count: 5 }, pendingLoginsMax: 64 });
+  const from = options({ tokens: { count: 5 } });
   const { access } = from.stats;
   Object.assign(access.passwords, { pending: 1, refused: 2, failed: 3 });
   access.loginsFailed = 4;
@@ -199,7 +178,6 @@ test('exports password, login and token counters', async () => {
     etcdkit_tokens: 5,
     'etcdkit_tokens_refused_total{reason="signature"}': 6,
     'etcdkit_tokens_refused_total{reason="unknown"}': 0,
-    'etcdkit_limit{flag="max-pending-logins"}': 64,
   };
   for (const [key, value] of Object.entries(expected)) assert.equal(found.get(key), value, key);
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Meter, Steps } from '../../../src/bytes/work/steps.ts';
+import type { Meter, Steps, Work } from '../../../src/bytes/work/steps.ts';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { rangeResponse, txnResponse } from '../../../src/format/proto/kvpb.ts';
 import {
@@ -17,16 +17,13 @@ import {
 } from '../../../src/format/proto/rpcpb.ts';
 import { jsonInSteps, jsonOf } from '../../../src/format/proto/to-json.ts';
 import { Compactions } from '../../../src/server/compactions.ts';
-import { RequestStats, Stats } from '../../../src/server/monitor/stats.ts';
-import { kvService } from '../../../src/server/services/kv.ts';
-import type { Call } from '../../../src/server/transport/handler-types.ts';
-import { answerRange } from '../../../src/store/apply/range.ts';
-import { applyTxn } from '../../../src/store/apply/txn.ts';
+import { Stats } from '../../../src/server/monitor/stats.ts';
+import { encodeRange, encodeRanges } from '../../../src/server/services/read-replies.ts';
+import { answerRange, readRange } from '../../../src/store/apply/range.ts';
+import { applyTxn, readTxn } from '../../../src/store/apply/txn.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
-import { FakeCall } from '../fake-call.ts';
 import { MemoryCore } from '../memory-core.ts';
-import { OPEN_ACCESS } from '../open-access.ts';
 
 const ALL = { key: text('k'), rangeEnd: text('l') };
 const COUNT = 12;
@@ -38,8 +35,6 @@ class ShortSlices implements Meter {
   spend(): void {
     this.isSpent = true;
   }
-
-  hold(): void {}
 
   async run<T>(steps: Steps<T>, between: () => Promise<void>): Promise<T> {
     for (;;) {
@@ -58,8 +53,8 @@ async function filledCore(): Promise<MemoryCore> {
   return core;
 }
 
-/** Makes a call. During each pause, all keys are deleted, one is written, and the history is compacted. */
-async function disturbed(core: MemoryCore, method: string, request: Uint8Array): Promise<Uint8Array> {
+/** Runs a read. During each pause, all keys are deleted, one is written, and the history is compacted. */
+async function disturbed(core: MemoryCore, read: Work<Uint8Array>): Promise<Uint8Array> {
   const compactions = new Compactions({
     backend: core.backend,
     log: core.log,
@@ -67,23 +62,12 @@ async function disturbed(core: MemoryCore, method: string, request: Uint8Array):
   });
   let compacted: Promise<void> | undefined;
   const meter = new ShortSlices();
-  const inTurns: Call['inTurns'] = (work) =>
-    meter.run(work(meter), async () => {
-      await core.propose({ deleteRange: ALL });
-      const { revision } = await core.propose(put('k55', 'new'));
-      compacted = compactions.run(core.keys.compact(revision));
-      await nextTurn();
-    });
-  const service = kvService(core, {
-    access: OPEN_ACCESS,
-    stats: new RequestStats(),
-    txnOperationsMax: 128,
-    admit: () => undefined,
+  const reply = await meter.run(read(meter), async () => {
+    await core.propose({ deleteRange: ALL });
+    const { revision } = await core.propose(put('k55', 'new'));
+    compacted = compactions.run(core.keys.compact(revision));
+    await nextTurn();
   });
-  const reply = await service.unary![`/etcdserverpb.KV/${method}`]!(
-    request,
-    Object.assign(new FakeCall(), { inTurns }),
-  );
   assert.ok(compacted, 'the read has paused');
   await compacted;
   assert.equal([...core.backend.scan('key')].filter(({ value }) => value.length > 9000).length, 0);
@@ -108,7 +92,13 @@ test('a range ignores writes and compactions between its steps', async () => {
     const core = await filledCore();
     const request = rangeRequest.encode({ ...ALL, ...variant });
     const expected = { ...answerRange(core.keys, rangeRequest.decode(request)), header: core.header() };
-    assert.deepEqual(await disturbed(core, 'Range', request), rangeResponse.encode(expected));
+    const reply = await disturbed(core, function* (meter) {
+      const answer = yield* core.keys.pinned((held) =>
+        readRange(core.keys, rangeRequest.decode(request), { meter, held }),
+      );
+      return yield* encodeRange({ ...answer, header: expected.header }, meter);
+    });
+    assert.deepEqual(reply, rangeResponse.encode(expected));
   }
 });
 
@@ -130,7 +120,14 @@ test('a read-only transaction compares and reads at one revision', async () => {
       ...applyTxn(core.applier, txnRequest.decode(request)),
       header: core.header(),
     });
-    assert.deepEqual(await disturbed(core, 'Txn', request), expected);
+    const header = core.header();
+    const reply = await disturbed(core, function* (meter) {
+      const answer = yield* core.keys.pinned((held) =>
+        readTxn(core.keys, txnRequest.decode(request), { meter, held }),
+      );
+      return yield* encodeRanges({ ...answer, header }, meter);
+    });
+    assert.deepEqual(reply, expected);
 
     const meter = new ShortSlices();
     const pieces = await meter.run(jsonInSteps(txnResponse, expected, meter), async () => {});

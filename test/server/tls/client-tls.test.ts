@@ -7,10 +7,10 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { realDisk } from '../../../src/bytes/disk/disk.ts';
-import { defaultConfig, type RunningServer, type ServerConfig } from '../../../src/server/config.ts';
+import type { RunningServer, ServerConfig } from '../../../src/server/config.ts';
 import { type ClientTlsOptions, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';
-import { ServerStats } from '../../../src/server/transport/stats.ts';
+import { HandshakeStats } from '../../../src/server/transport/secure.ts';
 import { writePair } from '../../support/authority.ts';
 import { openChannel } from '../../support/channel.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
@@ -27,8 +27,7 @@ async function serveSecurely(t: TestContext, change: Partial<ServerConfig> = {})
   writeFileSync(trustedCaFile, authority.cert);
   const clientTls: TlsInfo = { ...NO_TLS, ...writePair(folder, 'server', serverIdentity), trustedCaFile };
   const listenClientUrls = ['https://127.0.0.1:0'];
-  const clients = { ...defaultConfig().clients, handshakeTimeoutMs: NEVER_MS };
-  const config = { listenClientUrls, clientTls, clients, ...change };
+  const config = { listenClientUrls, clientTls, ...change };
   const { server } = await serveAt(join(folder, 'data'), config);
   t.after(() => server.stop(0).catch(() => {}));
   return server;
@@ -49,7 +48,7 @@ test('serves gRPC and HTTP over TLS and counts rejected clients', async (t) => {
   const channel = await openChannel(url!, { tls: channelTls(good) });
   await put(channel, 'a', 'b');
   assert.deepEqual([...(await readAll(channel))], [['a', 'b']]);
-  await channel.close();
+  channel.close();
   await assert.rejects(ask(url!, { cert: undefined, key: undefined }));
   const { code, body } = await ask(`${url}/metrics`);
   assert.equal(code, 200);
@@ -69,7 +68,7 @@ test('serves plain and TLS URLs together, with HTTP on separate URLs', async (t)
   });
   const plain = await openChannel(server.urls[0]!);
   await put(plain, 'a', 'b');
-  await plain.close();
+  plain.close();
   const local = { checkServerIdentity: () => undefined };
   const answers = await Promise.all(
     [path, web, metrics].map((socketPath) => ask('https://localhost/health', { socketPath, ...local })),
@@ -100,7 +99,7 @@ test('stores a generated certificate for a member but not for a mount', async (t
     listenClientHttpUrls: [],
     listenMetricsUrls: [],
     dataDir,
-    stats: new ServerStats().handshakes,
+    stats: new HandshakeStats(),
     disk: realDisk(),
     log: rememberingLog().log,
   };

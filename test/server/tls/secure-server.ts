@@ -4,13 +4,11 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { realDisk } from '../../../src/bytes/disk/disk.ts';
-import type { ChannelTls } from '../../../src/client/channel.ts';
+import type { ChannelTls } from '../../../src/client/endpoint.ts';
 import { type ClientTls, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';
-import type { ServerOptions } from '../../../src/server/transport/http2-server.ts';
-import { ServerStats } from '../../../src/server/transport/stats.ts';
+import { HandshakeStats } from '../../../src/server/transport/secure.ts';
 import { Authority, type Identity, type Issued, writePair } from '../../support/authority.ts';
-import { NEVER_MS } from '../../support/fake-time.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';
 import { serverUnderTest, type UnderTest } from '../transport/server-under-test.ts';
@@ -18,7 +16,7 @@ import { serverUnderTest, type UnderTest } from '../transport/server-under-test.
 export interface Secured {
   under: UnderTest;
   tls: ClientTls;
-  stats: ServerStats;
+  stats: HandshakeStats;
   folder: string;
   files: { certFile: string; keyFile: string; trustedCaFile: string };
   endpoint: string;
@@ -32,11 +30,7 @@ export const serverIdentity = await authority.issue({
 });
 
 /** Starts a server that requires client certificates from the CA, unless `change` overrides that. */
-export async function secured(
-  t: TestContext,
-  change: Partial<TlsInfo> = {},
-  options: Partial<ServerOptions> = {},
-): Promise<Secured> {
+export async function secured(t: TestContext, change: Partial<TlsInfo> = {}): Promise<Secured> {
   const folder = scratch(t);
   const files = {
     ...writePair(folder, 'server', serverIdentity),
@@ -44,20 +38,19 @@ export async function secured(
   };
   writeFileSync(files.trustedCaFile, authority.cert);
   const { log, said } = rememberingLog();
-  const stats = new ServerStats();
+  const stats = new HandshakeStats();
   const tls = await openClientTls({
     info: { ...NO_TLS, ...files, ...change },
     listenClientUrls: ['https://127.0.0.1:0'],
     listenClientHttpUrls: [],
     listenMetricsUrls: [],
     dataDir: undefined,
-    handshakeTimeoutMs: NEVER_MS,
-    stats: stats.handshakes,
+    stats,
     disk: realDisk(),
     log,
   });
   const secure = tls!.clients;
-  const under = await serverUnderTest({ listen: { host: '127.0.0.1', port: 0, secure }, stats, ...options });
+  const under = await serverUnderTest({ listen: { host: '127.0.0.1', port: 0, secure } });
   t.after(() => under.end());
   return { under, tls: tls!, stats, folder, files, said, endpoint: `https://127.0.0.1:${under.port}` };
 }

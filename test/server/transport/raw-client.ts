@@ -37,7 +37,8 @@ export function encodeFrame(
 
 /** Encodes a header block as literals, without indexing or Huffman coding. */
 export function encodeHeaders(fields: Readonly<Record<string, string>>): Buffer {
-  const text = (value: string): Buffer => Buffer.concat([Buffer.from([value.length]), Buffer.from(value)]);
+  const text = (value: string): Buffer =>
+    Buffer.concat([Buffer.from([value.length]), Buffer.from(value, 'latin1')]);
   const parts = Object.entries(fields).flatMap(([name, value]) => [
     Buffer.from([0]),
     text(name),
@@ -48,17 +49,18 @@ export function encodeHeaders(fields: Readonly<Record<string, string>>): Buffer 
 
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
+export const callHeaders = (path: string): Record<string, string> => ({
+  ':method': 'POST',
+  ':scheme': 'http',
+  ':path': path,
+  ':authority': 'localhost',
+  'content-type': 'application/grpc',
+  te: 'trailers',
+});
+
 /** Returns the HEADERS frame of a call. */
 export function callFrame(stream: number, path: string, flags: number = FLAG.endHeaders): Buffer {
-  const block = encodeHeaders({
-    ':method': 'POST',
-    ':scheme': 'http',
-    ':path': path,
-    ':authority': 'localhost',
-    'content-type': 'application/grpc',
-    te: 'trailers',
-  });
-  return encodeFrame(FRAME.headers, flags, stream, block);
+  return encodeFrame(FRAME.headers, flags, stream, encodeHeaders(callHeaders(path)));
 }
 
 export const resetFrame = (stream: number): Buffer =>
@@ -107,10 +109,11 @@ export class RawClient {
   of(type: number): Frame[] {
     return this.frames.filter((frame) => frame.type === type);
   }
+}
 
-  /** The first GOAWAY: its error code and debug data. */
-  get goaway(): { code: number; text: string } | undefined {
-    const [frame] = this.of(FRAME.goaway);
-    return frame && { code: frame.payload.readUInt32BE(4), text: frame.payload.toString('latin1', 8) };
-  }
+/** Returns a message with gRPC's prefix. A flag of 1 marks it as compressed. */
+export function framed(message: Uint8Array, flag = 0): Buffer {
+  const prefix = Buffer.from([flag, 0, 0, 0, 0]);
+  prefix.writeUInt32BE(message.length, 1);
+  return Buffer.concat([prefix, message]);
 }

@@ -1,15 +1,16 @@
 /** A server on a free port with methods for testing the transport. */
+import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Channel, ChannelOptions } from '../../../src/client/channel.ts';
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
+import type { Channel } from '../../../src/client/channel.ts';
+import type { ChannelOptions } from '../../../src/client/endpoint.ts';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
 import type { Call, Methods } from '../../../src/server/transport/handler-types.ts';
-import {
-  type RpcServer,
-  type ServerOptions,
-  startRpcServer,
-} from '../../../src/server/transport/http2-server.ts';
+import { methodTable } from '../../../src/server/transport/methods.ts';
+import type { Listen } from '../../../src/server/transport/port.ts';
+import { RpcServer, type ServerOptions } from '../../../src/server/transport/rpc-server.ts';
+import type { SecureLayer } from '../../../src/server/transport/secure.ts';
 import { openChannel } from '../../support/channel.ts';
-import { NEVER_MS } from '../../support/fake-time.ts';
 
 export const text = (words: string): Uint8Array => Buffer.from(words);
 export const words = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString();
@@ -43,7 +44,7 @@ function untilAborted(call: Call, seen: Seen): Promise<never> {
   });
 }
 
-function methods(seen: Seen): Methods {
+function testMethods(seen: Seen): Methods {
   const note = (call: Call): void => {
     seen.calls.push(call);
   };
@@ -65,6 +66,10 @@ function methods(seen: Seen): Methods {
       },
       '/test.Calls/Break': () => {
         throw new TypeError('a slip');
+      },
+      '/test.Calls/Peer': (_, call) => text(call.peer),
+      '/test.Calls/Surrogate': () => {
+        throw new RpcError(STATUS.notFound, '\ud800');
       },
       '/test.Calls/Size': (request) => text(String(request.length)),
       '/test.Calls/Zeros': (request) => new Uint8Array(Number(words(request))),
@@ -98,14 +103,49 @@ function methods(seen: Seen): Methods {
   };
 }
 
-export async function serverUnderTest(options: Partial<ServerOptions> = {}): Promise<UnderTest> {
-  const seen: Seen = { calls: [], aborted: [] };
-  const server = await startRpcServer({
-    listen: { host: '127.0.0.1', port: 0 },
-    http1: (request, response) => response.end(`http/1.1 ${request.url}`),
+export const FREE_PORT = { host: '127.0.0.1', port: 0 };
+
+export interface TestServerOptions extends Partial<Omit<ServerOptions, 'listen' | 'methods'>> {
+  listen?: Listen;
+  methods?: readonly Methods[];
+  /** Paths of the methods that may wait indefinitely. */
+  waiting?: readonly string[];
+}
+
+/** Starts a server with the given methods, by default on a free port. */
+export function startTestServer({
+  listen = FREE_PORT,
+  methods = [],
+  waiting,
+  ...options
+}: TestServerOptions): Promise<RpcServer> {
+  return RpcServer.start({
+    http: (request, response) => response.end(`http/1.1 ${request.url}`),
     ...options,
-    limits: { handshakeTimeoutMs: NEVER_MS, ...options.limits },
-    methods: [methods(seen), ...(options.methods ?? [])],
+    listen: [listen],
+    methods: methodTable(methods, waiting),
+  });
+}
+
+/** Starts a server for HTTP alone, which stops after the test. Returns its URL. */
+export async function serveHttp(t: TestContext, http: ServerOptions['http']): Promise<string> {
+  const server = await startTestServer({ http });
+  t.after(() => server.close(0));
+  return `http://127.0.0.1:${server.ports[0]}`;
+}
+
+/** Returns a TLS layer with Node's own checks alone. */
+export function nodeTls(options: TlsOptions): SecureLayer {
+  const settings = { ALPNProtocols: ['http/1.1', 'h2'], ...options };
+  return { open: (raw, deliver) => void createTlsServer(settings, deliver).emit('connection', raw) };
+}
+
+/** Starts a server that also has the test methods. */
+export async function serverUnderTest(options: TestServerOptions = {}): Promise<UnderTest> {
+  const seen: Seen = { calls: [], aborted: [] };
+  const server = await startTestServer({
+    ...options,
+    methods: [testMethods(seen), ...(options.methods ?? [])],
   });
   const channels: Channel[] = [];
   const port = server.ports[0]!;
@@ -121,8 +161,8 @@ export async function serverUnderTest(options: Partial<ServerOptions> = {}): Pro
       return channel;
     },
     end: async () => {
-      await Promise.all(channels.map((channel) => channel.close()));
-      await server.close({ graceMs: 0 });
+      for (const channel of channels) channel.close();
+      await server.close(0);
     },
   };
 }

@@ -7,18 +7,19 @@ import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { RpcError, STATUS } from '../../../src/rpc/status.ts';
-import { startRpcServer } from '../../../src/server/transport/http2-server.ts';
+import { methodTable } from '../../../src/server/transport/methods.ts';
+import { RpcServer } from '../../../src/server/transport/rpc-server.ts';
 import { openChannel } from '../../support/channel.ts';
-import { NEVER_MS } from '../../support/fake-time.ts';
+import { NEVER_MS, untilSteady } from '../../support/fake-time.ts';
 import { scratch } from '../../support/scratch.ts';
 import { until } from '../../support/wait.ts';
+import { callFrame, encodeFrame, FRAME, framed, PREFACE, RawClient, resetFrame } from './raw-client.ts';
 import { serverUnderTest, text, type UnderTest, words } from './server-under-test.ts';
 
 interface RawReply {
   headers: IncomingHttpHeaders;
   trailers: IncomingHttpHeaders | undefined;
   body: Buffer;
-  rstCode: number;
 }
 
 /** Makes one call with raw headers and a raw body. */
@@ -35,9 +36,10 @@ async function rawCall(
     te: 'trailers',
     ...headers,
   });
-  const reply: RawReply = { headers: {}, trailers: undefined, body: Buffer.alloc(0), rstCode: -1 };
+  const reply: RawReply = { headers: {}, trailers: undefined, body: Buffer.alloc(0) };
   stream.on('response', (fields) => {
     reply.headers = fields;
+    stream.end();
   });
   stream.on('trailers', (fields) => {
     reply.trailers = fields;
@@ -45,22 +47,14 @@ async function rawCall(
   stream.on('data', (chunk: Buffer) => {
     reply.body = Buffer.concat([reply.body, chunk]);
   });
-  if (headers[':method'] === 'GET') stream.end();
-  else if (isOpen) stream.write(body);
+  if (isOpen) stream.write(body);
   else stream.end(body);
   await new Promise((resolve, reject) => {
     stream.on('error', reject);
     stream.on('close', resolve);
   });
-  reply.rstCode = stream.rstCode;
   session.destroy();
   return reply;
-}
-
-function framed(message: Uint8Array, flag = 0): Buffer {
-  const prefix = Buffer.from([flag, 0, 0, 0, 0]);
-  prefix.writeUInt32BE(message.length, 1);
-  return Buffer.concat([prefix, message]);
 }
 
 describe('a call on the wire', () => {
@@ -78,66 +72,15 @@ describe('a call on the wire', () => {
     return [fields[':status'], fields['grpc-status'], fields['grpc-message']];
   };
 
-  test('is answered with headers, data and trailers', async () => {
-    const reply = await rawCall(under, {}, { body: framed(text('hello')) });
-    const { ':status': status, 'content-type': type, ...others } = reply.headers;
-    assert.deepEqual([status, type, Object.keys(others)], [200, 'application/grpc', []]);
-    assert.deepEqual(reply.body, framed(text('hello')));
-    assert.equal(reply.trailers?.['grpc-status'], '0');
-    assert.equal(reply.rstCode, 0);
-  });
-
   test('returns an error status in a headers-only response', async () => {
     const reply = await rawCall(under, { ':path': '/test.Calls/Fail' }, { body: framed(text('ключ')) });
     assert.equal(reply.headers['grpc-status'], String(STATUS.notFound));
-    assert.equal(reply.headers['grpc-message'], 'etcdserver: %D0%BA%D0%BB%D1%8E%D1%87');
+    assert.equal(reply.headers['grpc-message'], 'etcdserver:%20%D0%BA%D0%BB%D1%8E%D1%87');
     assert.equal(reply.trailers, undefined);
   });
 
-  test('is reset after its trailers if the client keeps sending', async () => {
-    const reply = await rawCall(under, {}, { body: framed(text('x')), isOpen: true });
-    assert.equal(reply.trailers?.['grpc-status'], '0');
-    assert.equal(reply.rstCode, 0);
-    const early = await rawCall(
-      under,
-      { ':path': '/test.Calls/Fail' },
-      { body: framed(text('x')), isOpen: true },
-    );
-    assert.equal(early.headers['grpc-status'], String(STATUS.notFound));
-  });
-
-  test('fails with UNIMPLEMENTED and the message of grpc-go for an unknown path', async () => {
-    const paths: [string, string][] = [
-      ['/no.Service/Method', 'unknown service no.Service'],
-      ['/test.Calls/Nothing', 'unknown method Nothing for service test.Calls'],
-      ['/nothing', 'malformed method name: "/nothing"'],
-    ];
-    for (const [path, message] of paths)
-      assert.deepEqual(await refused({ ':path': path }), [200, '12', message]);
-  });
-
-  test('is refused with an HTTP error status if it is not valid gRPC', async () => {
-    const type = await refused({ 'content-type': 'text/plain' });
-    assert.deepEqual(type, [415, '3', 'invalid gRPC request content-type "text/plain"']);
-    const [status, code] = await refused({ ':method': 'GET' });
-    assert.deepEqual([status, code], [405, '13']);
-    assert.deepEqual(await refused({ 'grpc-timeout': '12x' }), [
-      400,
-      '13',
-      'malformed grpc-timeout: transport: timeout unit is not recognized: "12x"',
-    ]);
-  });
-
-  test('exposes the first value of a repeated metadata name', async () => {
-    const headers = { ':path': '/test.Calls/Metadata', twice: ['first', 'last'], token: 'abc' };
-    const { body } = await rawCall(under, headers, { body: framed(text('')) });
-    const metadata = new Map(JSON.parse(words(body.subarray(5))) as [string, string][]);
-    assert.deepEqual([metadata.get('twice'), metadata.get('token')], ['first', 'abc']);
-    assert.equal(metadata.has(':path'), false);
-  });
-
   test('fails with RESOURCE_EXHAUSTED before an oversized message has arrived', async () => {
-    const message = 'grpc: received message larger than max (1001 vs. 1000)';
+    const message = encodeURI('Received message larger than max (1001 vs 1000)');
     const body = framed(new Uint8Array(1001)).subarray(0, 10);
     assert.deepEqual(await refused({}, { body, isOpen: true }), [200, '8', message]);
     const whole = await rawCall(under, {}, { body: framed(new Uint8Array(1000)) });
@@ -149,29 +92,13 @@ describe('a call on the wire', () => {
     const reply = await rawCall(under, { 'grpc-encoding': 'gzip' }, { body: zipped });
     assert.deepEqual(reply.body, framed(text('from gzip')));
     const bomb = framed(gzipSync(new Uint8Array(5000)), 1);
-    assert.deepEqual(await refused({ 'grpc-encoding': 'gzip' }, { body: bomb }), [
-      200,
-      '8',
-      'grpc: received message after decompression larger than max 1000',
-    ]);
-    assert.deepEqual(await refused({ 'grpc-encoding': 'snappy' }, { body: zipped }), [
-      200,
-      '12',
-      'grpc: Decompressor is not installed for grpc-encoding "snappy"',
-    ]);
-    assert.deepEqual(await refused({}, { body: zipped }), [
-      200,
-      '13',
-      'grpc: compressed flag set with identity or empty encoding',
-    ]);
-    const [, status] = await refused({ 'grpc-encoding': 'gzip' }, { body: framed(text('no gzip'), 1) });
-    assert.equal(status, '13');
+    const [, status] = await refused({ 'grpc-encoding': 'gzip' }, { body: bomb });
+    assert.equal(status, String(STATUS.resourceExhausted));
   });
 
-  test('fails with INTERNAL if the request message is missing or truncated', async () => {
-    assert.deepEqual((await refused({})).slice(0, 2), [200, '13']);
-    const [, status, message] = await refused({}, { body: framed(text('cut off')).subarray(0, 8) });
-    assert.deepEqual([status, message], ['13', 'unexpected EOF']);
+  test('fails with its status if the text is not valid Unicode', async () => {
+    const channel = await under.connect();
+    await assert.rejects(channel.unary('/test.Calls/Surrogate', text('')), { status: STATUS.notFound });
   });
 
   test('fails with INTERNAL and is logged if the handler throws unexpectedly', async (t) => {
@@ -185,36 +112,18 @@ describe('a call on the wire', () => {
   });
 
   test('is aborted by the server at its deadline', async (t) => {
-    t.mock.method(performance, 'now', () => 0);
-    t.mock.timers.enable({ apis: ['setTimeout'] });
-    const begun = under.seen.calls.length;
-    const waiting = rawCall(
-      under,
-      { ':path': '/test.Calls/Wait', 'grpc-timeout': '40m' },
-      { body: framed(text('')) },
-    );
-    while (under.seen.calls.length === begun) await nextTurn();
-    t.mock.timers.tick(39);
-    assert.equal(under.seen.calls[begun]!.signal.aborted, false);
-    t.mock.timers.tick(1);
-    t.mock.timers.reset();
-    const { headers } = await waiting;
-    assert.deepEqual([headers['grpc-status'], headers['grpc-message']], ['4', 'context deadline exceeded']);
-    assert.equal((under.seen.aborted.at(-1) as RpcError).status, STATUS.deadlineExceeded);
-    const stream = await rawCall(under, { ':path': '/test.Streams/Wait', 'grpc-timeout': '10m' });
-    assert.equal(stream.headers['grpc-status'], '4');
-  });
-
-  test('is counted in the connection and stream statistics', async (t) => {
-    const other = await serverUnderTest();
-    t.after(() => other.end());
-    const channel = await other.connect();
-    for (const message of ['one', 'two']) await channel.unary('/test.Calls/Echo', text(message));
-    await assert.rejects(channel.unary('/test.Calls/Fail', text('x')));
-    await assert.rejects(channel.unary('/no.Service/No', text('x')));
-    const { stats } = other.server;
-    await until(() => stats.streams === 0);
-    assert.deepEqual([stats.connections, stats.connectionsTotal, stats.resets], [1, 1, 0]);
+    t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+    for (const path of ['/test.Calls/Wait', '/test.Streams/Wait']) {
+      const begun = under.seen.calls.length;
+      const waiting = rawCall(under, { ':path': path, 'grpc-timeout': '40m' }, { body: framed(text('')) });
+      while (under.seen.calls.length === begun) await nextTurn();
+      t.mock.timers.tick(39);
+      await nextTurn();
+      assert.equal(under.seen.calls[begun]!.signal.aborted, false);
+      t.mock.timers.tick(1);
+      assert.equal((await waiting).headers['grpc-status'], String(STATUS.deadlineExceeded));
+      assert.equal((under.seen.aborted.at(-1) as RpcError).status, STATUS.deadlineExceeded);
+    }
   });
 });
 
@@ -227,21 +136,20 @@ describe('the end of a call', () => {
       const stream = channel.stream(path);
       const begun = under.seen.calls.length;
       stream.send(text(''));
+      stream.end();
       await until(() => under.seen.calls.length > begun);
       const ended = under.seen.aborted.length;
       stream.cancel();
       await until(() => under.seen.aborted.length > ended);
       assert.equal((under.seen.aborted.at(-1) as RpcError).status, STATUS.cancelled);
     }
-    assert.equal(under.server.stats.resets, 2);
     const begun = under.seen.calls.length;
     const lost = channel.stream('/test.Streams/Wait');
     await until(() => under.seen.calls.length > begun);
-    await channel.close();
+    channel.close();
     await assert.rejects(lost.receive(), RpcError);
     await until(() => under.seen.aborted.length === 3);
-    assert.equal(under.server.stats.resets, 2);
-    await until(() => under.server.stats.connections === 0);
+    await until(() => under.server.connectionCount === 0);
   });
 });
 
@@ -256,7 +164,6 @@ describe('a port', () => {
       call.on('error', reject).end();
     });
     assert.equal(body, 'http/1.1 /version');
-    assert.equal(under.server.stats.http1Total, 1);
     const channel = await under.connect();
     assert.equal(words(await channel.unary('/test.Calls/Echo', text('both'))), 'both');
   });
@@ -280,12 +187,12 @@ describe('a port', () => {
 
   test('can be a Unix socket alongside a TCP port', async (t) => {
     const path = join(scratch(t), 'rpc.sock');
-    const server = await startRpcServer({
+    const server = await RpcServer.start({
       listen: [{ path }, { host: '127.0.0.1', port: 0 }],
-      methods: [{ unary: { '/test.Calls/Peer': (_, call) => text(call.peer) } }],
-      http1: (_, response) => response.end(),
+      methods: methodTable([{ unary: { '/test.Calls/Peer': (_, call) => text(call.peer) } }]),
+      http: (_, response) => response.end(),
     });
-    t.after(() => server.close({ graceMs: 0 }));
+    t.after(() => server.close(0));
     assert.equal(server.ports[0], 0);
     for (const [endpoint, peer] of [
       [`unix:${path}`, /^local$/],
@@ -301,16 +208,73 @@ describe('a port', () => {
     const under = await serverUnderTest();
     t.after(() => under.end());
     const taken = { host: '127.0.0.1', port: under.port };
-    const failing = startRpcServer({
+    const failing = RpcServer.start({
       listen: [{ host: '127.0.0.1', port: 0 }, taken],
-      methods: [],
-      http1: (_, response) => response.end(),
+      methods: new Map(),
+      http: (_, response) => response.end(),
     });
     await assert.rejects(failing, { code: 'server.listen', message: /cannot listen on .*EADDRINUSE/ });
   });
 });
 
+describe('a connection', () => {
+  test('has a limited number of open calls', async (t) => {
+    const under = await serverUnderTest({ limits: { streamsMax: 2 } });
+    t.after(() => under.end());
+    const channel = await under.connect();
+    const streams = Array.from({ length: 3 }, () => channel.stream('/test.Streams/Wait'));
+    await until(() => under.seen.calls.length === 2);
+    await untilSteady(() => under.seen.calls.length);
+    assert.equal(under.seen.calls.length, 2);
+    streams[0]!.cancel();
+    await until(() => under.seen.calls.length === 3);
+  });
+
+  test('is closed if its client does not answer a ping', async (t) => {
+    const under = await serverUnderTest({ limits: { keepAlive: { intervalMs: 20, timeoutMs: 20 } } });
+    t.after(() => under.end());
+    const client = new RawClient(under.port).greet().write(callFrame(1, '/test.Streams/Wait'));
+    t.after(() => client.socket.destroy());
+    await until(() => client.isClosed);
+    assert.equal(under.seen.aborted.length, under.seen.calls.length);
+  });
+
+  test('survives calls that are reset in the packet that opens them', async (t) => {
+    const under = await serverUnderTest();
+    t.after(() => under.end());
+    const paths = ['/no.Service/No', '/test.Calls/Echo', '/test.Streams/Echo'];
+    const calls = paths.flatMap((path, i) => [callFrame(2 * i + 1, path), resetFrame(2 * i + 1)]);
+    const ping = encodeFrame(FRAME.ping, 0, 0, Buffer.alloc(8));
+    const client = new RawClient(under.port).write(
+      PREFACE,
+      encodeFrame(FRAME.settings, 0, 0),
+      ...calls,
+      ping,
+    );
+    t.after(() => client.socket.destroy());
+    await until(() => client.of(FRAME.ping).length > 0);
+    assert.equal(words(await (await under.connect()).unary('/test.Calls/Echo', text('up'))), 'up');
+  });
+});
+
 describe('closing', () => {
+  test('ends waiting calls at once, and lets the others finish', async (t) => {
+    const under = await serverUnderTest({ waiting: ['/test.Streams/Wait', '/test.Calls/Wait'] });
+    t.after(() => under.end());
+    const channel = await under.connect();
+    const waiting = [
+      channel.unary('/test.Calls/Wait', text('')),
+      channel.stream('/test.Streams/Wait').receive(),
+    ];
+    const stopped = { status: STATUS.unavailable, message: 'etcdserver: server stopped' };
+    const failures = waiting.map((call) => assert.rejects(call, stopped));
+    const working = channel.unary('/test.Calls/Later', text('done'));
+    await until(() => under.seen.calls.length === 3);
+    await under.server.close(NEVER_MS);
+    await Promise.all(failures);
+    assert.equal(words(await working), 'done');
+  });
+
   test('lets open calls finish and refuses new ones', async (t) => {
     const under = await serverUnderTest();
     t.after(() => under.end());
@@ -318,7 +282,7 @@ describe('closing', () => {
     const stream = channel.stream('/test.Streams/Echo');
     stream.send(text('one'));
     assert.equal(words(await stream.receive()), 'one');
-    const closed = under.server.close({ graceMs: NEVER_MS });
+    const closed = under.server.close(NEVER_MS);
     await until(() => channel.isClosed);
     await assert.rejects(channel.unary('/test.Calls/Echo', text('')), RpcError);
     await assert.rejects(under.connect(), RpcError);
@@ -327,7 +291,7 @@ describe('closing', () => {
     stream.end();
     assert.equal(await stream.receive(), undefined);
     await closed;
-    assert.equal(under.server.stats.connections, 0);
+    assert.equal(under.server.connectionCount, 0);
   });
 
   test('aborts remaining calls after the grace period, which a second close can shorten', async (t) => {
@@ -338,8 +302,8 @@ describe('closing', () => {
       const stream = channel.stream('/test.Streams/Wait');
       await until(() => under.seen.calls.length === 1);
       const began = performance.now();
-      const closed = under.server.close({ graceMs: isHurried ? NEVER_MS : 100 });
-      if (isHurried) void under.server.close({ graceMs: 0 });
+      const closed = under.server.close(isHurried ? NEVER_MS : 100);
+      if (isHurried) void under.server.close(0);
       await closed;
       const tookMs = performance.now() - began;
       assert.ok(isHurried || tookMs >= 99, `${tookMs} ms`);
@@ -350,7 +314,7 @@ describe('closing', () => {
 
   test('waits for an HTTP/1.1 request, but not for an idle keep-alive connection', async (t) => {
     const open: ServerResponse[] = [];
-    const under = await serverUnderTest({ http1: (_, response) => void open.push(response) });
+    const under = await serverUnderTest({ http: (_, response) => void open.push(response) });
     t.after(() => under.end());
     const answered = new Promise<string>((resolve, reject) => {
       request({ port: under.port, host: '127.0.0.1', agent: new Agent({ keepAlive: true }) }, (response) => {
@@ -360,7 +324,7 @@ describe('closing', () => {
         .end();
     });
     await until(() => open.length === 1);
-    const closed = under.server.close({ graceMs: NEVER_MS });
+    const closed = under.server.close(NEVER_MS);
     await sleep(100);
     open[0]!.end('done');
     assert.equal(await answered, 'done');

@@ -1,0 +1,22 @@
+/** The parts of grpc-js that the client and the server use. Loading it takes about 60 ms of CPU time. */
+export {
+  CallCredentials,
+  ChannelCredentials,
+  Client,
+  type ClientDuplexStream,
+  connectivityState,
+  type experimental,
+  logVerbosity,
+  Metadata,
+  type sendUnaryData,
+  Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  type ServerUnaryCall,
+  setLogVerbosity,
+  type StatusObject,
+} from '@grpc/grpc-js';
+
+/** Returns a view of the bytes. It is the serializer of every method, because our codecs encode the messages. */
+export const asBuffer = (bytes: Uint8Array): Buffer =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
