@@ -21,6 +21,9 @@ const OWN = ['cluster_id', 'member_id', 'raft_term', 'peerURLs', 'clientURLs', '
 const OWN_OF_STATUS = ['version', 'dbSize', 'dbSizeInUse', 'raftIndex', 'raftTerm', 'raftAppliedIndex'];
 const HEADERS = ['content-type', 'grpc-metadata-content-type', 'location', 'x-content-type-options'];
 
+/** Messages about invalid JSON. Ours have other words than Go's. */
+const JSON_FAULT = /^(?:proto:|JSON[: ]|invalid character |unexpected EOF$)/;
+
 /** Deliberate differences: etcd's response by request. */
 const DIFFERENT: ReadonlyMap<string, RegExp> = new Map([
   // etcd's gateway forwards a header that its server then rejects.
@@ -103,6 +106,7 @@ function maskedLine(line: string): string {
 }
 
 function masked(this: object, name: string, value: unknown): unknown {
+  if (typeof value === 'string' && JSON_FAULT.test(value)) return 'invalid JSON';
   if (OWN.includes(name) || ('dbSize' in this && OWN_OF_STATUS.includes(name))) return '*';
   return value;
 }
@@ -182,7 +186,7 @@ test('etcd 3.7', { skip: skip || skipReason('3.7') }, async (t) => {
 });
 
 // The 3.5 gateway uses another JSON library. We emulate neither its extra leniency nor its messages.
-const OTHER_LIBRARY = /"proto: /;
+const OTHER_LIBRARY = /"invalid JSON"/;
 
 test('etcd 3.5', { skip: skip || skipReason('3.5') }, async (t) => {
   const servers = await start(t, '3.5');

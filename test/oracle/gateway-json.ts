@@ -27,6 +27,8 @@ export function json(): Step[] {
       '{"x":"\\udc00\\ud800 "}',
       '{"a":\n  {"key": [1, {}, "}"]},\n "key": 5}',
       '{"key":"Zm9v","key":1}',
+      '{"key":"Zm9v","key":"Zm9v"}',
+      '{"key":"Zm9v","__proto__":{"limit":true}}',
     ].map(raw),
     raw('['.repeat(10_001)),
     raw(`{"x":${'['.repeat(500)}${']'.repeat(500)},"key":"Zm9v"}`),
@@ -70,6 +72,8 @@ export function values(): Step[] {
     '12345e-2',
     '0.0',
     '0e99',
+    '1.0000000000000001',
+    '1e-400',
   ];
   const keys = [
     'Zm9v',
@@ -83,6 +87,8 @@ export function values(): Step[] {
     '/+_8',
     'Zm\n9v',
     'Z',
+    'Zm 9v',
+    'Zg==Zg==',
     '=',
     '',
     'é',

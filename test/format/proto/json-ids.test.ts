@@ -82,6 +82,29 @@ test('keeps the last duplicate key and treats __proto__ as an ordinary key', () 
   assert.equal(value['b'], undefined);
 });
 
+for (const number of ['1', '18446744073709551615']) {
+  test(`applies the same rules to a document with the number ${number}`, () => {
+    const nested = (depth: number): string => `${'['.repeat(depth)}${number}${']'.repeat(depth)}`;
+    assert.equal(stringifyJson(parseJson(nested(1000))), nested(1000));
+    assert.throws(() => parseJson(nested(1001)), /exceeded max depth/);
+    assert.throws(() => parseJson(nested(100_000)), /exceeded max depth/);
+    const value = parseJson(`{"a":[],"a":{},"b":1,"b":null,"__proto__":{"c":${number}}}`);
+    assert.equal(stringifyJson(value), `{"a":{},"b":null,"__proto__":{"c":${number}}}`);
+    assert.ok(!('constructor' in (value as object)));
+  });
+}
+
+test('parses numbers beyond the range of a double', () => {
+  assert.equal(parseJson(`1${'0'.repeat(400)}`), 10n ** 400n);
+  assert.equal(parseJson('1e400'), Infinity);
+});
+
+test('describes a fault without the text around it or a control character', () => {
+  assert.throws(() => parseJson('{"password":"secret\u001b"}'), {
+    message: String.raw`JSON: Invalid character '\u001b' at position 19`,
+  });
+});
+
 test('escapes strings like Go', () => {
   assert.equal(
     stringifyJson('a<b>&"\\\u2028\u2029\n\r\t\u0001\u007fé'),

@@ -118,7 +118,8 @@ test('allows one field per oneof and treats null as unset', () => {
     /oneof etcdserverpb.Compare.target_union is already set/,
   );
   assert.equal(decode(compare, '{"version":null,"lease":"2"}').lease, 2n);
-  assert.match(refusalOf(compare as Message<unknown>, '{"lease":1,"lease":1}'), /duplicate field "lease"/);
+  assert.match(refusalOf(compare as Message<unknown>, '{"lease":1,"lease":1}'), /duplicate key/);
+  assert.match(refusalOf(compare as Message<unknown>, '{"range_end":null,"rangeEnd":""}'), /duplicate field/);
 });
 
 test('accepts both base64 alphabets', () => {
@@ -138,10 +139,22 @@ test('parses 64-bit integers', () => {
   const read = (text: string): bigint => decode(rangeRequest, `{"limit":${text}}`).limit;
   assert.equal(read('9223372036854775807'), 2n ** 63n - 1n);
   assert.equal(read('"-9223372036854775808"'), -(2n ** 63n));
+  assert.equal(read('9007199254740993.0'), 2n ** 53n + 1n);
   assert.equal(read('12.50e1'), 125n);
   assert.equal(read('1200e-2'), 12n);
   assert.equal(read('"7,"'), 7n);
-  for (const wrong of ['9223372036854775808', '1.5', '1e30', '"1 "', '""', 'true', '15e-1', '1e99999999999'])
+  for (const wrong of [
+    '9223372036854775808',
+    '1.5',
+    '1e30',
+    '"1 "',
+    '""',
+    'true',
+    '15e-1',
+    '"0x1"',
+    '{"isLosslessNumber":true,"value":"1"}',
+    '1e99999999999',
+  ])
     assert.match(
       refusalOf(rangeRequest as Message<unknown>, `{"limit":${wrong}}`),
       /invalid value for int64/,
@@ -149,12 +162,8 @@ test('parses 64-bit integers', () => {
     );
 });
 
-test('reports line and column in characters', () => {
-  const json = '{"é":"é",\n "é": 1, "limit": {}}';
-  assert.equal(
-    refusalOf(rangeRequest as Message<unknown>, json),
-    'proto: (line 2:19): invalid value for int64 field limit: {',
-  );
+test('does not take a colon in a string for a key', () => {
+  assert.equal(decode(rangeRequest, String.raw`{"a\\":"\":","b":[":"],"limit":1}`).limit, 1n);
 });
 
 test('rejects invalid UTF-8 and unpaired surrogates', () => {
@@ -167,8 +176,8 @@ test('rejects invalid UTF-8 and unpaired surrogates', () => {
     }
   };
   const damaged = Buffer.concat([Buffer.from('{"a":"'), Buffer.from([0xff]), Buffer.from('"}')]);
-  assert.equal(refusal(damaged), 'proto: syntax error (line 1:6): invalid UTF-8 in string');
-  assert.equal(refusal(Buffer.from(String.raw`{"a":"\ud800"}`)), 'proto: unexpected EOF');
-  assert.match(refusal(Buffer.from(String.raw`{"a":"\ud800 abcdefg"}`)), /invalid escape code " abcde"/);
+  assert.equal(refusal(damaged), 'JSON is not UTF-8');
+  assert.match(refusal(Buffer.from(String.raw`{"a":"\ud800"}`)), /unpaired surrogate/);
+  assert.match(refusal(Buffer.from(String.raw`{"\udc00":1}`)), /unpaired surrogate/);
   assert.equal(refusal(Buffer.from(String.raw`{"a":"\ud83d\ude00 \\ud800"}`)), '');
 });
