@@ -1,8 +1,9 @@
 /**
- * The only import of the YAML parser. That parser follows the specification, but etcd, the kubelet and k3s read their
- * settings with go-yaml v2, which has other rules for white space and numbers. Only those rules show whether they start.
+ * The only import of the YAML library. It follows the specification, but etcd, kubectl, the kubelet and k3s read their
+ * files with go-yaml v2, which has other rules for white space and numbers. Reading and writing both follow those rules.
  */
-import { CST, Lexer, parse, type ScalarTag, type Tags, type YAMLError } from 'yaml';
+import { CST, Lexer, parse, type ScalarTag, stringify, type Tags, type YAMLError } from 'yaml';
+import { type JsonObject, stringifyJson } from './proto/json-ids.ts';
 
 export { parse as parseYaml } from 'yaml';
 
@@ -128,4 +129,48 @@ export function parseGoYaml(file: string): YamlResult {
   const result = tryParse(text);
   // The original shows the line on which a bracket or a quote was left open.
   return result.fault === undefined ? result : tryParse(original);
+}
+
+/** Characters that the library does not escape, although go-yaml reads them as line breaks or rejects them. */
+const UNESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff\p{Surrogate}]/gu;
+/** go-yaml ignores underscores in numbers, and knows more forms of them than either version of YAML. */
+const GO_NUMBER = /^[-+]?(?:0x[\da-f]+|0o[0-7]+|0b[-+]?[01]+|(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?)$/i;
+
+/** Strings that go-yaml would misread in the library's own style. It cannot find the indentation before a leading tab. */
+const QUOTED_STRING: ScalarTag = {
+  tag: 'tag:yaml.org,2002:str',
+  default: true,
+  identify: (value) =>
+    typeof value === 'string' &&
+    (value.search(UNESCAPED) >= 0 || /^\s/.test(value) || GO_NUMBER.test(value.replaceAll('_', ''))),
+  resolve: (text) => text,
+  stringify: ({ value }) => toFlowStyle(value as string),
+};
+
+const WRITE_OPTIONS = {
+  compat: 'yaml-1.1',
+  customTags: (tags: Tags): Tags => [QUOTED_STRING, ...tags],
+  sortMapEntries: true,
+  aliasDuplicateObjects: false,
+  indentSeq: false,
+  lineWidth: 0,
+  blockQuote: 'literal',
+  doubleQuotedAsJSON: true,
+} as const;
+
+/** Prints a value as JSON that is also valid YAML. */
+function toFlowStyle(value: string | JsonObject): string {
+  const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return stringifyJson(value).replaceAll(UNESCAPED, escape);
+}
+
+/** Prints an object in the layout of kubectl. go-yaml and parsers of YAML 1.1 and 1.2 read the same values from it. */
+export function toYaml(object: JsonObject): string {
+  try {
+    return stringify(object, WRITE_OPTIONS);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    // The library overflows the stack at several hundred levels, which a custom resource may have.
+    return `${toFlowStyle(object)}\n`;
+  }
 }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseGoYaml } from '../../src/format/yaml.ts';
+import { toIndentedJson } from '../../src/format/kube/json.ts';
+import { type JsonObject, parseJson } from '../../src/format/proto/json-ids.ts';
+import { parseGoYaml, parseYaml, toYaml } from '../../src/format/yaml.ts';
+import { manifestSamples } from '../support/manifest-samples.ts';
 import { ACCEPTED_YAML, REJECTED_YAML } from '../support/yaml-samples.ts';
 
 test('accepts the texts that go-yaml accepts', () => {
@@ -26,4 +29,35 @@ test('ends on a long file that is not YAML, such as a log beside a manifest', ()
 
 test('does not quote an unknown alias, which can be a secret', () => {
   assert.deepEqual(parseGoYaml('token: *secret'), { fault: 'it is not valid YAML' });
+});
+
+test('writes manifests from which YAML 1.1 and 1.2 read the same values', () => {
+  for (const object of manifestSamples(200)) {
+    const text = toYaml(object);
+    for (const version of ['1.1', '1.2'] as const) {
+      const back = parseYaml(text, { version, intAsBigInt: true }) as JsonObject;
+      assert.equal(toIndentedJson(back), toIndentedJson(object), text);
+    }
+  }
+});
+
+test('writes the layout of kubectl', () => {
+  const object = {
+    spec: { ports: [{ port: 80, name: 'on' }], empty: {} },
+    data: 'a\nb\n',
+    absent: undefined,
+  };
+  assert.equal(
+    toYaml(object),
+    'data: |\n  a\n  b\nspec:\n  empty: {}\n  ports:\n  - name: "on"\n    port: 80\n',
+  );
+});
+
+test('writes a replacement character for a byte that is not UTF-8', () => {
+  assert.equal(toYaml({ a: 'b\udcff' }), 'a: "b\\ufffd"\n');
+});
+
+test('writes the deepest object that the JSON parser returns', () => {
+  const object = parseJson(`${'{"a":'.repeat(1000)}1${'}'.repeat(1000)}`) as JsonObject;
+  assert.equal(toYaml(object).match(/a/g)?.length, 1000);
 });

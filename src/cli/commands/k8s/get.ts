@@ -1,7 +1,7 @@
 /** The `k8s get` command. */
 import { UsageError } from '../../../errors.ts';
 import { toIndentedJson } from '../../../format/kube/json.ts';
-import { toYaml } from '../../../format/kube/yaml.ts';
+import { toYaml } from '../../../format/yaml.ts';
 import { type JsonObject, stringifyJson } from '../../../format/proto/json-ids.ts';
 import { K8S_GET_FLAGS } from '../../../library/functions/k8s-get.ts';
 import { type CommandCall, defineCommand } from '../../command.ts';
@@ -69,7 +69,10 @@ async function run(call: GetCall): Promise<ExitStatus | void> {
 const LISTS = {
   yaml: {
     head: 'apiVersion: v1\nitems:',
-    item: (object: JsonObject) => `\n${toYaml({ items: [object] }).slice('items:\n'.length, -1)}`,
+    item: (object: JsonObject) =>
+      `\n- ${toYaml(object)
+        .slice(0, -1)
+        .replaceAll(/\n(?=.)/g, '\n  ')}`,
     between: '',
     foot: (isEmpty: boolean) => `${isEmpty ? ' []' : ''}\nkind: List\n`,
   },

@@ -7,7 +7,7 @@ import { servedDefinition } from '../../../format/kube/definition.ts';
 import { membersOf } from '../../../format/kube/members.ts';
 import { type RegistryKey, registryRoot } from '../../../format/kube/registry.ts';
 import { decodeKubeValue, type KubeValue } from '../../../format/kube/value.ts';
-import { toYaml } from '../../../format/kube/yaml.ts';
+import { toYaml } from '../../../format/yaml.ts';
 import type { JsonObject } from '../../../format/proto/json-ids.ts';
 import type { Context } from '../../../input/context.ts';
 import { encodeRevision } from '../../../store/mvcc/record.ts';
