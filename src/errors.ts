@@ -39,6 +39,7 @@ export const CODES = {
   usage: ['call', 'invalid flags or arguments'],
   'usage.command': ['call', 'there is no such command'],
   'usage.arguments': ['call', 'a command has too few, too many or contradictory arguments'],
+  'usage.key-pair': ['call', 'a certificate and a key do not form a usable pair'],
   'usage.format': ['call', 'there is no such output format'],
   interrupted: ['call', 'stopped by a signal'],
   unexpected: ['call', 'a bug in etcdkit'],

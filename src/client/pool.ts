@@ -3,9 +3,8 @@
  * to the next one.
  */
 import { setMaxListeners } from 'node:events';
-import { readFileSync } from 'node:fs';
-import { ioError } from '../bytes/disk/io-error.ts';
 import { UsageError } from '../errors.ts';
+import { readClientFile, readClientKeyPair } from '../format/tls/files.ts';
 import { withoutBrokenBlocks } from '../format/tls/pem.ts';
 import { API } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
@@ -158,8 +157,9 @@ export class Pool {
   /** Reads the TLS files and checks the endpoints, but does not connect. */
   constructor(endpoints: readonly string[], options: ConnectionOptions) {
     if (endpoints.length === 0) throw new UsageError('usage', 'a client needs at least one endpoint');
-    const { caFile, certFile, keyFile, skipsVerify, keepAlive = KEEP_ALIVE, messageSizeMax } = options;
-    const tls = { ca: read(caFile), cert: read(certFile), key: read(keyFile), isInsecure: skipsVerify };
+    const { caFile, skipsVerify, keepAlive = KEEP_ALIVE, messageSizeMax } = options;
+    const ca = caFile === undefined ? undefined : withoutBrokenBlocks(readClientFile(caFile));
+    const tls = { ca, ...readClientKeyPair(options), isInsecure: skipsVerify };
     const settings = {
       timeoutMs: options.dialTimeoutMs,
       signal: this.closed,
@@ -261,13 +261,4 @@ function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: Connecti
   const isSecure = caFile !== undefined || certFile !== undefined || skipsVerify === true;
   if (isSecure && endpoint.startsWith('unix:')) return endpoint.replace('unix', 'unixs');
   return /^[a-z]+:\/\/|^unixs?:/i.test(endpoint) || !isSecure ? endpoint : `https://${endpoint}`;
-}
-
-function read(path: string | undefined): string | undefined {
-  if (path === undefined) return undefined;
-  try {
-    return withoutBrokenBlocks(readFileSync(path));
-  } catch (error) {
-    throw ioError(error, { operation: 'open', path });
-  }
 }

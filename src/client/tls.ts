@@ -6,7 +6,7 @@ import { connect, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
 import { isFile } from '../bytes/disk/directory.ts';
 import { systemAuthorities } from '../format/tls/files.ts';
 import { indicatedNameOf } from '../format/tls/names.ts';
-import { certificatesIn, isIssuedForServer } from '../format/tls/trust.ts';
+import { certificatesIn } from '../format/tls/trust.ts';
 import type { ChannelTls } from './endpoint.ts';
 
 /** Go trusts every certificate of a CA file, regardless of its issuer, and accepts RSA keys of 1024 bits. */
@@ -23,6 +23,8 @@ export interface Handshake extends ChannelTls {
 export async function shakeHands(raw: Socket, handshake: Handshake): Promise<TLSSocket> {
   const { host, cert, key, isInsecure, rejection } = handshake;
   const ca = handshake.ca ?? (isInsecure ? undefined : readDefaultAuthorities());
+  // The import comes first, because the socket would have no listener for its errors meanwhile.
+  const chain = rejection && (await import('../format/tls/chain.ts'));
   const socket = connect({
     socket: raw,
     host,
@@ -36,9 +38,9 @@ export async function shakeHands(raw: Socket, handshake: Handshake): Promise<TLS
     rejectUnauthorized: !isInsecure && !rejection,
   });
   await once(socket, 'secureConnect');
-  if (!rejection) return socket;
+  if (!chain) return socket;
   const authorities = certificatesIn(ca ?? '');
-  if (isIssuedForServer(socket.getPeerX509Certificate(), { host, authorities })) return socket;
+  if (chain.isIssuedForServer(socket.getPeerX509Certificate(), { host, authorities })) return socket;
   socket.destroy();
   throw rejection;
 }

@@ -7,8 +7,7 @@ import { ToolError } from '../errors.ts';
 import { type KeyPair, readAuthorities, readKeyPair } from '../format/tls/files.ts';
 import { isForHost } from '../format/tls/names.ts';
 import { pemBlocks } from '../format/tls/pem.ts';
-import { readRevokedSerials, serialOf } from '../format/tls/revocation.ts';
-import { allowsUsage } from '../format/tls/trust.ts';
+import { allowsUsage, serialOf } from '../format/tls/trust.ts';
 import { addressOf } from '../format/urls.ts';
 import { type Host, localPathIn, settingPath } from './host.ts';
 import type { ServeFlag } from './settings/flags.ts';
@@ -47,7 +46,9 @@ function readWith<T extends object>(
     return { certificates: [], ...read() };
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
-    return { certificates: [], problem: error.message };
+    // The caller names the files, so the reason is enough.
+    const { message } = error.code === 'usage.key-pair' ? (error.cause as Error) : error;
+    return { certificates: [], problem: message };
   }
 }
 
@@ -66,9 +67,10 @@ function readPairFile(
 }
 
 /** Returns undefined if the revocation list is missing, hidden or malformed. */
-function readRevocationList(path: string | undefined): Set<string> | undefined {
+async function readRevocationList(path: string | undefined): Promise<Set<string> | undefined> {
   if (path === undefined || isReadDenied(path) || !isFile(path)) return undefined;
   const bytes = readFileSync(path);
+  const { readRevokedSerials } = await import('../format/tls/revocation.ts');
   const body = /-----BEGIN X509 CRL-*([^-]*)/.exec(bytes.toString('latin1'))?.[1];
   try {
     return readRevokedSerials(body === undefined ? bytes : Buffer.from(body, 'base64'));
@@ -93,12 +95,14 @@ const listensWithTls = ({ settings }: Host, side: 'peer' | 'client'): boolean =>
   settingList(settings, `listen-${side}-urls`).some(isSecure);
 
 /** Returns the key pairs that etcd and its local clients use. */
-export function readPairFiles(host: Host): PairFile[] {
+export async function readPairFiles(host: Host): Promise<PairFile[]> {
+  const revokedPeers = await readRevocationList(settingPath(host, 'peer-crl-file'));
+  const revokedClients = await readRevocationList(settingPath(host, 'client-crl-file'));
   const pairOf = (role: PairFile['role'], ...flags: ServeFlag[]): PairFile[] => {
     const [cert, ...others] = flags.map((flag) => settingPath(host, flag));
     if (cert === undefined) return [];
-    const list = settingPath(host, role.startsWith('peer') ? 'peer-crl-file' : 'client-crl-file');
-    return [{ ...readPairFile(role, [cert, ...others]), revokedSerials: readRevocationList(list) }];
+    const revokedSerials = role.startsWith('peer') ? revokedPeers : revokedClients;
+    return [{ ...readPairFile(role, [cert, ...others]), revokedSerials }];
   };
   const clients = host.clients.map(({ isApiServer, certFile, keyFile, caFile }) =>
     readPairFile(isApiServer ? 'API server' : 'operator', [certFile, keyFile, caFile]),
@@ -208,6 +212,7 @@ export function dialUrlsOf({ settings, view }: Host, ...flags: ServeFlag[]): str
  */
 export function hostConnectionOf(
   host: Host,
+  pairs: readonly PairFile[],
 ): Pick<EndpointOptions, 'endpoint' | 'caFile' | 'certFile' | 'keyFile' | 'skipsVerify' | 'connectTo'> {
   const { settings, manifestFault: fault, source } = host;
   // The default endpoint may be that of another etcd.
@@ -224,7 +229,7 @@ export function hostConnectionOf(
         hint: 'pass --endpoints with the TLS files, or run: etcdkit doctor',
       },
     );
-  const [pairs, nowMs] = [readPairFiles(host), Date.now()];
+  const nowMs = Date.now();
   const server = pairs.find(({ role }) => role === 'server');
   const [leaf] = server?.certificates ?? [];
   const listened = dialUrlsOf(host, 'listen-client-urls');

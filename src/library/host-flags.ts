@@ -33,7 +33,7 @@ export async function readHostConnection(
   { needsEndpoint = true } = {},
 ): Promise<HostConnection> {
   const { findHost } = await import('../host/find.ts');
-  const { hostConnectionOf: connectionOf } = await import('../host/certificates.ts');
+  const { hostConnectionOf: connectionOf, readPairFiles } = await import('../host/certificates.ts');
   const host = findHost(hostOptionsOf(call), { isClient: true });
   // Its endpoint, such as 127.0.0.1, would lead to the etcd of this machine.
   if (host.root.isForeign)
@@ -50,9 +50,8 @@ export async function readHostConnection(
   const { leadsToProcess } = await import('../host/endpoint.ts');
   const running = host.kind === 'process' ? host : findOutdatedProcess(host, machine);
   const pid = running ? Number(basename(running.source)) : machine?.pid;
-  const connection = connectionOf(
-    withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid)),
-  );
+  const loaded = withLoadedPorts(host, pid === undefined ? undefined : readRunningHost(pid));
+  const connection = connectionOf(loaded, await readPairFiles(loaded));
   const { endpoint } = connection;
   const address = connection.connectTo?.get(URL.parse(endpoint)?.hostname ?? '');
   const leadsToContainer = isBridged(host) && host.network!.addresses.includes(address ?? '');

@@ -239,12 +239,12 @@ test('rejects a value of the wrong type only for the versions that know its key'
   const host = withConfigFile(t, 'proxy: off\nlisten-client-urls: http://127.0.0.1:1\n');
   assert.deepEqual(launchErrorsOf(host.settings, ['3.6']), []);
   assert.match(launchErrorsOf(host.settings, ['3.5']).join(), /^proxy in .* has the wrong type$/);
-  assert.equal(hostConnectionOf(host).endpoint, 'http://127.0.0.1:1');
+  assert.equal(hostConnectionOf(host, []).endpoint, 'http://127.0.0.1:1');
 });
 
 test('does not take the default endpoint for that of an unreadable configuration', (t) => {
   for (const yaml of ['a: [', 'listen-client-urls: 1'])
-    assert.throws(() => hostConnectionOf(withConfigFile(t, yaml)), { code: 'host.unresolved' });
+    assert.throws(() => hostConnectionOf(withConfigFile(t, yaml), []), { code: 'host.unresolved' });
 });
 
 test('rejects a value of the v2 API from etcd 3.6 on', (t) => {

@@ -218,7 +218,8 @@ for (const [name, flagsOf] of Object.entries(REFUSED)) {
     });
     assert.notEqual(ours.status, 0);
     const said = isOurs ? /^Error: (.*)$/m.exec(unwrapped(ours.stderr))?.[1] : errorIn(ours.stderr);
-    assert.equal(said, theirs);
+    // Our message about a key pair first names its files.
+    assert.equal(said?.replace(/^cannot use the certificate \S+ with the key \S+: /, ''), theirs);
   });
 }
 

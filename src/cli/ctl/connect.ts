@@ -1,9 +1,6 @@
 /** Creates the client of a `ctl` command from the global flags. */
-import { readFileSync } from 'node:fs';
-import { ioError } from '../../bytes/disk/io-error.ts';
 import type { Client, ClientOptions } from '../../client/client.ts';
 import { isInaccessible, ToolError } from '../../errors.ts';
-import { withoutBrokenBlocks } from '../../format/tls/pem.ts';
 import { assertNoLogin } from '../../format/urls.ts';
 import { type FlagValues, flagText } from '../../library/flags.ts';
 import { writeError } from '../output.ts';
@@ -70,21 +67,17 @@ export async function clientOptions({ flags, stdin, connectTo }: ClientSource): 
   };
 }
 
-/** Rejects a client certificate without its key. Every attempt to connect would fail until the deadline. */
+/** Rejects an unusable key pair before the prompt for a password, and with etcdctl's exit code for bad arguments. */
 async function checkKeyPair({ cert, key }: Settings): Promise<void> {
   if (cert === undefined && key === undefined) return;
-  const pair = `${flagText('cert')} and ${flagText('key')}`;
-  if (cert === undefined || key === undefined) throw new CtlError('badArguments', `${pair} must both be set`);
-  const { createSecureContext } = await import('node:tls');
+  if (cert === undefined || key === undefined)
+    throw new CtlError('badArguments', `${flagText('cert')} and ${flagText('key')} must both be set`);
+  const { readClientKeyPair } = await import('../../format/tls/files.ts');
   try {
-    createSecureContext({
-      cert: withoutBrokenBlocks(readFileSync(cert)),
-      key: withoutBrokenBlocks(readFileSync(key)),
-    });
-  } catch (cause) {
-    const { path } = cause as NodeJS.ErrnoException;
-    const error = path === undefined ? (cause as Error) : ioError(cause, { operation: 'open', path });
-    throw new CtlError('badArguments', `cannot use ${pair}: ${error.message}`, { cause: error });
+    readClientKeyPair({ certFile: cert, keyFile: key });
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    throw new CtlError('badArguments', error.message, { cause: error });
   }
 }
 

@@ -1,39 +1,24 @@
-/** A minimal DER reader for tag, length and content. Lengths are checked before use. */
+/** Decodes DER with @peculiar/asn1-schema. The library is large, so import the users of this file on demand. */
+import { AsnConvert } from '@peculiar/asn1-schema';
 import { CorruptError } from '../../errors.ts';
 
-export const DER_TAG = { integer: 0x02, sequence: 0x30, utcTime: 0x17, generalizedTime: 0x18 } as const;
-
-export interface DerElement {
-  tag: number;
-  /** Start and end offsets of the content. */
-  start: number;
-  end: number;
-}
-
-const malformed = (offset: number): CorruptError =>
-  new CorruptError('server.tls', 'not the DER of a certificate or a revocation list', { where: { offset } });
-
-/** Reads the element at `at`, which must end by `limit`. Throws `server.tls`. */
-export function readElement(bytes: Uint8Array, at: number, limit = bytes.length): DerElement {
-  if (at + 2 > limit) throw malformed(at);
-  const tag = bytes[at]!;
-  const first = bytes[at + 1]!;
-  let start = at + 2;
-  let length = first;
-  if (first >= 0x80) {
-    const count = first & 0x7f;
-    if (count === 0 || count > 4 || start + count > limit) throw malformed(at);
-    length = 0;
-    for (let i = 0; i < count; i++) length = length * 256 + bytes[start + i]!;
-    start += count;
+/**
+ * Decodes a value of the given ASN.1 type. Throws `server.tls`. The library skips elements that the type does not expect,
+ * so a damaged length can hide the elements after it. `isComplete` rejects such input.
+ */
+export function parseDer<T>(
+  der: Uint8Array | ArrayBuffer,
+  type: new () => T,
+  { isComplete = false } = {},
+): T {
+  // The default limits would reject a revocation list with a few thousand entries.
+  const berOptions = { maxNodes: der.byteLength, maxContentLength: der.byteLength };
+  try {
+    const value = AsnConvert.parse(der, type, { berOptions });
+    if (isComplete && AsnConvert.serialize(value).byteLength !== der.byteLength)
+      throw new SyntaxError('some bytes were skipped');
+    return value;
+  } catch (cause) {
+    throw new CorruptError('server.tls', 'not the DER of a certificate or a revocation list', { cause });
   }
-  if ((tag & 0x1f) === 0x1f || start + length > limit) throw malformed(at);
-  return { tag, start, end: start + length };
-}
-
-/** Like `readElement`, but also requires the given tag. */
-export function readTagged(bytes: Uint8Array, at: number, limit: number, tag: number): DerElement {
-  const element = readElement(bytes, at, limit);
-  if (element.tag !== tag) throw malformed(at);
-  return element;
 }

@@ -2,10 +2,12 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { rootCertificates } from 'node:tls';
+import { createSecureContext, rootCertificates } from 'node:tls';
 import { isDirectory, isFile, listNames } from '../../bytes/disk/directory.ts';
+import { ioError } from '../../bytes/disk/io-error.ts';
 import { UsageError } from '../../errors.ts';
 import { pemBlocks } from './pem.ts';
+import { certificatesIn } from './trust.ts';
 
 const wrong = (message: string, cause?: unknown): UsageError =>
   new UsageError('server.config', message, { cause });
@@ -16,21 +18,64 @@ export interface KeyPair {
   key: string;
 }
 
-/** Reads a key pair. Throws `server.config` with Go's message if it is invalid (crypto/tls `X509KeyPair`). */
-export function readKeyPair(certFile: string, keyFile: string): KeyPair {
-  const pair = {
-    cert: certificatesIn(readConfigured(certFile)),
-    key: keyIn(readConfigured(keyFile)),
-  };
-  const leaf = parseCertificate(pair.cert);
-  const key = parseKey(pair.key);
-  if (key.asymmetricKeyType !== leaf.publicKey.asymmetricKeyType)
-    throw wrong('tls: private key type does not match public key type');
-  if (!leaf.checkPrivateKey(key)) throw wrong('tls: private key does not match public key');
+/**
+ * Reads and checks a key pair. If it is invalid, throws `usage.key-pair`, which names both files and has Go's message as
+ * its cause (crypto/tls `X509KeyPair`).
+ */
+export function readKeyPair(certFile: string, keyFile: string, read = readConfigured): KeyPair {
+  const contents = { cert: read(certFile), key: read(keyFile) };
+  try {
+    const pair = { cert: chainIn(contents.cert), key: keyIn(contents.key) };
+    const leaf = parseCertificate(pair.cert);
+    const key = parseKey(pair.key);
+    if (key.asymmetricKeyType !== leaf.publicKey.asymmetricKeyType)
+      throw wrong('tls: private key type does not match public key type');
+    if (!leaf.checkPrivateKey(key)) throw wrong('tls: private key does not match public key');
+    return pair;
+  } catch (cause) {
+    throw unusablePair({ certFile, keyFile }, cause);
+  }
+}
+
+interface PairPaths {
+  certFile?: string | undefined;
+  keyFile?: string | undefined;
+}
+
+/** Reads the key pair of a client, if it has one. Throws `usage.key-pair`, and `io.` errors. */
+export function readClientKeyPair({ certFile, keyFile }: PairPaths): KeyPair | undefined {
+  if (certFile === undefined && keyFile === undefined) return undefined;
+  if (certFile === undefined || keyFile === undefined) {
+    const missing = certFile === undefined ? 'certificate' : 'key';
+    throw new UsageError('usage.key-pair', `cannot use ${certFile ?? keyFile} without its ${missing}`);
+  }
+  const { cert, key } = readKeyPair(certFile, keyFile, readClientFile);
+  // Go ignores a malformed block in a chain, and OpenSSL does not.
+  const pair = { cert: certificatesIn(cert).join(''), key };
+  try {
+    // OpenSSL has further rules, such as a minimum size of the key.
+    createSecureContext({ ...pair, ciphers: 'DEFAULT:@SECLEVEL=1' });
+  } catch (cause) {
+    throw unusablePair({ certFile, keyFile }, cause);
+  }
   return pair;
 }
 
-function certificatesIn(content: Buffer): string {
+/** Reads a TLS file of a client. Throws `io.` errors. */
+export function readClientFile(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw ioError(error, { operation: 'open', path });
+  }
+}
+
+function unusablePair({ certFile, keyFile }: PairPaths, cause: unknown): UsageError {
+  const message = `cannot use the certificate ${certFile} with the key ${keyFile}: ${(cause as Error).message}`;
+  return new UsageError('usage.key-pair', message, { cause });
+}
+
+function chainIn(content: Buffer): string {
   const blocks = pemBlocks(content);
   const found = blocks.filter(({ type }) => type === 'CERTIFICATE').map(({ text }) => text);
   if (found.length > 0) return found.join('');
@@ -63,6 +108,8 @@ function keyIn(content: Buffer): string {
 }
 
 function parseKey(pem: string): KeyObject {
+  if (/^-----BEGIN ENCRYPTED |^Proc-Type: 4,ENCRYPTED/m.test(pem))
+    throw wrong('tls: failed to parse private key: encrypted keys are not supported');
   try {
     return createPrivateKey(pem);
   } catch (cause) {

@@ -122,7 +122,8 @@ function factsOf(seen: Observation, { peerUrls, isCompareAsked }: GatherOptions)
   const local = findLocalFaults(seen);
   const discovered = peers.filter(({ reach }) => reach === 'answers').map(({ url }) => url);
   const isNamed = discovered.some((url) => seen.namedUrls.includes(url));
-  const clientUrl = own.status && !host.settings.fileFault ? hostConnectionOf(host).endpoint : undefined;
+  const clientUrl =
+    own.status && !host.settings.fileFault ? hostConnectionOf(host, seen.pairs).endpoint : undefined;
   return {
     time: compactTime(seen.nowMs),
     host: hostFactsOf(seen),

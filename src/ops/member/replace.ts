@@ -9,7 +9,7 @@ import { withClient } from '../../client/with-client.ts';
 import { ToolError } from '../../errors.ts';
 import { parseId } from '../../format/ids.ts';
 import { restartApiServer } from '../../host/api-server.ts';
-import { hostConnectionOf } from '../../host/certificates.ts';
+import { hostConnectionOf, readPairFiles } from '../../host/certificates.ts';
 import { describeUncompared } from '../../host/doctor/diagnosis.ts';
 import { type NeedName, NEEDS } from '../../host/doctor/gate.ts';
 import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
@@ -190,14 +190,15 @@ class Replacement {
   }
 
   /** Calls the other voters. The leader is first, because etcd 3.4 forwards a promotion without its user. */
-  #call<T>(use: (client: Client) => Promise<T>): Promise<T> {
+  async #call<T>(use: (client: Client) => Promise<T>): Promise<T> {
     const ranked = this.#member.model.serving.toSorted(
       (a, b) => Number(b.status.role === 'leader') - Number(a.status.role === 'leader'),
     );
     const [endpoint = '', ...fallbacks] = ranked.map(({ status }) => status.clientUrl);
     const { user, timeoutMs: dialTimeoutMs } = this.#options;
+    const { host } = this.#member;
     return withClient(
-      { ...hostConnectionOf(this.#member.host), endpoint, fallbacks, user, dialTimeoutMs },
+      { ...hostConnectionOf(host, await readPairFiles(host)), endpoint, fallbacks, user, dialTimeoutMs },
       this.#context.signal,
       use,
     );

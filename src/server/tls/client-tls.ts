@@ -5,7 +5,6 @@ import type { HandshakeStats } from '../transport/secure.ts';
 import { type KeyPair, readKeyPair } from '../../format/tls/files.ts';
 import { Certificates } from './certificates.ts';
 import { missingCipherSuites } from '../../format/tls/cipher-suites.ts';
-import { Revocations } from './revocation.ts';
 import { keptSelfSigned, makeSelfSigned } from './self-signed.ts';
 import { hasSecureUrl, isClientCertRequired, isSelfSigned, type TlsInfo, type TlsUrls } from './tls-info.ts';
 import { TlsLayer } from './tls-layer.ts';
@@ -36,7 +35,9 @@ export async function openClientTls(options: ClientTlsOptions): Promise<ClientTl
   const certificates = new Certificates(info, log, pair);
   if (info.ownCertFile !== '' && !isSelfSigned(options.info)) readKeyPair(info.ownCertFile, info.ownKeyFile);
   const revocations =
-    info.crlFile !== '' && isClientCertRequired(info) ? new Revocations(info.crlFile, log) : undefined;
+    info.crlFile !== '' && isClientCertRequired(info)
+      ? new (await import('./revocation.ts')).Revocations(info.crlFile, log)
+      : undefined;
   const shared = { info, certificates, revocations, stats, log };
   log.info(
     {

@@ -6,7 +6,8 @@
 import { CorruptError } from '../../errors.ts';
 import type { ServerLog } from '../log.ts';
 import { readConfigured } from '../../format/tls/files.ts';
-import { readRevokedSerials, serialOf } from '../../format/tls/revocation.ts';
+import { readRevokedSerials } from '../../format/tls/revocation.ts';
+import { serialOf } from '../../format/tls/trust.ts';
 import { fileFingerprintOf } from './file-fingerprint.ts';
 
 /** A revocation list that is reloaded when its file changes. */

@@ -42,14 +42,17 @@ test("rejects an invalid key pair with Go's messages", (t) => {
   ];
   for (const [cert, key, message] of wrong) {
     const { certFile, keyFile } = writePair(folder, 'x', { cert, key });
-    assert.throws(() => readKeyPair(certFile, keyFile), { code: 'server.config', message });
+    assert.throws(() => readKeyPair(certFile, keyFile), {
+      code: 'usage.key-pair',
+      message: `cannot use the certificate ${certFile} with the key ${keyFile}: ${message}`,
+    });
   }
   const missing = join(folder, 'none');
   assert.throws(() => readKeyPair(missing, missing), {
     message: `open ${missing}: no such file or directory`,
   });
   const half = writePair(folder, 'x', { cert: one.cert.replace(/\n.*\n/, '\nAAAA\n'), key: one.key });
-  assert.throws(() => readKeyPair(half.certFile, half.keyFile), { message: /^x509: malformed certificate/ });
+  assert.throws(() => readKeyPair(half.certFile, half.keyFile), { message: /: x509: malformed certificate/ });
 });
 
 test('reloads changed files, and keeps the last valid ones with one warning', async (t) => {

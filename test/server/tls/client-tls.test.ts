@@ -112,13 +112,13 @@ test('stores a generated certificate for a member but not for a mount', async (t
 test('refuses to start with unusable certificate files', async (t) => {
   const files = writePair(scratch(t), 'server', { ...serverIdentity, key: good.key });
   await assert.rejects(serveSecurely(t, { clientTls: { ...NO_TLS, ...files } }), {
-    code: 'server.config',
-    message: 'tls: private key does not match public key',
+    code: 'usage.key-pair',
+    message: /: tls: private key does not match public key$/,
   });
   const pair = writePair(scratch(t), 'server', serverIdentity);
   const own = { ownCertFile: pair.certFile, ownKeyFile: files.keyFile };
   await assert.rejects(serveSecurely(t, { clientTls: { ...NO_TLS, ...pair, ...own } }), {
-    code: 'server.config',
-    message: 'tls: private key does not match public key',
+    code: 'usage.key-pair',
+    message: /: tls: private key does not match public key$/,
   });
 });

@@ -83,7 +83,7 @@ export async function observe(host: Host, options: ObserveOptions): Promise<Obse
   if (running)
     return { ...(await observe({ ...running, clients: host.clients }, options)), editedHost: host };
 
-  const pairs = readPairFiles(host);
+  const pairs = await readPairFiles(host);
   const paths = { memberDir: join(dataDirOf(host), MEMBER_DIRECTORY), walDir: hostWalDirOf(host) };
   const data = await withRaftMembers(readMemberSummary(paths), paths, signal);
   const members = data.schema?.members.length ? data.schema.members : listPastMembers(paths);
