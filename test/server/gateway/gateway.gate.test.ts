@@ -93,7 +93,7 @@ test('answers 501 for an unimplemented method and ignores other paths', async (t
   const { url } = await start(t, { unary: { [RANGE]: () => new Uint8Array() } });
   const answer = await post(url, '/v3/auth/status');
   assert.equal(answer.code, 501);
-  assert.equal(answer.body, '{"code":12,"message":"unknown service etcdserverpb.Auth"}');
+  assert.equal(answer.body, '{"code":12,"message":"unknown method /etcdserverpb.Auth/AuthStatus"}');
   assert.equal(
     (await post(url, '/v3/kv/put')).body,
     '{"code":12,"message":"unknown method Put for service etcdserverpb.KV"}',

@@ -101,18 +101,19 @@ for (const [name, { client, reason, hosts = [], revoked }] of Object.entries(CAS
   });
 }
 
-test('passes the common name to calls only with client certificate auth', async (t) => {
-  for (const [isClientCertAuth, client, expected] of [
-    [true, good, 'root'],
-    [false, good, undefined],
-    [true, await issued({}), ''],
+test('passes the common name of a verified certificate to calls', async (t) => {
+  const { endpoint } = await secured(t);
+  for (const [client, expected] of [
+    [good, 'root'],
+    [await issued({}), ''],
   ] as const) {
-    const { under, endpoint } = await secured(t, { isClientCertAuth });
     const channel = await openChannel(endpoint, { tls: channelTls(client) });
-    assert.equal(words(await channel.unary('/test.Calls/Later', text('x'))), 'x');
-    assert.equal(under.seen.calls[0]?.commonName, expected);
+    assert.equal(words(await channel.unary('/test.Calls/CommonName', text(''))), expected);
     channel.close();
   }
+  const plain = await serverUnderTest();
+  t.after(() => plain.end());
+  assert.equal(words(await (await plain.connect()).unary('/test.Calls/CommonName', text(''))), 'none');
 });
 
 test('trusts an intermediate CA in the CA file', async (t) => {

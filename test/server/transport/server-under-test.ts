@@ -67,7 +67,7 @@ function testMethods(seen: Seen): Methods {
       '/test.Calls/Break': () => {
         throw new TypeError('a slip');
       },
-      '/test.Calls/Peer': (_, call) => text(call.peer),
+      '/test.Calls/CommonName': (_, call) => text(call.commonName ?? 'none'),
       '/test.Calls/Surrogate': () => {
         throw new RpcError(STATUS.notFound, '\ud800');
       },
