@@ -61,10 +61,20 @@ function isOnPurpose(step: string, answer: string | undefined): boolean {
   return isOurs && answer !== undefined && (ON_PURPOSE[step]?.test(answer) ?? false);
 }
 
+/** Returns an answer with one wording for the errors of gRPC itself, which grpc-js and grpc-go word differently. */
+function withoutTransportWords(answer: string | undefined): string | undefined {
+  return answer
+    ?.replace(/"(?:grpc: r|R)eceived message larger than max \((\d+) vs\.? (\d+)\)"/, '"too large: $1, $2"')
+    .replace(
+      /"(?:unknown method Nothing|unknown service|The server does not implement) [^"]*"/,
+      '"no method"',
+    );
+}
+
 function differences(real: readonly string[], subject: readonly string[]): Difference[] {
   const found: Difference[] = [];
   for (let at = 0; at < Math.max(real.length, subject.length); at++) {
-    if (real[at] === subject[at]) continue;
+    if (withoutTransportWords(real[at]) === withoutTransportWords(subject[at])) continue;
     const { step } = JSON.parse(real[at] ?? subject[at]!) as { step: string };
     if (!isOnPurpose(step, subject[at])) found.push({ step, real: real[at], subject: subject[at] });
   }

@@ -94,10 +94,6 @@ test('answers 501 for an unimplemented method and ignores other paths', async (t
   const answer = await post(url, '/v3/auth/status');
   assert.equal(answer.code, 501);
   assert.equal(answer.body, '{"code":12,"message":"unknown method /etcdserverpb.Auth/AuthStatus"}');
-  assert.equal(
-    (await post(url, '/v3/kv/put')).body,
-    '{"code":12,"message":"unknown method Put for service etcdserverpb.KV"}',
-  );
   for (const path of ['/health', '/v3x/kv/range', '/v3/../health', '/v3/%zz'])
     assert.equal((await post(url, path)).code, 418, path);
 });

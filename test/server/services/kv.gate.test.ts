@@ -4,22 +4,22 @@ import { request as httpRequest } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { SLICE_COST } from '../../src/bytes/work/steps.ts';
-import { rangeResponse } from '../../src/format/proto/kvpb.ts';
-import { rangeRequest, txnRequest } from '../../src/format/proto/rpcpb.ts';
-import { jsonOf } from '../../src/format/proto/to-json.ts';
-import { Gateway } from '../../src/server/gateway/gateway.ts';
-import { RequestStats } from '../../src/server/monitor/stats.ts';
-import { kvService } from '../../src/server/services/kv.ts';
-import { rangeStreamService } from '../../src/server/services/range-stream.ts';
-import { deferred } from '../../src/server/transport/deferred.ts';
-import { methodTable } from '../../src/server/transport/methods.ts';
-import { put } from '../store/apply/state-machine.ts';
-import { until } from '../support/wait.ts';
-import { MemoryCore } from './memory-core.ts';
-import { OPEN_ACCESS } from './open-access.ts';
-import { callFrame, encodeFrame, FLAG, FRAME, framed, RawClient } from './transport/raw-client.ts';
-import { serverUnderTest, text } from './transport/server-under-test.ts';
+import { SLICE_COST } from '../../../src/bytes/work/steps.ts';
+import { rangeResponse } from '../../../src/format/proto/kvpb.ts';
+import { rangeRequest, txnRequest } from '../../../src/format/proto/rpcpb.ts';
+import { jsonOf } from '../../../src/format/proto/to-json.ts';
+import { Gateway } from '../../../src/server/gateway/gateway.ts';
+import { RequestStats } from '../../../src/server/monitor/stats.ts';
+import { kvService } from '../../../src/server/services/kv.ts';
+import { rangeStreamService } from '../../../src/server/services/range-stream.ts';
+import { deferred } from '../../../src/server/transport/deferred.ts';
+import { methodTable } from '../../../src/server/transport/methods.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { until } from '../../support/wait.ts';
+import { MemoryCore } from '../memory-core.ts';
+import { OPEN_ACCESS } from '../open-access.ts';
+import { callFrame, encodeFrame, FLAG, FRAME, framed, RawClient } from '../transport/raw-client.ts';
+import { serverUnderTest, text } from '../transport/server-under-test.ts';
 
 const [RANGE, TXN, STREAM] = ['Range', 'Txn', 'RangeStream'].map((name) => `/etcdserverpb.KV/${name}`) as [
   string,
