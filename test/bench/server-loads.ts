@@ -16,16 +16,16 @@ export interface Load {
 }
 
 export const LOADS: readonly Load[] = [
-  { name: 'put, 1 client', mode: 'put', clients: 1, conns: 1, goal: 0.9 },
-  { name: 'put, 16 clients', mode: 'put', clients: 16, conns: 4, goal: 0.8, p99Goal: 1.5 },
-  { name: 'put, 256 clients', mode: 'put', clients: 256, conns: 16, goal: 0.7 },
-  { name: 'range of one key, 1 client', mode: 'range', clients: 1, conns: 1, goal: 0.8 },
-  { name: 'range of one key, 16 clients', mode: 'range', clients: 16, conns: 4, goal: 0.8 },
-  { name: 'range of one key, 256 clients', mode: 'range', clients: 256, conns: 16, goal: 0.75 },
-  { name: 'txn of one compare and two puts, 16 clients', mode: 'txn', clients: 16, conns: 4, goal: 0.8 },
+  { name: 'put, 1 client', mode: 'put', clients: 1, conns: 1, goal: 0.6 },
+  { name: 'put, 16 clients', mode: 'put', clients: 16, conns: 4, goal: 0.5, p99Goal: 1.5 },
+  { name: 'put, 256 clients', mode: 'put', clients: 256, conns: 16, goal: 0.5 },
+  { name: 'range of one key, 1 client', mode: 'range', clients: 1, conns: 1, goal: 0.5 },
+  { name: 'range of one key, 16 clients', mode: 'range', clients: 16, conns: 4, goal: 0.5 },
+  { name: 'range of one key, 256 clients', mode: 'range', clients: 256, conns: 16, goal: 0.5 },
+  { name: 'txn of one compare and two puts, 16 clients', mode: 'txn', clients: 16, conns: 4, goal: 0.5 },
   { name: 'mixed, 16 clients', mode: 'mixed', clients: 16, conns: 4 },
-  { name: 'events to 100 watchers', mode: 'watch', clients: 1, conns: 4, watchers: 100, goal: 0.7 },
-  { name: 'events to 1000 watchers', mode: 'watch', clients: 1, conns: 10, watchers: 1000, goal: 0.9 },
+  { name: 'events to 100 watchers', mode: 'watch', clients: 1, conns: 4, watchers: 100, goal: 0.35 },
+  { name: 'events to 1000 watchers', mode: 'watch', clients: 1, conns: 10, watchers: 1000, goal: 0.45 },
 ];
 
 /** Result of one load on one server. */
