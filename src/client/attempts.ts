@@ -1,9 +1,10 @@
 /** The attempts of one call: its deadline, the choice of a connection, and the pauses between retries. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { TIMER_MS_MAX } from '../bytes/text/duration.ts';
 import type { MethodName } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';
-import { type CallOptions, ConnectionError, TIMER_MS_MAX, UnsentError } from './call.ts';
+import { type CallOptions, ConnectionError, UnsentError } from './call.ts';
 import type { Link, Pool } from './pool.ts';
 import { classify, hasOldAuthRevision, isExpiry, lacksLeader, REPEATABLE } from './retry.ts';
 

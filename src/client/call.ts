@@ -1,8 +1,6 @@
 /** The options of one attempt of a call, and the errors of its connection. */
 import { RpcError, STATUS } from '../rpc/status.ts';
 
-export const TIMER_MS_MAX = 2 ** 31 - 1;
-
 export interface CallOptions {
   /** Time after which the call fails with DEADLINE_EXCEEDED. It is also sent to the server. */
   timeoutMs?: number | undefined;

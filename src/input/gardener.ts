@@ -1,5 +1,7 @@
 /** Counts the deltas beside the full backups of gardener. They are never read: gardener's `etcdbrctl restore` applies them. */
+import { lstatSync, realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path/posix';
+import { isFile } from '../bytes/disk/directory.ts';
 import { plural } from '../bytes/text/humanize.ts';
 import { ToolError } from '../errors.ts';
 import type { Context } from './context.ts';
@@ -19,8 +21,11 @@ function newestFullOf(entries: readonly FolderEntry[]): string | undefined {
   return fulls.sort((a, b) => a.timeMs - b.timeMs || a.revision - b.revision).at(-1)?.name;
 }
 
-/** Returns a sentence if `path` is the newest full backup of its folder, and deltas beside it may have later writes. */
-export async function describeLaterDeltas(path: string, context: Context): Promise<string | undefined> {
+/** Returns a sentence if a path leads to the newest full backup of its folder, and deltas beside it may have later writes. */
+export async function describeLaterDeltas(given: string, context: Context): Promise<string | undefined> {
+  // A link with a name of gardener's counts for the folder in which it lies.
+  const isLink = !parseGardenerName(basename(given)) && isFile(given) && lstatSync(given).isSymbolicLink();
+  const path = isLink ? realpathSync(given) : given;
   const own = parseGardenerName(basename(path));
   if (!own) return undefined;
   const entries = await listFolder(dirname(path), context).catch((error: unknown) => {

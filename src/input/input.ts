@@ -71,7 +71,6 @@ export async function openInput(
   try {
     assertWalDirApplies(input, options);
     input.laterDeltas = await describeLaterDeltas(operand, context);
-    if (input.laterDeltas) context.notice?.(`Warning: ${input.laterDeltas}`);
     if (input.isUnpacked && context.fileCauses) await noteFileCause(input, context.fileCauses);
     return input;
   } catch (error) {

@@ -1,4 +1,10 @@
-/** The parts of grpc-js that the client and the server use. Loading it takes about 60 ms of CPU time. */
+/**
+ * The parts of grpc-js that the client and the server use. Loading it takes about 60 ms of CPU time.
+ *
+ * Its version is pinned, because these places depend on its internals or its texts. Their tests must pass before an
+ * update: `client/credentials.ts`, `statusError` in `client/client-stream.ts`, `LAST_ERROR` in `client/channel.ts`, and
+ * `guardStreams` in `server/transport/rpc-server.ts`.
+ */
 export {
   CallCredentials,
   ChannelCredentials,

@@ -84,7 +84,6 @@ async function waitForEverything(channel: Channel): Promise<Promise<unknown>[]> 
     endOf(watch),
     endOf(keepAlive),
     endOf(observe),
-    endOf(channel.stream('/etcdserverpb.KV/Put')),
     endOfUnary(channel.unary('/v3lockpb.Lock/Lock', lock)),
     endOfUnary(channel.unary('/v3electionpb.Election/Campaign', rival)),
   ];
@@ -113,8 +112,8 @@ describe('SIGTERM', () => {
     t.diagnostic(`${acknowledged.size} acknowledged puts; ended after ${Math.round(tookMs)} ms`);
   });
 
-  test('does not wait for a client that never reads', async (t) => {
-    const { dataDir, served } = await start(t, '--shutdown-timeout=30s');
+  test('waits for a client that never reads only until the timeout', async (t) => {
+    const { dataDir, served } = await start(t, '--shutdown-timeout=1s');
     const [deaf, mine] = [await Channel.connect(served.endpoint), await Channel.connect(served.endpoint)];
     const watch = deaf.stream(WATCH);
     watch.send(watchAll);

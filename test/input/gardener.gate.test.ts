@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -48,6 +49,14 @@ test('says that the restore of a full backup lacks the later deltas, also in a b
     assert.equal(exitCode, 0);
     assert.match(stdout, LACKS_DELTAS);
   }
+});
+
+test('says so once, also through a link', async (t) => {
+  const link = join(scratch(t), 'latest.db');
+  symlinkSync(join(writeFiles(scratch(t), FILES), FULL), link);
+  const { stdout, stderr } = await runCommand(['restore', link, '--data-dir', join(scratch(t), 'out')]);
+  assert.match(stdout, LACKS_DELTAS);
+  assert.doesNotMatch(stderr, LACKS_DELTAS);
 });
 
 test('restores a full backup from an archive, and says that deltas may follow it', async (t) => {

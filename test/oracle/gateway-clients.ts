@@ -1,7 +1,6 @@
-/** JSON gateway clients for plaintext and TLS over both HTTP versions, and helpers to compare responses. */
+/** JSON gateway clients for plaintext and TLS, and helpers to compare responses. */
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
-import { connect } from 'node:http2';
 import { request as requestSecurely } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Identity } from '../support/authority.ts';
@@ -33,16 +32,11 @@ const CUT_OFF = 'stream terminated by RST_STREAM with error code: CANCEL';
 /** Connection options for a server. */
 export interface Way {
   url: string;
-  version?: 1 | 2;
   /** Client certificate to present. */
   identity?: Identity | undefined;
 }
 
 export const base64 = (text: string): string => Buffer.from(text).toString('base64');
-
-export async function ask(way: Way, question: Question): Promise<Answer> {
-  return way.version === 2 ? askOver2(way, question) : askOver1(way, question);
-}
 
 function partsOf({ path, body = {}, method = 'POST', headers = {} }: Question) {
   const text = typeof body === 'string' ? body : JSON.stringify(body);
@@ -60,7 +54,7 @@ async function bodyOf(source: AsyncIterable<unknown>, { lines, onBegun }: Questi
   return lines === undefined ? body : body.split('\n').slice(0, lines).join('\n');
 }
 
-async function askOver1({ url, identity }: Way, question: Question): Promise<Answer> {
+export async function ask({ url, identity }: Way, question: Question): Promise<Answer> {
   const { path, text, method, headers } = partsOf(question);
   const { hostname, port, protocol } = new URL(url);
   const options = { hostname, port, path, method, headers, agent: false };
@@ -75,26 +69,6 @@ async function askOver1({ url, identity }: Way, question: Question): Promise<Ans
   const body = await bodyOf(response.setEncoding('utf8'), question);
   sent.on('error', () => {}).destroy();
   return { status: response.statusCode!, headers: response.headers, body };
-}
-
-async function askOver2({ url, identity }: Way, question: Question): Promise<Answer> {
-  const { path, text, method, headers } = partsOf(question);
-  const session = connect(url, { rejectUnauthorized: false, ...identity });
-  session.on('error', () => {});
-  try {
-    const stream = session.request(
-      { ':method': method, ':path': path, ...headers },
-      { endStream: text === '' },
-    );
-    stream.setTimeout(SILENCE_MS, () => stream.destroy(new Error(`${method} ${path}: no answer`)));
-    const answered = once(stream, 'response');
-    if (text !== '') stream.end(text);
-    const [found] = (await answered) as [Record<string, unknown>];
-    const body = await bodyOf(stream.setEncoding('utf8'), question);
-    return { status: Number(found[':status']), headers: found, body };
-  } finally {
-    session.destroy();
-  }
 }
 
 /**

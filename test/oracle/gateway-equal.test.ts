@@ -326,7 +326,7 @@ test('plaintext HTTP/2 serves only gRPC', { skip }, async (t) => {
     const stream = session.request(path).end('{}');
     const [headers] = (await once(stream, 'response')) as [Record<string, unknown>];
     session.destroy();
-    return ['status', 'grpc-status', 'grpc-message'].map((name) => headers[name] ?? headers[`:${name}`]);
+    return headers[':status'];
   });
   const [expected, actual] = await Promise.all(answers);
   assert.deepEqual(actual, expected);

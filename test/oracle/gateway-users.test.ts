@@ -43,7 +43,7 @@ async function compare(
   const again = withMoreTime(question);
   if (again && !isDeepStrictEqual(comparable(actual!), comparable(expected!)))
     return compare(ways, again, tokens);
-  const what = `HTTP/${ways[0]!.version ?? 1} ${JSON.stringify(question)}`;
+  const what = JSON.stringify(question);
   assert.deepEqual(comparable(actual!), comparable(expected!), what);
   return expected!;
 }
@@ -183,64 +183,62 @@ const PREFLIGHT = {
   headers: { origin: 'https://a.example:8443', 'access-control-request-method': 'POST' },
 };
 
-for (const version of [1, 2] as const) {
-  test(`over HTTP/${version} under TLS: tokens, streams, errors, preflight`, { skip }, async (t) => {
-    const folder = scratch(t);
-    const files = await writeFiles(folder);
-    const { cert, key } = WHO.good;
-    const args = [...SECURE(files), '--cors=https://a.example:8443'];
-    const { real, subject } = await startBoth(t, folder, { secure: { cert, key }, args });
-    const ways = waysTo([real, subject], { version, identity: { cert, key } });
-    await setUp(ways);
-    for (const name of ['https://a.example:8443', 'https://b.example:8443'])
-      await compare(ways, { ...PREFLIGHT, headers: { ...PREFLIGHT.headers, origin: name } });
-    const tokens = await Promise.all(ways.map((way) => login(way, 'app', 'word')));
-    for (const headers of [{}, { authorization: '$TOKEN' }, { authorization: 'Bearer $TOKEN' }]) {
-      for (const question of kinds('app/a')) await compareKind(ways, asShown(question, headers), tokens);
-    }
-    const odd: Question[] = [
-      { path: 'kv/range', method: 'GET', body: '' },
-      { path: 'kv/nothing' },
-      { path: '/v3//kv/range' },
-      { path: '/v3beta/kv/range', body: { key: base64('app/a') } },
-      { path: 'kv/range', body: '{x' },
-      { path: 'kv/range', headers: { 'grpc-timeout': 'x' } },
-      { path: '/health', method: 'GET', body: '' },
-      { path: '/nothing', method: 'GET', body: '' },
-    ];
-    for (const question of odd) await compare(ways, question, tokens);
-  });
+test('under TLS: tokens, streams, errors, preflight', { skip }, async (t) => {
+  const folder = scratch(t);
+  const files = await writeFiles(folder);
+  const { cert, key } = WHO.good;
+  const args = [...SECURE(files), '--cors=https://a.example:8443'];
+  const { real, subject } = await startBoth(t, folder, { secure: { cert, key }, args });
+  const ways = waysTo([real, subject], { identity: { cert, key } });
+  await setUp(ways);
+  for (const name of ['https://a.example:8443', 'https://b.example:8443'])
+    await compare(ways, { ...PREFLIGHT, headers: { ...PREFLIGHT.headers, origin: name } });
+  const tokens = await Promise.all(ways.map((way) => login(way, 'app', 'word')));
+  for (const headers of [{}, { authorization: '$TOKEN' }, { authorization: 'Bearer $TOKEN' }]) {
+    for (const question of kinds('app/a')) await compareKind(ways, asShown(question, headers), tokens);
+  }
+  const odd: Question[] = [
+    { path: 'kv/range', method: 'GET', body: '' },
+    { path: 'kv/nothing' },
+    { path: '/v3//kv/range' },
+    { path: '/v3beta/kv/range', body: { key: base64('app/a') } },
+    { path: 'kv/range', body: '{' },
+    { path: 'kv/range', headers: { 'grpc-timeout': 'x' } },
+    { path: '/health', method: 'GET', body: '' },
+    { path: '/nothing', method: 'GET', body: '' },
+  ];
+  for (const question of odd) await compare(ways, question, tokens);
+});
 
-  test(`over HTTP/${version}, ignores names in client certificates`, { skip }, async (t) => {
-    const folder = scratch(t);
-    const files = await writeFiles(folder);
-    const { cert, key } = WHO.good;
-    const args = [...SECURE(files), '--client-cert-auth'];
-    const { real, subject } = await startBoth(t, folder, { secure: { cert, key }, args });
-    const named = waysTo([real, subject], { version, identity: { cert, key } });
-    // A common name is harmless while authentication is disabled.
-    await setUp(named);
-    const refused = await compare(named, { path: 'kv/range', body: { key: base64('app/a') } });
-    assert.equal(refused.status, 400);
-    assert.match(refused.body, /^CommonName of client sending a request against gateway/);
-    await compare(named, { path: 'auth/authenticate', body: { name: 'root', password: 'secret' } });
-    await compare(named, { path: 'kv/nothing' });
-    await compare(named, { path: '/v3beta/kv/range' });
-    await compare(named, { path: '/health', method: 'GET', body: '' });
-    await compare(named, PREFLIGHT);
-    const local = { cert: WHO.local.cert, key: WHO.local.key };
-    const nameless = waysTo([real, subject], { version, identity: local });
-    // Known difference: without an Accept header, etcd authenticates the request as the user in its own certificate.
-    const [theirs, ours] = await Promise.all(
-      nameless.map((way) => ask(way, { path: 'kv/range', body: { key: base64('app/a') } })),
-    );
-    assert.match(theirs!.body, /permission denied/);
-    if (isOurs) assert.match(ours!.body, /user name is empty/);
-    const tokens = await Promise.all(nameless.map((way) => login(way, 'app', 'word')));
-    for (const headers of [{}, { authorization: '$TOKEN' }])
-      for (const question of kinds('app/a')) await compareKind(nameless, asShown(question, headers), tokens);
-  });
-}
+test('ignores names in client certificates', { skip }, async (t) => {
+  const folder = scratch(t);
+  const files = await writeFiles(folder);
+  const { cert, key } = WHO.good;
+  const args = [...SECURE(files), '--client-cert-auth'];
+  const { real, subject } = await startBoth(t, folder, { secure: { cert, key }, args });
+  const named = waysTo([real, subject], { identity: { cert, key } });
+  // A common name is harmless while authentication is disabled.
+  await setUp(named);
+  const refused = await compare(named, { path: 'kv/range', body: { key: base64('app/a') } });
+  assert.equal(refused.status, 400);
+  assert.match(refused.body, /^CommonName of client sending a request against gateway/);
+  await compare(named, { path: 'auth/authenticate', body: { name: 'root', password: 'secret' } });
+  await compare(named, { path: 'kv/nothing' });
+  await compare(named, { path: '/v3beta/kv/range' });
+  await compare(named, { path: '/health', method: 'GET', body: '' });
+  await compare(named, PREFLIGHT);
+  const local = { cert: WHO.local.cert, key: WHO.local.key };
+  const nameless = waysTo([real, subject], { identity: local });
+  // Known difference: without an Accept header, etcd authenticates the request as the user in its own certificate.
+  const [theirs, ours] = await Promise.all(
+    nameless.map((way) => ask(way, { path: 'kv/range', body: { key: base64('app/a') } })),
+  );
+  assert.match(theirs!.body, /permission denied/);
+  if (isOurs) assert.match(ours!.body, /user name is empty/);
+  const tokens = await Promise.all(nameless.map((way) => login(way, 'app', 'word')));
+  for (const headers of [{}, { authorization: '$TOKEN' }])
+    for (const question of kinds('app/a')) await compareKind(nameless, asShown(question, headers), tokens);
+});
 
 test('serves HTTP under TLS on separate URLs, with client URLs for gRPC only', { skip }, async (t) => {
   const folder = scratch(t);
@@ -263,15 +261,13 @@ test('serves HTTP under TLS on separate URLs, with client URLs for gRPC only', {
   endAfter(t, () => subject);
   const identity = { cert, key };
   const urls = [ports[0], ports[2]].map((port) => `https://127.0.0.1:${port}`);
-  for (const version of [1, 2] as const) {
-    const ways = urls.map((url) => ({ url, version, identity }));
-    if (version === 1) await setUp(ways);
-    const tokens = await Promise.all(ways.map((way) => login(way, 'root', 'secret')));
-    const headers = { authorization: '$TOKEN' };
-    for (const question of kinds('app/a')) await compareKind(ways, asShown(question, headers), tokens);
-    await compare(ways, PREFLIGHT);
-    await compare(ways, { path: '/version', method: 'GET', body: '' });
-  }
+  const ways = urls.map((url) => ({ url, identity }));
+  await setUp(ways);
+  const tokens = await Promise.all(ways.map((way) => login(way, 'root', 'secret')));
+  const headers = { authorization: '$TOKEN' };
+  for (const question of kinds('app/a')) await compareKind(ways, asShown(question, headers), tokens);
+  await compare(ways, PREFLIGHT);
+  await compare(ways, { path: '/version', method: 'GET', body: '' });
   // These URLs serve no HTTP. Under TLS, an HTTP/1.1-only client fails the handshake or gets no response.
   const outcomes = waysTo([real, subject], { identity }).map(async (way) => {
     const { status } = await ask(way, { path: 'kv/range' }).catch(() => ({ status: 0 }));

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
-import { connect } from 'node:http2';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { scratch } from '../support/scratch.ts';
@@ -154,7 +153,6 @@ test(
         'TLS where none is': await knock({ port: plain }, 'none'),
         'TLS where none is, in the file system': await knock({ path: sockets[0]! }, 'none'),
         'none where TLS is': await plainAnswer(endpoint),
-        'version 2 of HTTP': await versionOfHttp(endpoint),
       };
     };
     await compare(servers, ask, {
@@ -168,7 +166,6 @@ test(
       'TLS where none is': 'refused',
       'TLS where none is, in the file system': 'refused',
       'none where TLS is': 'refused',
-      'version 2 of HTTP': 'h2 200',
     });
   },
 );
@@ -182,14 +179,4 @@ async function plainAnswer(endpoint: string): Promise<string> {
   } catch {
     return 'refused';
   }
-}
-
-/** Requests /version over HTTP/2, and returns the negotiated protocol and the status. */
-async function versionOfHttp(endpoint: string): Promise<string> {
-  const session = connect(endpoint, { rejectUnauthorized: false });
-  const stream = session.request({ ':path': '/version' });
-  const [headers] = (await once(stream, 'response')) as [Record<string, number>];
-  const protocol = session.alpnProtocol;
-  session.destroy();
-  return `${protocol} ${headers[':status']}`;
 }

@@ -58,3 +58,6 @@ export function formatDuration(durationMs: number): string {
   if (minutes >= 60) return `${Math.floor(minutes / 60)}h${minutes % 60}m${seconds}`;
   return minutes > 0 ? `${minutes}m${seconds}` : seconds;
 }
+
+/** The longest delay of a timer. */
+export const TIMER_MS_MAX = 2 ** 31 - 1;

@@ -33,9 +33,19 @@ function errorOf({ isCorrupt, code, message, where }: Failure): ToolError {
 /** One promise per running job, which resolves when its worker exits. */
 const running = new Set<Promise<void>>();
 
-/** Returns whether a worker pays off: the file is large, and the process may use more than one core. */
+/** Returns whether a worker can start and pays off: the file is large, and the process may use more than one core. */
 export function isWorthWorker(sizeBytes: number): boolean {
-  return sizeBytes >= WORKER_MIN_BYTES && availableParallelism() > 1;
+  return sizeBytes >= WORKER_MIN_BYTES && availableParallelism() > 1 && hasWorkingDirectory();
+}
+
+/** Node cannot start a worker if the working directory has been removed. */
+function hasWorkingDirectory(): boolean {
+  try {
+    process.cwd();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Resolves when a core is used by neither the main thread nor a job. */

@@ -1,4 +1,5 @@
 /** The commands `alarm`, `snapshot save` and `version` of `ctl`. */
+import { TIMER_MS_MAX } from '../../bytes/text/duration.ts';
 import { ToolError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_ACTION, ALARM_NAMES, type AlarmMember } from '../../format/proto/rpcpb.ts';
@@ -31,7 +32,6 @@ export const explicitTimeoutMs = ({ flags, given }: CtlCall): number | undefined
   given.has('command-timeout') ? flags['command-timeout'] : undefined;
 
 async function saveBackup(call: CtlCall, output: string): Promise<void> {
-  const { TIMER_MS_MAX } = await import('../../client/call.ts');
   const { endpoints, ...connection } = await clientOptions(call);
   if (endpoints.length !== 1)
     throw new CtlError(

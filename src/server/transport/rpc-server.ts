@@ -2,6 +2,7 @@
 import { createServer, type RequestListener, type Server as HttpServer } from 'node:http';
 import type { Http2Server } from 'node:http2';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { TIMER_MS_MAX } from '../../bytes/text/duration.ts';
 import {
   asBuffer,
   logVerbosity,
@@ -19,6 +20,8 @@ import { type Listen, Port, type Protocols } from './port.ts';
 
 /** Interval at which a draining server checks for remaining connections. */
 const DRAIN_POLL_MS = 20;
+/** The units of `grpc-timeout` in which its eight digits can exceed a timer. */
+const LARGE_UNITS_MS: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
 
 export interface ServerOptions {
   /** The addresses. Port 0 selects a free port. */
@@ -65,7 +68,7 @@ export class RpcServer {
     this.#http.emit('listening');
     // The port terminates TLS.
     const injector = this.#grpc.createConnectionInjector(ServerCredentials.createInsecure());
-    catchStreamErrors(this.#grpc);
+    guardStreams(this.#grpc);
     const protocols: Protocols = {
       http1: (socket) => this.#http.emit('connection', socket),
       http2: (socket) => injector.injectConnection(socket),
@@ -134,13 +137,15 @@ function createGrpcServer({ messageSizeMax, streamsMax, keepAlive }: Limits): Se
 }
 
 /**
- * Keeps one packet from ending the process. grpc-js 1.14 throws if it refuses a call that the client has already reset,
- * and has no public way to catch that.
+ * Works around two faults of grpc-js 1.14, for which it has no public remedy. It throws outside of any handler if it
+ * refuses a call that the client has already reset. And a deadline beyond 32 bits expires at once while the handler
+ * runs, so that Go clients repeat a write.
  */
-function catchStreamErrors(grpc: Server): void {
+function guardStreams(grpc: Server): void {
   for (const http2 of (grpc['http2Servers'] as Map<Http2Server, unknown>).keys()) {
     const [handle] = http2.listeners('stream');
     http2.removeAllListeners('stream').on('stream', (stream, headers) => {
+      if (overflowsTimer(String(headers['grpc-timeout']))) delete headers['grpc-timeout'];
       try {
         handle!(stream, headers);
       } catch {
@@ -148,6 +153,11 @@ function catchStreamErrors(grpc: Server): void {
       }
     });
   }
+}
+
+function overflowsTimer(timeout: string): boolean {
+  const unitMs = LARGE_UNITS_MS[timeout.at(-1)!] ?? 0;
+  return Number.parseInt(timeout, 10) * unitMs > TIMER_MS_MAX;
 }
 
 /** Copies a small request out of Node's shared pool, which a stored value would otherwise keep alive. */

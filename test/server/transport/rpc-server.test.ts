@@ -111,6 +111,14 @@ describe('a call on the wire', () => {
     assert.deepEqual([logged[0]?.['method'], logged[0]?.['error']], ['/test.Calls/Break', 'a slip']);
   });
 
+  test('does not expire early if its deadline is weeks away', async () => {
+    for (const timeout of ['720H', '43200M', '2592000S']) {
+      const headers = { ':path': '/test.Calls/Later', 'grpc-timeout': timeout };
+      const { trailers } = await rawCall(under, headers, { body: framed(text('')) });
+      assert.equal(trailers?.['grpc-status'], '0', timeout);
+    }
+  });
+
   test('is aborted by the server at its deadline', async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
     for (const path of ['/test.Calls/Wait', '/test.Streams/Wait']) {
@@ -196,6 +204,7 @@ describe('a port', () => {
     assert.equal(server.ports[0], 0);
     for (const [endpoint, peer] of [
       [`unix:${path}`, /^local$/],
+      [`unix:///${path}`, /^local$/],
       [`127.0.0.1:${server.ports[1]}`, /^127\.0\.0\.1:\d+$/],
     ] as const) {
       const channel = await openChannel(endpoint);
