@@ -4,7 +4,7 @@
  * A check reports damage as a {@link Finding}. An operation that cannot do its work throws a {@link ToolError}. Callers
  * branch on the five classes, or on the stable `code` for finer distinctions.
  */
-import type { ShellText } from './bytes/text/shell.ts';
+import type { ShellText } from './base/text/shell.ts';
 
 /** The part that an error or a finding affects. Code that handles a group of codes decides on this. */
 export type Affected =

@@ -1,5 +1,5 @@
 /** The next step after a check, as data and in words, and the commands that hints suggest. */
-import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../base/text/shell.ts';
 import { CorruptError } from '../errors.ts';
 
 /** The next step that needs no recovery. */

@@ -9,7 +9,7 @@
  * 5. `access`: the leases, users and roles match their last entries, in any part of a WAL.
  * 6. `remaining`: etcd can apply the entries after the consistent index.
  */
-import type { Source } from '../bytes/disk/source.ts';
+import type { Source } from '../base/fs/source.ts';
 import { CorruptError, type Finding, RefusedError, type ToolError, throwDamage } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import { type AlarmMember } from '../format/proto/rpcpb.ts';
@@ -47,7 +47,7 @@ interface Comparison extends Coverage {
 export async function checkAgreement(subject: Subject): Promise<Comparison | undefined> {
   const { schema, wal } = subject;
   // The database may end before the first WAL entry. That is valid while a database received from the leader is waiting
-  // to replace it; see `member/start.ts`.
+  // to replace it; see `datadir/start.ts`.
   if (!checkPlacement(subject) || (schema.consistentIndex ?? 0) + 1 < wal.firstIndex) return undefined;
   const reportedKeys = new Set<string | undefined>();
   const sink = (finding: Finding): void => {

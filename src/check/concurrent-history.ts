@@ -5,8 +5,8 @@
  * the main thread. Results and errors are therefore the same with any number of cores.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { spawnWorker } from '../bytes/work/program.ts';
-import { isWorthWorker, type PendingJob, startJob, untilCoreIsFree } from '../bytes/work/worker-job.ts';
+import { spawnWorker } from '../base/work/program.ts';
+import { isWorthWorker, type PendingJob, startJob, untilCoreIsFree } from '../base/work/worker-job.ts';
 import { CorruptError, UnsupportedError } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import type { Database } from '../store/database.ts';

@@ -2,8 +2,8 @@
  * Walks a database once for the pages, history and schema layers. Visits every page in key order, passes the records of
  * bucket `key` to the history check, and collects the rows of the small buckets for the schema check.
  */
-import type { Source } from '../bytes/disk/source.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import type { Source } from '../base/fs/source.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { affectedBy, CorruptError, findingOf, type FindingSink, throwDamage } from '../errors.ts';
 import type { KeyBounds } from '../format/bolt/check.ts';
 import type { BoltFile, Bucket } from '../format/bolt/file.ts';

@@ -1,6 +1,6 @@
 /** The worker thread of `concurrent-history.ts`. It throws at the first damage in bucket `key`. */
-import { openFile } from '../bytes/disk/source.ts';
-import { serveJob } from '../bytes/work/worker-job.ts';
+import { openFile } from '../base/fs/source.ts';
+import { serveJob } from '../base/work/worker-job.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { HistoryCheck } from './history.ts';
 

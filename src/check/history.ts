@@ -5,8 +5,8 @@
  * its earlier records. Below the last compaction, the earlier records of a key may have been deleted. The check uses
  * about 60 bytes of memory per user key.
  */
-import { readAt } from '../bytes/disk/source.ts';
-import { latin1, showBytes } from '../bytes/memory/order.ts';
+import { readAt } from '../base/fs/source.ts';
+import { latin1, showBytes } from '../base/bytes/order.ts';
 import type { ErrorCode, Severity } from '../errors.ts';
 import type { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE } from '../format/bolt/layout.ts';

@@ -4,17 +4,17 @@
  * this module, so an operation throws the error of its reader as it is.
  */
 import { relative, sep } from 'node:path';
-import { isFile, isThere } from '../bytes/disk/directory.ts';
-import { Pacer } from '../bytes/work/pacer.ts';
+import { isFile, isThere } from '../base/fs/directory.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import { affectedBy, CorruptError, type ErrorCode, ToolError } from '../errors.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
 import { archiveOf } from '../input/archive.ts';
-import type { Context } from '../input/context.ts';
+import type { Context } from '../context.ts';
 import { findFileCause, withCause } from '../input/file-cause.ts';
 import { displayNameOf } from '../input/input.ts';
 import { isNamedAsBackup } from '../input/layouts.ts';
 import { localPathOf } from '../input/sources.ts';
-import { recognise } from '../member/paths.ts';
+import { recognise } from '../datadir/paths.ts';
 import { advised } from './advice.ts';
 
 export interface NamedInputs {

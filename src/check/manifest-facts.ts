@@ -1,5 +1,5 @@
 /** Compares the facts in a manifest with the result of `verify`. `openInput` has checked the parts. */
-import { Pacer } from '../bytes/work/pacer.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import { type FindingSink, ToolError } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import type { OpenedInput } from '../input/input.ts';

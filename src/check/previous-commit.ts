@@ -4,9 +4,9 @@
  * A stale page can leave a valid tree that lacks records below the compaction, where no gap in the revisions shows the
  * loss. But only a compaction removes records, and it keeps the state at its revision. Both commits must have that state.
  */
-import { fromLatin1, latin1, showBytes } from '../bytes/memory/order.ts';
-import { plural } from '../bytes/text/humanize.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { fromLatin1, latin1, showBytes } from '../base/bytes/order.ts';
+import { plural } from '../base/text/humanize.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { type Finding, ignoreDamage } from '../errors.ts';
 import { type KeyBounds, PageChecker } from '../format/bolt/check.ts';
 import { BoltFile } from '../format/bolt/file.ts';

@@ -1,10 +1,10 @@
 /** Checks the database from a leader, `INDEX.snap.db`, that etcd would install at its start. */
 import { join } from 'node:path';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { type Finding, findingOf, type FindingSink, isInaccessible, ToolError } from '../errors.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { receivedName } from '../format/snap/file.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
+import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { openDatabase } from '../store/database.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { checkAgreement, viewForComparison } from './agreement.ts';

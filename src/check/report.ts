@@ -3,7 +3,7 @@ import { type Affected, affectedBy, type Finding, type FindingSink, type Severit
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import type { WalEnd } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import type { InputKind } from '../member/paths.ts';
+import type { InputKind } from '../datadir/paths.ts';
 import type { Origin } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
 import type { Advice } from './advice.ts';

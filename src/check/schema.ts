@@ -1,6 +1,6 @@
 /** The schema layer of verify: required buckets, fields of `meta`, membership, alarms, users, versions. */
-import { latin1 } from '../bytes/memory/order.ts';
-import { decodeString } from '../bytes/text/go-text.ts';
+import { latin1 } from '../base/bytes/order.ts';
+import { decodeString } from '../base/text/go-text.ts';
 import {
   type ErrorCode,
   type Finding,
@@ -14,8 +14,8 @@ import { role, user } from '../format/proto/authpb.ts';
 import { decodeObject } from '../format/proto/member-json.ts';
 import { ALARM_TYPE, type AlarmMember, alarmName } from '../format/proto/rpcpb.ts';
 import { findPeerUrlProblem } from '../format/urls.ts';
-import { unsupportedVersionOf } from '../member/data-version.ts';
-import { nonUtf8Name } from '../member/upgrade.ts';
+import { unsupportedVersionOf } from '../datadir/data-version.ts';
+import { nonUtf8Name } from '../datadir/upgrade.ts';
 import { checkBucketsExist } from '../store/database.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
 import { lastRecordRevision } from '../store/mvcc/newest-revision.ts';

@@ -3,10 +3,10 @@ import { basename } from 'node:path';
 import { type ErrorCode, ignoreDamage, type Severity } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
-import { type MemberState, memberStateOf, snapAt, startIndex } from '../member/member-state.ts';
-import { hasPlaceholderMember, isOwnerRemoved } from '../member/membership.ts';
-import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../member/upgrade.ts';
-import type { WalScan } from '../member/wal-scan.ts';
+import { type MemberState, memberStateOf, snapAt, startIndex } from '../datadir/member-state.ts';
+import { hasPlaceholderMember, isOwnerRemoved } from '../datadir/membership.ts';
+import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../datadir/upgrade.ts';
+import type { WalScan } from '../datadir/wal-scan.ts';
 import { REPLAY_RULES } from '../store/apply/replay-rules.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
 import {

@@ -1,8 +1,8 @@
 /** Accounts for the files of a directory that no check reads. */
 import { dirname, join } from 'node:path';
-import { entrySize, isRealDirectory, listNames } from '../bytes/disk/directory.ts';
+import { entrySize, isRealDirectory, listNames } from '../base/fs/directory.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import type { InputPaths } from '../member/paths.ts';
+import type { InputPaths } from '../datadir/paths.ts';
 
 /** Returns the sizes of the WAL and the raft snapshots. Used when the layer `log` is skipped. */
 export function accountUnread({ memberDir, walDir, database }: InputPaths): ByteLine[] {

@@ -1,7 +1,7 @@
 /** The verdict of `verify` in words, for the text and the HTML report. */
 import { basename } from 'node:path';
 import type { Finding } from '../errors.ts';
-import { isDirectoryKind } from '../member/paths.ts';
+import { isDirectoryKind } from '../datadir/paths.ts';
 import { VERSIONS } from '../store/versions.ts';
 import type { VerifyReport } from './report.ts';
 

@@ -2,12 +2,12 @@
  * Verifies only the layer `log`, for a member's directory or a bare WAL directory. Reads only the small buckets of the
  * database, to compare them with the WAL.
  */
-import { Pacer } from '../bytes/work/pacer.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
-import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
-import { fingerprintOf } from '../member/fingerprint.ts';
-import { memberDatabaseOf, recogniseWal, type WalPaths } from '../member/paths.ts';
-import { readSchemaLeniently } from '../member/schema-reader.ts';
+import { CHANGED, retryIfChanged } from '../datadir/changing-files.ts';
+import { fingerprintOf } from '../datadir/fingerprint.ts';
+import { memberDatabaseOf, recogniseWal, type WalPaths } from '../datadir/paths.ts';
+import { readSchemaLeniently } from '../datadir/schema-reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type VerifyReport } from './report.ts';

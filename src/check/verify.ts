@@ -2,9 +2,9 @@
  * `verify`: one read-only pass over a backup, database or directory that accounts for every byte and produces one
  * verdict. A file that changes during the pass is reported as neither good nor damaged.
  */
-import { isDirectory } from '../bytes/disk/directory.ts';
-import { compareBytes, fromLatin1, showBytes } from '../bytes/memory/order.ts';
-import { Pacer, type ProgressSink } from '../bytes/work/pacer.ts';
+import { isDirectory } from '../base/fs/directory.ts';
+import { compareBytes, fromLatin1, showBytes } from '../base/bytes/order.ts';
+import { Pacer, type ProgressSink } from '../base/work/pacer.ts';
 import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
 import { containerOfName } from '../format/archive/container.ts';
 import { DIGEST_MISMATCH, TRAILER_SIZE } from '../format/backup/trailer.ts';
@@ -15,10 +15,10 @@ import { listSegments } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { assertEtcdBuckets, beginsWithZeros, foreignFile, hasDatabaseRemains } from '../input/file-cause.ts';
 import type { LevelCheck } from '../input/level.ts';
-import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
-import { fingerprintOf } from '../member/fingerprint.ts';
-import { type InputPaths, recognise, type RecogniseOptions } from '../member/paths.ts';
+import { CHANGED, retryIfChanged } from '../datadir/changing-files.ts';
+import type { EffectiveWal } from '../datadir/effective-wal.ts';
+import { fingerprintOf } from '../datadir/fingerprint.ts';
+import { type InputPaths, recognise, type RecogniseOptions } from '../datadir/paths.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
 import { compactRevisionOf } from '../store/mvcc/marks.ts';
@@ -212,7 +212,7 @@ class Pass {
     if (!this.#isTreeIntact) return;
     const { walDir } = this.#input;
     const wals = async (): Promise<EffectiveWal[]> => {
-      const { examineWal } = await import('../member/wal-reading.ts');
+      const { examineWal } = await import('../datadir/wal-reading.ts');
       const segments = walDir !== undefined && isDirectory(walDir) ? listSegments(walDir).segments : [];
       return segments.length > 0 ? [(await examineWal(segments, pacer)).wal] : [];
     };

@@ -3,9 +3,9 @@
  * and database belong together.
  */
 import { basename, join, resolve } from 'node:path';
-import { entrySize, listNames, pathExists } from '../bytes/disk/directory.ts';
-import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { entrySize, listNames, pathExists } from '../base/fs/directory.ts';
+import { openFile, readAt, type Source } from '../base/fs/source.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -20,13 +20,13 @@ import { envelope } from '../format/proto/snappb.ts';
 import { parseReceivedName, parseSnapName, receivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import { dataVersionOf, unsupportedVersionOf } from '../member/data-version.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
-import { findStrayEntry, memberDatabaseOf, type WalPaths } from '../member/paths.ts';
-import { readSnap, type Snap } from '../member/snap-reader.ts';
-import { RESTORE_TERM } from '../member/start.ts';
-import { endsInFullSegment, missingCommitted, scanWal } from '../member/wal-reading.ts';
-import type { WalScan } from '../member/wal-scan.ts';
+import { dataVersionOf, unsupportedVersionOf } from '../datadir/data-version.ts';
+import type { EffectiveWal } from '../datadir/effective-wal.ts';
+import { findStrayEntry, memberDatabaseOf, type WalPaths } from '../datadir/paths.ts';
+import { readSnap, type Snap } from '../datadir/snap-reader.ts';
+import { RESTORE_TERM } from '../datadir/start.ts';
+import { endsInFullSegment, missingCommitted, scanWal } from '../datadir/wal-reading.ts';
+import type { WalScan } from '../datadir/wal-scan.ts';
 import { type SchemaState, schemaTraitsOf } from '../store/schema/state.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { isCanonical } from './canonical.ts';

@@ -2,11 +2,11 @@
  * Finds the live Kubernetes objects that zeros have overwritten. bbolt has no checksum for the pages of a large value, but
  * such an object no longer decodes. Only the values with suspicious zeros are decoded.
  */
-import { compareBytes, latin1 } from '../bytes/memory/order.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { compareBytes, latin1 } from '../base/bytes/order.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { knownPrefixOf } from '../format/kube/registry.ts';
 import type { RequestOp } from '../format/proto/rpcpb.ts';
-import { certainEntries, type EffectiveWal } from '../member/effective-wal.ts';
+import { certainEntries, type EffectiveWal } from '../datadir/effective-wal.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { valueOf } from '../store/mvcc/key-value.ts';
 import { encodeRevision, type RecordView } from '../store/mvcc/record.ts';

@@ -1,8 +1,8 @@
 /** The answer of a command that reads one backup to a directory of backups. */
-import { argument, joinedOption, sh, withOperands } from '../bytes/text/shell.ts';
+import { argument, joinedOption, sh, withOperands } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
-import { plainContext } from '../input/context.ts';
+import { plainContext } from '../context.ts';
 import { FAILED_SUFFIX } from '../input/backup-name.ts';
 import { describeLaterDeltas } from '../input/gardener.ts';
 import { isOutsideLayout } from '../input/layouts.ts';

@@ -1,10 +1,10 @@
 /** The contract for failures, which holds for every command: one error for a bad input, and JSON where it was asked for. */
 import { labelWhere, ToolError } from '../errors.ts';
-import { namedWalDir } from '../library/input-access.ts';
+import { namedWalDir } from '../ui/input-access.ts';
 import type { CommandLine } from './argv.ts';
-import { failureOf } from './exit.ts';
-import { hasWrittenOutput, withoutLogins, writeReport } from './output.ts';
-import { encodeJson } from './print/json.ts';
+import { failureOf } from '../ui/exit.ts';
+import { hasWrittenOutput, withoutLogins, writeReport } from '../ui/output.ts';
+import { encodeJson } from '../ui/print/json.ts';
 
 /** Returns the error to report for a command line that has failed with `error`. */
 export async function explainFailure(
@@ -39,7 +39,7 @@ export async function writeJsonFailure(error: unknown, { command, given }: Comma
   const kubectlFormat = command?.flags['output']?.kind === 'choice' ? given.get('output') : undefined;
   const format = given.get('json') === 'true' ? 'json' : (given.get('write-out') ?? kubectlFormat);
   if (format !== 'jsonl' && (format !== 'json' || hasWrittenOutput())) return;
-  const { formOf } = await import('../ops/output-name.ts');
+  const { formOf } = await import('../output/name.ts');
   const outputs = [...given].filter(([name]) => command?.flags[name]?.writes);
   if (outputs.some(([, value]) => formOf(value) === 'stdout')) return;
   const { code, message, where, hint } = failureOf(error);

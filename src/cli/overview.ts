@@ -1,5 +1,5 @@
 /** The top-level help. It is a constant, so that printing it loads no command. */
-import { proseWidth, wrapped } from './print/text.ts';
+import { proseWidth, wrapped } from '../ui/print/text.ts';
 
 /** At most 30 lines of 100 columns. A test checks that it names every command word, and that the examples are valid. */
 export const OVERVIEW = `etcdkit <command> [flags]

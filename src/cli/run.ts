@@ -1,21 +1,27 @@
 /** Runs the program once: reads the command line, runs the command, reports errors and returns the exit code. */
 import { existsSync } from 'node:fs';
-import { trustForReading } from '../bytes/disk/resolution.ts';
-import { sh } from '../bytes/text/shell.ts';
+import { trustForReading } from '../base/fs/resolution.ts';
+import { sh } from '../base/text/shell.ts';
 import { type ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { localPathOf, streamSourceOf } from '../input/sources.ts';
 import { type CommandLine, isSpelledOut, readCommandLine, readCompletionRequest } from './argv.ts';
-import type { Command, CommandCall, Invocation } from './command.ts';
-import { COMPARISON_EXIT_CODES, describeError, type ExitStatus, exitStatusOf, exitCodeOf } from './exit.ts';
-import { flagText, flagValues } from '../library/flags.ts';
-import type { NamedOutput } from './output-names.ts';
-import { endOutput, writeError, writeOut } from './output.ts';
-import { setInputFlags } from './print/text.ts';
-import { GLOBAL_FLAGS } from '../library/shared-flags.ts';
+import type { Command, CommandCall, Invocation } from '../ui/command.ts';
+import {
+  COMPARISON_EXIT_CODES,
+  describeError,
+  type ExitStatus,
+  exitStatusOf,
+  exitCodeOf,
+} from '../ui/exit.ts';
+import { flagText, flagValues } from '../ui/flags.ts';
+import type { NamedOutput } from '../ui/output-names.ts';
+import { endOutput, writeError, writeOut } from '../ui/output.ts';
+import { setInputFlags } from '../ui/print/text.ts';
+import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
 import { withOneSpelling } from './spellings.ts';
-import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, styleOf } from './style.ts';
+import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, styleOf } from '../ui/style.ts';
 
 /** Runs the command and returns its exit code. Never throws. */
 export async function run(invocation: Invocation): Promise<number> {
@@ -29,7 +35,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const request = readCompletionRequest(argv);
     if (argv[request ? 2 : 0] === 'ctl') return await runAsCtl(invocation, 'etcdkit ctl');
     if (request) {
-      const { printCompletions } = await import('./completion/candidates.ts');
+      const { printCompletions } = await import('./completions.ts');
       await printCompletions(request, chooseStyle(surroundings).program, (argv) =>
         run({ ...invocation, argv }),
       );
@@ -60,7 +66,7 @@ export async function run(invocation: Invocation): Promise<number> {
 /** Passes the command line to `ctl`, without the word that selected it. */
 async function runAsCtl(invocation: Invocation, program: 'etcdctl' | 'etcdkit ctl'): Promise<number> {
   const at = program === 'etcdctl' ? -1 : invocation.argv.findIndex((word) => /^ctl?$/.test(word));
-  const { runCtl } = await import('./ctl/run.ts');
+  const { runCtl } = await import('../commands/ctl/run.ts');
   return runCtl({ ...invocation, argv: invocation.argv.filter((_, index) => index !== at), run }, program);
 }
 
@@ -94,7 +100,7 @@ async function runCommand(
   const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;
     const path = command.isHashed && operand !== undefined ? localPathOf(operand) : undefined;
-    if (path !== undefined) (await import('../bytes/hash/sha256.ts')).prepareSha256(path);
+    if (path !== undefined) (await import('../base/hash/sha256.ts')).prepareSha256(path);
     return command.run(call);
   };
   const outputs = outputsOf(command, flags);
@@ -106,7 +112,7 @@ async function runCommand(
   using _ = trustForReading(words);
   const ending = await (outputs.length === 0
     ? start()
-    : (await import('./output-names.ts')).withOutputs(outputs, line.operands, start));
+    : (await import('../ui/output-names.ts')).withOutputs(outputs, line.operands, start));
   endOutput();
   return codeOf(ending ?? 'good', style, { command });
 }
@@ -140,8 +146,8 @@ function codeOf(
 }
 
 async function openContext(command: Command, call: CommandCall): ReturnType<CommandCall['context']> {
-  const { makeContext } = await import('./context.ts');
-  const { inputAccessOf } = await import('../library/input-access.ts');
+  const { makeContext } = await import('../ui/process-context.ts');
+  const { inputAccessOf } = await import('../ui/input-access.ts');
   const access = inputAccessOf(call);
   setInputFlags(access.inputFlags ?? sh``);
   return { ...makeContext({ ...call, caller: command.name.replace(' ', '/') }), ...access };

@@ -1,10 +1,10 @@
 /** Rewrites the other spellings of a command line, so that a command reads each value from one place. */
 import { UsageError } from '../errors.ts';
 import type { CommandLine } from './argv.ts';
-import { IGNORED_FLAGS } from './command.ts';
+import { IGNORED_FLAGS } from '../ui/command.ts';
 import { verbOf } from './commands.ts';
-import { writeNotice } from './output.ts';
-import { flagText, type GivenFlag } from '../library/flags.ts';
+import { writeNotice } from '../ui/output.ts';
+import { flagText, type GivenFlag } from '../ui/flags.ts';
 
 function withFlags(line: CommandLine, flags: readonly GivenFlag[]): CommandLine {
   return { ...line, flags, given: new Map(flags.map(({ name, value }) => [name, value])) };

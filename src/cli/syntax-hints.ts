@@ -1,12 +1,12 @@
 /** Hints for an invalid command line. It may have a typo, or be meant for etcd or etcdctl. */
 import { UsageError } from '../errors.ts';
-import { flagText } from '../library/flags.ts';
-import { GLOBAL_FLAGS } from '../library/shared-flags.ts';
+import { flagText } from '../ui/flags.ts';
+import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
 import { COMMAND_NAMES, loadCommand, verbOf } from './commands.ts';
-import { findCtlCommand } from './ctl/line.ts';
-import { CTL_COMMANDS } from './ctl/table.ts';
-import { parseFlags, type Selection, unknownCommand } from './parser.ts';
-import { similarNames } from './suggest.ts';
+import { findCtlCommand } from '../commands/ctl/line.ts';
+import { CTL_COMMANDS } from '../commands/ctl/table.ts';
+import { parseFlags, type Selection, unknownCommand } from '../ui/parser.ts';
+import { similarNames } from '../ui/suggest.ts';
 
 /** Returns the error of the command line, with a hint at the command that it may mean. */
 export async function withSuggestion(

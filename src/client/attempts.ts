@@ -1,6 +1,6 @@
 /** The attempts of one call: its deadline, the choice of a connection, and the pauses between retries. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TIMER_MS_MAX } from '../bytes/text/duration.ts';
+import { TIMER_MS_MAX } from '../base/text/duration.ts';
 import type { MethodName } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { Channel } from './channel.ts';

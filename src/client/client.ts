@@ -1,5 +1,5 @@
 /** A client of an etcd cluster, with failover, deadlines and retries. See docs/reference/library.md. */
-import { onDispose } from '../bytes/closing.ts';
+import { onDispose } from '../base/closing.ts';
 import type { Message, MessageInit } from '../format/proto/field.ts';
 import type { WatchCreateRequest } from '../format/proto/watchpb.ts';
 import {

@@ -3,7 +3,7 @@
  * client/v3/concurrency, so contenders of both clients exclude each other. Unlike a call to the Lock service, a
  * contender keeps its place in the queue when a member fails.
  */
-import { prefixEnd } from '../bytes/memory/order.ts';
+import { prefixEnd } from '../base/bytes/order.ts';
 import { ToolError } from '../errors.ts';
 import type { RangeResponse } from '../format/proto/kvpb.ts';
 import { event, EVENT_TYPE, keyValue } from '../format/proto/mvccpb.ts';

@@ -1,6 +1,6 @@
 /** Renews a lease three times per TTL, as etcd v3.6 client/v3/lease.go does. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TIMER_MS_MAX } from '../bytes/text/duration.ts';
+import { TIMER_MS_MAX } from '../base/text/duration.ts';
 import type { ResponseOf } from '../rpc/api.ts';
 import { RpcError, STATUS } from '../rpc/status.ts';
 import type { RequestOptions } from './attempts.ts';

@@ -1,5 +1,5 @@
 /** Calls of the KV and Lease services, with decoded responses. */
-import { prefixEnd } from '../bytes/memory/order.ts';
+import { prefixEnd } from '../base/bytes/order.ts';
 import { ToolError } from '../errors.ts';
 import { type Event, event, type KeyValue, keyValue } from '../format/proto/mvccpb.ts';
 import { RpcError } from '../rpc/status.ts';

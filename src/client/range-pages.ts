@@ -2,8 +2,8 @@
  * Reads a range of any size in pages, at one revision. The pages are the parts of the response that a single `Range`
  * call would return: only the first has `header`, and only the last has `more` and `count`.
  */
-import { TIMER_MS_MAX } from '../bytes/text/duration.ts';
-import { compareBytes, prefixEnd } from '../bytes/memory/order.ts';
+import { TIMER_MS_MAX } from '../base/text/duration.ts';
+import { compareBytes, prefixEnd } from '../base/bytes/order.ts';
 import type { RangeResponse } from '../format/proto/kvpb.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../format/proto/rpcpb.ts';

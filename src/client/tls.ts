@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { connect, DEFAULT_CIPHERS, type TLSSocket } from 'node:tls';
-import { isFile } from '../bytes/disk/directory.ts';
+import { isFile } from '../base/fs/directory.ts';
 import { systemAuthorities } from '../format/tls/files.ts';
 import { indicatedNameOf } from '../format/tls/names.ts';
 import { certificatesIn } from '../format/tls/trust.ts';

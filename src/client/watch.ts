@@ -1,5 +1,5 @@
 /** A watch that continues on another connection after a failure, without missing or repeating an event. */
-import { onDispose } from '../bytes/closing.ts';
+import { onDispose } from '../base/closing.ts';
 import type { MessageInit } from '../format/proto/field.ts';
 import { event } from '../format/proto/mvccpb.ts';
 import {

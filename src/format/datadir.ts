@@ -4,7 +4,7 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ioError } from '../bytes/disk/io-error.ts';
+import { ioError } from '../base/fs/io-error.ts';
 import { ToolError } from '../errors.ts';
 import { parseSnapName, parseReceivedName } from './snap/file.ts';
 import { parseSegmentName } from './wal/name.ts';

@@ -3,7 +3,7 @@
  * server/etcdserver/api/membership (member.go, cluster.go).
  */
 import { createHash } from 'node:crypto';
-import { ascending, compareBytes } from '../bytes/memory/order.ts';
+import { ascending, compareBytes } from '../base/bytes/order.ts';
 
 interface MemberSeed {
   peerUrls: readonly string[];

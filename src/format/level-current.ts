@@ -1,8 +1,8 @@
 /** Recognizes a LevelDB by its CURRENT file, without loading the code that reads one. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { ioError } from '../bytes/disk/io-error.ts';
-import { readResolved } from '../bytes/disk/resolution.ts';
+import { ioError } from '../base/fs/io-error.ts';
+import { readResolved } from '../base/fs/resolution.ts';
 
 const CURRENT = /^(MANIFEST-\d+)\n$/;
 /** Maximum size of a CURRENT file in bytes. A longer file cannot be just the name of a manifest. */

@@ -5,9 +5,9 @@
 import { spawnSync } from 'node:child_process';
 import { type Stats, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { entryAt, nearestExisting } from '../bytes/disk/directory.ts';
-import { identityIfVisible } from '../bytes/disk/open-file-holders.ts';
-import { listSharedEntries, passesProc, type SharedEntry } from '../bytes/disk/resolution.ts';
+import { entryAt, nearestExisting } from '../base/fs/directory.ts';
+import { identityIfVisible } from '../base/fs/open-file-holders.ts';
+import { listSharedEntries, passesProc, type SharedEntry } from '../base/fs/resolution.ts';
 import { dataPlaceOf, type Host, listMemberPaths } from './host.ts';
 import type { Account } from './root.ts';
 

@@ -1,7 +1,7 @@
 /** Observes and restarts the API server of a kubeadm host. */
 import { execFile } from 'node:child_process';
-import { isControlledByRoot } from '../bytes/disk/resolution.ts';
-import { sh } from '../bytes/text/shell.ts';
+import { isControlledByRoot } from '../base/fs/resolution.ts';
+import { sh } from '../base/text/shell.ts';
 import { listPids, readProcessFile, readProcessLink } from './processes.ts';
 import { findProgram } from './program.ts';
 import { apiServerOf } from './readers/static-pod.ts';

@@ -1,7 +1,7 @@
 /** Reads the certificates of a host, and chooses the files with which a client reaches its etcd. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { isFile, isReadDenied } from '../bytes/disk/directory.ts';
+import { isFile, isReadDenied } from '../base/fs/directory.ts';
 import type { EndpointOptions } from '../client/with-client.ts';
 import { ToolError } from '../errors.ts';
 import { type KeyPair, readAuthorities, readKeyPair } from '../format/tls/files.ts';

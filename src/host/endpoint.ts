@@ -1,7 +1,7 @@
 /** Shows through the kernel's sockets which process an endpoint leads to. etcd's default ids are equal everywhere. */
 import { lookup } from 'node:dns/promises';
 import { isAbsolute } from 'node:path';
-import { isSameFile } from '../bytes/disk/open-file-holders.ts';
+import { isSameFile } from '../base/fs/open-file-holders.ts';
 import { addressOf } from '../format/urls.ts';
 import { isUnspecified, listInterfaces } from './machine.ts';
 import { listOpenFiles, listSockets, readProcessFile, type SocketEnd } from './processes.ts';

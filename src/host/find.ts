@@ -1,10 +1,10 @@
 /** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
 import { dirname, join, relative, resolve } from 'node:path';
-import { isDirectory, isThere, realPathOf } from '../bytes/disk/directory.ts';
-import { isLockedByOther } from '../bytes/disk/lock.ts';
-import { identityIfVisible, isSameFile, writersOf } from '../bytes/disk/open-file-holders.ts';
+import { isDirectory, isThere, realPathOf } from '../base/fs/directory.ts';
+import { isLockedByOther } from '../base/fs/lock.ts';
+import { identityIfVisible, isSameFile, writersOf } from '../base/fs/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
-import { memberDatabaseOf } from '../member/paths.ts';
+import { memberDatabaseOf } from '../datadir/paths.ts';
 import { dataDirOf, findMisleadingLink, type Host } from './host.ts';
 import { findProgram } from './program.ts';
 import { readContainers } from './readers/container.ts';

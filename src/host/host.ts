@@ -1,10 +1,10 @@
 /** One installation of etcd. Every path in it is a path on this machine, so it includes the root and any volume. */
 import { statSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
-import { isDirectory, isFile, isReadDenied, listNames } from '../bytes/disk/directory.ts';
-import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
+import { isDirectory, isFile, isReadDenied, listNames } from '../base/fs/directory.ts';
+import { identityIfVisible, isSameFile } from '../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
-import { memberDatabaseOf } from '../member/paths.ts';
+import { memberDatabaseOf } from '../datadir/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
 import { type Account, linkAt, type Root } from './root.ts';
 import type { ServeFlag } from './settings/flags.ts';

@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { isFile } from '../bytes/disk/directory.ts';
-import { openFile, readAt } from '../bytes/disk/source.ts';
+import { isFile } from '../base/fs/directory.ts';
+import { openFile, readAt } from '../base/fs/source.ts';
 import { ToolError } from '../errors.ts';
 import { readContainerLog } from './docker.ts';
 import { type Host, localPathIn, mountOf } from './host.ts';

@@ -2,10 +2,10 @@
 import { createServer, isIP, isIPv6 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
-import { identityIfVisible, isSameFile, lockersOf, writersOf } from '../bytes/disk/open-file-holders.ts';
+import { identityIfVisible, isSameFile, lockersOf, writersOf } from '../base/fs/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
 import { addressOf, isLoopbackUrl } from '../format/urls.ts';
-import { memberDatabaseOf } from '../member/paths.ts';
+import { memberDatabaseOf } from '../datadir/paths.ts';
 import { type MinorVersion } from '../store/versions.ts';
 import { withListenHost } from './certificates.ts';
 import { dataDirOf, etcdDataDirOf, type Host, hostWalDirOf, isRancher, lacksSettings } from './host.ts';

@@ -1,9 +1,9 @@
 /** Compares the mounts that a host is set up to have with those of the kernel. */
 import { basename, dirname, join } from 'node:path';
-import { isFile, realPathOf } from '../bytes/disk/directory.ts';
-import { identityIfVisible, isSameFile } from '../bytes/disk/open-file-holders.ts';
+import { isFile, realPathOf } from '../base/fs/directory.ts';
+import { identityIfVisible, isSameFile } from '../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
-import { memberDatabaseOf } from '../member/paths.ts';
+import { memberDatabaseOf } from '../datadir/paths.ts';
 import { dataDirOf, type DataPlace, type Host, hostWalDirOf } from './host.ts';
 import { readProcessFile } from './processes.ts';
 import type { Root } from './root.ts';

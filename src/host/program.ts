@@ -1,9 +1,9 @@
 /** Finds the program of a unit, and reads its version. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { isFile } from '../bytes/disk/directory.ts';
-import { isControlledByRoot } from '../bytes/disk/resolution.ts';
-import { openFile, readAt } from '../bytes/disk/source.ts';
+import { isFile } from '../base/fs/directory.ts';
+import { isControlledByRoot } from '../base/fs/resolution.ts';
+import { openFile, readAt } from '../base/fs/source.ts';
 import { ToolError } from '../errors.ts';
 import { type MinorVersion, parseVersion } from '../store/versions.ts';
 import type { Root } from './root.ts';

@@ -1,8 +1,8 @@
 /** The file system of a host, which may be mounted below a directory. Links never lead out of that directory. */
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { isDirectory, listNames } from '../bytes/disk/directory.ts';
-import { ioError } from '../bytes/disk/io-error.ts';
+import { isDirectory, listNames } from '../base/fs/directory.ts';
+import { ioError } from '../base/fs/io-error.ts';
 import { ToolError } from '../errors.ts';
 
 /** Linux follows as many links in one path. */

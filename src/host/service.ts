@@ -1,6 +1,6 @@
 /** Stops and starts etcd, for each kind of installation. The commands that are printed are also those that are run. */
 import { execFile } from 'node:child_process';
-import type { ShellText } from '../bytes/text/shell.ts';
+import type { ShellText } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { dockerEnvironment } from './docker.ts';
 import type { DoctorFacts, StopRecord } from './doctor/facts.ts';

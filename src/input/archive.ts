@@ -2,7 +2,7 @@
 import { type Stats, statSync } from 'node:fs';
 import { dirname, relative, sep } from 'node:path';
 import { containerOf } from '../format/archive/container.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { streamSourceOf } from './sources.ts';
 
 export interface PackedPath {

@@ -3,15 +3,15 @@
  * an empty or overwritten backup must be reported as damaged.
  */
 import { basename, dirname, join } from 'node:path';
-import { listNames } from '../bytes/disk/directory.ts';
-import { plural } from '../bytes/text/humanize.ts';
+import { listNames } from '../base/fs/directory.ts';
+import { plural } from '../base/text/humanize.ts';
 import { ToolError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
-import { isBackup } from '../member/locate.ts';
-import { recogniseWal } from '../member/paths.ts';
+import { isBackup } from '../datadir/locate.ts';
+import { recogniseWal } from '../datadir/paths.ts';
 import { doubtAboutNewest, FAILED_SUFFIX } from './backup-name.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { childOf, type FolderEntry } from './folder-entry.ts';
 import { type Folder, readFolder } from './folder.ts';
 import {

@@ -7,16 +7,16 @@
  */
 import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Disk, realDisk } from '../bytes/disk/disk.ts';
-import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
-import { makeTemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
+import { type Disk, realDisk } from '../base/fs/disk.ts';
+import { openFile, readAt, type Source } from '../base/fs/source.ts';
+import { makeTemporaryDirectory } from '../base/fs/temporary-directory.ts';
 import { CorruptError, type FindingSink } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { FIRST_DATA_PAGE } from '../format/bolt/layout.ts';
 import { readMetas } from '../format/bolt/meta.ts';
 import { listNodeIds } from '../format/bolt/node-ids.ts';
-import { isInUse } from '../member/assert-stopped.ts';
-import { CHANGED, retryIfChanged } from '../member/changing-files.ts';
+import { isInUse } from '../datadir/assert-stopped.ts';
+import { CHANGED, retryIfChanged } from '../datadir/changing-files.ts';
 import { type Database, openDatabase } from '../store/database.ts';
 
 /** Maximum file size. The temporary directory can be in memory, on a host whose etcd needs it. */

@@ -1,5 +1,5 @@
 /** Rejects damaged archives for commands that need the whole input. */
-import { argument, sh } from '../bytes/text/shell.ts';
+import { argument, sh } from '../base/text/shell.ts';
 import { CorruptError, type Finding, UnsupportedError } from '../errors.ts';
 
 /** Throws the most severe finding, as `UnsupportedError` if it is about the format. Notes are ignored. */

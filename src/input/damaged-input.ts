@@ -1,7 +1,7 @@
 /** Opens an input that may be on a failing disk. */
-import { isFile } from '../bytes/disk/directory.ts';
+import { isFile } from '../base/fs/directory.ts';
 import { ToolError } from '../errors.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { type InputOptions, OpenedInput, openInput } from './input.ts';
 import { streamSourceOf } from './sources.ts';
 

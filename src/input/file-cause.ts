@@ -1,9 +1,9 @@
 /** Detects problems that explain all findings in a file: added text, converted line endings, truncation, or a wrong file type. */
 import { createHash } from 'node:crypto';
-import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
-import { argument, sh, type ShellText } from '../bytes/text/shell.ts';
-import { textStart } from '../bytes/text/text-start.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { openFile, readAt, type Source } from '../base/fs/source.ts';
+import { argument, sh, type ShellText } from '../base/text/shell.ts';
+import { textStart } from '../base/text/text-start.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { CorruptError, type ErrorCode, ToolError } from '../errors.ts';
 import { containerOfName } from '../format/archive/container.ts';
 import { hasTrailer, TRAILER_SIZE } from '../format/backup/trailer.ts';

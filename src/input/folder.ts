@@ -1,18 +1,18 @@
 /** Reads one folder, local or in S3, and decides whether it holds the files of a member or backups. */
 import { statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { listNames, pathExists } from '../bytes/disk/directory.ts';
-import { MemorySource, openFile, type Source } from '../bytes/disk/source.ts';
-import { Pacer } from '../bytes/work/pacer.ts';
+import { listNames, pathExists } from '../base/fs/directory.ts';
+import { MemorySource, openFile, type Source } from '../base/fs/source.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import { CorruptError } from '../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
 import { isV2Request } from '../format/proto/request.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
-import { isMemberPart } from '../member/locate.ts';
-import { findMemberDir } from '../member/paths.ts';
-import { isV2Database, V2_DATABASE_SIZE_MAX } from '../member/v2-backup.ts';
-import type { Context } from './context.ts';
+import { isMemberPart } from '../datadir/locate.ts';
+import { findMemberDir } from '../datadir/paths.ts';
+import { isV2Database, V2_DATABASE_SIZE_MAX } from '../datadir/v2-backup.ts';
+import type { Context } from '../context.ts';
 import { isLevelFile } from './file-type.ts';
 import { childOf, type FolderEntry } from './folder-entry.ts';
 import { type BackupLayout, layoutOfFolder, mayBeKubespray } from './layouts.ts';
@@ -99,7 +99,7 @@ async function readWalKind(folder: string, context: Context): Promise<'v2' | 'v3
   const walDir = childOf(folder, `${MEMBER_DIRECTORY}/${WAL_DIRECTORY}`);
   if ((await listFolder(walDir, context)).length === 0) return 'v2';
   if (isS3Url(folder)) return 'unknown';
-  const { readUsableWal } = await import('../member/wal-reading.ts');
+  const { readUsableWal } = await import('../datadir/wal-reading.ts');
   try {
     const { wal, loss } = await readUsableWal(walDir, new Pacer({ signal: context.signal }));
     for (const { type, data } of wal.entries({ after: 0, upTo: Infinity }))

@@ -1,8 +1,8 @@
 /** Checks that the temporary directory has enough free space to unpack an archive. */
 import { tmpdir } from 'node:os';
-import { FileSource, readAt } from '../bytes/disk/source.ts';
-import { freeTemporaryBytes, MORE_ROOM_HINT } from '../bytes/disk/temporary-directory.ts';
-import { humanizeBytes } from '../bytes/text/humanize.ts';
+import { FileSource, readAt } from '../base/fs/source.ts';
+import { freeTemporaryBytes, MORE_ROOM_HINT } from '../base/fs/temporary-directory.ts';
+import { humanizeBytes } from '../base/text/humanize.ts';
 import { ToolError } from '../errors.ts';
 import { containerOfStart } from '../format/archive/container.ts';
 

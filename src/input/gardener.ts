@@ -1,10 +1,10 @@
 /** Counts the deltas beside the full backups of gardener. They are never read: gardener's `etcdbrctl restore` applies them. */
 import { lstatSync, realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path/posix';
-import { isFile } from '../bytes/disk/directory.ts';
-import { plural } from '../bytes/text/humanize.ts';
+import { isFile } from '../base/fs/directory.ts';
+import { plural } from '../base/text/humanize.ts';
 import { ToolError } from '../errors.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import type { FolderEntry } from './folder-entry.ts';
 import { type Folder, listFolder } from './folder.ts';
 import { isDelta, parseGardenerName } from './layouts.ts';

@@ -1,6 +1,6 @@
 /** Reads the secret keys of age from a file. */
 import { readFileSync } from 'node:fs';
-import { ioError } from '../bytes/disk/io-error.ts';
+import { ioError } from '../base/fs/io-error.ts';
 import { UsageError } from '../errors.ts';
 
 const SECRET_START = 'AGE-SECRET-KEY-';

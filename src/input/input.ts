@@ -7,15 +7,15 @@
  * through `withDisplayPaths` or `context`, which replace those paths with the path that the user gave.
  */
 import { isAbsolute, join, relative, sep } from 'node:path';
-import { isDirectory, isFile, isThere } from '../bytes/disk/directory.ts';
-import { isLockedByOther } from '../bytes/disk/lock.ts';
-import { argument, sh } from '../bytes/text/shell.ts';
-import { Pacer } from '../bytes/work/pacer.ts';
+import { isDirectory, isFile, isThere } from '../base/fs/directory.ts';
+import { isLockedByOther } from '../base/fs/lock.ts';
+import { argument, sh } from '../base/text/shell.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
-import { isInUse } from '../member/assert-stopped.ts';
-import { fingerprintOf } from '../member/fingerprint.ts';
-import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
+import { isInUse } from '../datadir/assert-stopped.ts';
+import { fingerprintOf } from '../datadir/fingerprint.ts';
+import { databaseOf, levelDatabaseOf, levelLockOf } from '../datadir/locate.ts';
 import {
   findMemberDir,
   memberDatabaseOf,
@@ -24,9 +24,9 @@ import {
   recognise,
   recogniseWal,
   type WalPaths,
-} from '../member/paths.ts';
+} from '../datadir/paths.ts';
 import { archiveOf, type PackedPath, packedPathOf } from './archive.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { assertSound } from './damage.ts';
 import { childOf } from './folder-entry.ts';
 import type { Folder } from './folder.ts';

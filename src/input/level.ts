@@ -4,14 +4,14 @@
  */
 import { utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import { listNames, entryAt } from '../bytes/disk/directory.ts';
-import { Pacer } from '../bytes/work/pacer.ts';
+import { listNames, entryAt } from '../base/fs/directory.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import type { Finding, FindingSink } from '../errors.ts';
 import { LevelView } from '../store/backend/level-files.ts';
 import { levelSource } from '../store/level-copy.ts';
 import { boltOutput, rewrite } from '../store/rewrite.ts';
 import type { ByteLine } from './byte-line.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { assertFreeSpace } from './free-space.ts';
 
 /** Check of the original files of a LevelDB that is read through a bbolt copy. */

@@ -1,8 +1,8 @@
 /** Finds out what an operand names: a file, a folder, or a path inside an archive. Only S3 needs requests for that. */
 import { dirname } from 'node:path/posix';
-import { isDirectory } from '../bytes/disk/directory.ts';
+import { isDirectory } from '../base/fs/directory.ts';
 import { ToolError, UsageError } from '../errors.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import type { FolderEntry } from './folder-entry.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { isS3Url, parseS3Url } from './s3/url.ts';

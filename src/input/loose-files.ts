@@ -1,16 +1,16 @@
 /** Builds a data directory of symbolic links from separate files of one member, which are identified by name. */
 import { mkdirSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
-import { isThere } from '../bytes/disk/directory.ts';
-import { ioError } from '../bytes/disk/io-error.ts';
-import { makeTemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
+import { isThere } from '../base/fs/directory.ts';
+import { ioError } from '../base/fs/io-error.ts';
+import { makeTemporaryDirectory } from '../base/fs/temporary-directory.ts';
 import { UsageError } from '../errors.ts';
 import { containerOf } from '../format/archive/container.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { archiveOf } from './archive.ts';
-import { DisplayNames } from './names.ts';
+import { DisplayNames } from '../base/text/display-names.ts';
 import { streamSourceOf } from './sources.ts';
 
 export interface LinkedMember {

@@ -1,8 +1,8 @@
 /** Compares the unpacked parts of a bundle with its manifest. */
 import { join } from 'node:path';
-import { openFile, readAt } from '../bytes/disk/source.ts';
-import { startSha256 } from '../bytes/hash/sha256.ts';
-import { Pacer } from '../bytes/work/pacer.ts';
+import { openFile, readAt } from '../base/fs/source.ts';
+import { startSha256 } from '../base/hash/sha256.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError, UnsupportedError } from '../errors.ts';
 import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
 

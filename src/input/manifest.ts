@@ -7,7 +7,7 @@ import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
 import { formatId, parseId } from '../format/ids.ts';
 import { type JsonObject, type JsonValue, parseJson } from '../format/proto/json-ids.ts';
 import { isObject } from '../format/proto/member-json.ts';
-import type { WalRange } from '../member/needed-files.ts';
+import type { WalRange } from '../datadir/needed-files.ts';
 
 export const MANIFEST_NAME = 'manifest.json';
 /** Maximum size of a manifest in bytes. Each part adds about 300 bytes, and a WAL has one part per 64 MB. */

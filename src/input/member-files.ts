@@ -1,9 +1,9 @@
 /** Lists the databases and WAL segments of an input, which may be any part of a member. */
 import { basename, dirname, join, resolve } from 'node:path';
-import { BadSectors } from '../bytes/disk/bad-sectors.ts';
-import { isDirectory, isFile, isThere, listNames } from '../bytes/disk/directory.ts';
-import { MemorySource, openFile, readAt } from '../bytes/disk/source.ts';
-import { latin1 } from '../bytes/memory/order.ts';
+import { BadSectors } from '../base/fs/bad-sectors.ts';
+import { isDirectory, isFile, isThere, listNames } from '../base/fs/directory.ts';
+import { MemorySource, openFile, readAt } from '../base/fs/source.ts';
+import { latin1 } from '../base/bytes/order.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import {
   DATABASE_NAME,
@@ -16,8 +16,8 @@ import {
 import { parseReceivedName, parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
-import { isBackup } from '../member/locate.ts';
-import { assertNotV2Backup } from '../member/v2-backup.ts';
+import { isBackup } from '../datadir/locate.ts';
+import { assertNotV2Backup } from '../datadir/v2-backup.ts';
 import { HEAD_SIZE, isDatabase, isSegment } from './file-type.ts';
 import type { OpenedInput } from './input.ts';
 

@@ -1,10 +1,10 @@
 /** Answers questions about an operand without opening it. A stream has none of the properties of a local file. */
 import { existsSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { isDirectory, isFile } from '../bytes/disk/directory.ts';
-import { isLockedByOther } from '../bytes/disk/lock.ts';
+import { isDirectory, isFile } from '../base/fs/directory.ts';
+import { isLockedByOther } from '../base/fs/lock.ts';
 import { RefusedError } from '../errors.ts';
-import { databaseOf, levelDatabaseOf, levelLockOf } from '../member/locate.ts';
+import { databaseOf, levelDatabaseOf, levelLockOf } from '../datadir/locate.ts';
 import { archiveOf } from './archive.ts';
 import { localPathOf, streamSourceOf } from './sources.ts';
 

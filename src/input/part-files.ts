@@ -4,8 +4,8 @@
  */
 import { utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { oddByteOf } from '../bytes/disk/chunks.ts';
-import type { Disk } from '../bytes/disk/disk.ts';
+import { oddByteOf } from '../base/fs/chunks.ts';
+import type { Disk } from '../base/fs/disk.ts';
 
 const DIRECTORY_MODE = 0o700;
 const FILE_MODE = 0o600;

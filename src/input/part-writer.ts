@@ -1,9 +1,9 @@
 /** Unpacks the wanted parts of an archive and records them in `Contents`. */
 import { basename } from 'node:path/posix';
-import { Pacer } from '../bytes/work/pacer.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import type { Part } from '../format/archive/reader.ts';
 import type { Contents } from './contents.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { HEAD_SIZE } from './file-type.ts';
 import { MANIFEST_NAME } from './manifest.ts';
 import { PartFiles } from './part-files.ts';

@@ -1,6 +1,6 @@
 /** A temporary directory for one unpacked input. */
 import { tmpdir } from 'node:os';
-import { TemporaryDirectory } from '../bytes/disk/temporary-directory.ts';
+import { TemporaryDirectory } from '../base/fs/temporary-directory.ts';
 import { ToolError } from '../errors.ts';
 import { noRoom } from './free-space.ts';
 

@@ -1,17 +1,17 @@
 /** Turns one input into plain local files, in a temporary directory that belongs to it. */
 import { join } from 'node:path';
-import { isDirectory } from '../bytes/disk/directory.ts';
-import { humanizeBytes } from '../bytes/text/humanize.ts';
+import { isDirectory } from '../base/fs/directory.ts';
+import { humanizeBytes } from '../base/text/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
-import { levelDatabaseOf } from '../member/locate.ts';
+import { levelDatabaseOf } from '../datadir/locate.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { assertNotGardenerFolder } from './gardener.ts';
 import type { LevelCopy } from './level.ts';
 import type { Manifest } from './manifest.ts';
-import { DisplayNames } from './names.ts';
+import { DisplayNames } from '../base/text/display-names.ts';
 import { ScratchDirectory } from './scratch-directory.ts';
 
 const DIRECTORY_MODE = 0o700;

@@ -2,7 +2,7 @@
  * The sources of an input. An operand is a local path unless a row of `STREAM_SOURCES` claims it. A stream is read
  * once, into a temporary directory, with the limits on archives. A new source is one more row.
  */
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { isS3Url } from './s3/url.ts';
 
 export interface StreamSource {
@@ -18,7 +18,7 @@ const STREAM_SOURCES: readonly StreamSource[] = [
   {
     label: 'standard input',
     matches: (operand) => operand === '-',
-    open: async (_operand, { signal }) => (await import('../bytes/disk/chunks.ts')).stdinChunks({ signal }),
+    open: async (_operand, { signal }) => (await import('../base/fs/chunks.ts')).stdinChunks({ signal }),
   },
   {
     matches: isS3Url,

@@ -4,9 +4,9 @@
  */
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path/posix';
-import { listNames } from '../bytes/disk/directory.ts';
-import { ioError } from '../bytes/disk/io-error.ts';
-import { argument } from '../bytes/text/shell.ts';
+import { listNames } from '../base/fs/directory.ts';
+import { ioError } from '../base/fs/io-error.ts';
+import { argument } from '../base/text/shell.ts';
 import {
   CorruptError,
   type Finding,
@@ -23,7 +23,7 @@ import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../
 import { emptyFile } from '../store/database.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context.ts';
 import { assertSound } from './damage.ts';
 import { HEAD_SIZE } from './file-type.ts';
 import { childOf } from './folder-entry.ts';

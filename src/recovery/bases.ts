@@ -1,8 +1,8 @@
 /** Lists the undamaged states to which a recovery can apply the WAL. A state is checked only when it is needed. */
 import { basename } from 'node:path';
-import { compareBytes, fromLatin1, showBytes } from '../bytes/memory/order.ts';
-import { once } from '../bytes/work/once.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { compareBytes, fromLatin1, showBytes } from '../base/bytes/order.ts';
+import { once } from '../base/work/once.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { foreignWal } from '../check/agreement.ts';
 import { DISTINCTIVE_BYTES } from '../check/agreement/live-values.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
@@ -11,15 +11,15 @@ import { countWrites, damageBetween, isDamagedCopy } from '../check/agreement/wr
 import { findZeroedValues, type ZeroedValue } from '../check/zeroed-values.ts';
 import { affectedBy, CorruptError, type Finding, ignoreDamage, type ToolError } from '../errors.ts';
 import { parseReceivedName } from '../format/snap/file.ts';
-import { certainEntries, type EffectiveWal, isCertainSpan, type WalEntry } from '../member/effective-wal.ts';
-import { replayEntries } from '../member/replay.ts';
-import { RESTORE_TERM } from '../member/start.ts';
-import { type BaseKind, isContradiction } from '../state/base.ts';
-import { ACCOUNT_BUCKETS, findDifferentRow } from '../state/comparison.ts';
-import { findReapplied } from '../state/early-rows.ts';
-import { hasAlteredTtl } from '../state/lease-ttls.ts';
-import type { Loss } from '../state/losses.ts';
-import { type Anchor, findAnchors } from '../state/rebuild/anchors.ts';
+import { certainEntries, type EffectiveWal, isCertainSpan, type WalEntry } from '../datadir/effective-wal.ts';
+import { replayEntries } from '../datadir/replay.ts';
+import { RESTORE_TERM } from '../datadir/start.ts';
+import { type BaseKind, isContradiction } from '../replay/base.ts';
+import { ACCOUNT_BUCKETS, findDifferentRow } from '../replay/comparison.ts';
+import { findReapplied } from '../replay/early-rows.ts';
+import { hasAlteredTtl } from '../replay/lease-ttls.ts';
+import type { Loss } from '../replay/losses.ts';
+import { type Anchor, findAnchors } from '../replay/rebuild/anchors.ts';
 import {
   highestSeenRevision,
   lastWritesOf,
@@ -27,7 +27,7 @@ import {
   requestIn,
   rowsAt,
   shareMember,
-} from '../state/shared-history.ts';
+} from '../replay/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../store/apply/users.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
@@ -85,7 +85,7 @@ const COMPARED_MAX = 2;
 /** Number of common writes that tie a backup to a WAL. A client may have repeated a single one after a restore. */
 const ANCHORS_MIN = 2;
 
-/** Returns the candidates from the newest to the oldest. For one member, the order is that of `state/base.ts`. */
+/** Returns the candidates from the newest to the oldest. For one member, the order is that of `replay/base.ts`. */
 export async function listCandidates(readable: ReadableInputs): Promise<BaseCandidate[]> {
   const { databases, wals, wal, version } = readable;
   const candidates: BaseCandidate[] = [];

@@ -1,6 +1,6 @@
 /** The result that the planner proposes, and that the audit judges. Both import it, and neither imports the other. */
-import type { BaseKind } from '../state/base.ts';
-import type { Until } from '../state/until.ts';
+import type { BaseKind } from '../replay/base.ts';
+import type { Until } from '../replay/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import type { Version } from '../store/versions.ts';
 

@@ -3,13 +3,13 @@
  * depends only on bytes, so the planner and the audit share it. It is gathered when it is first needed, and never changes.
  * Conclusions are not shared.
  */
-import { BadSectors } from '../bytes/disk/bad-sectors.ts';
-import { FileSource, type Source } from '../bytes/disk/source.ts';
-import { startSha256 } from '../bytes/hash/sha256.ts';
-import { compareBytes } from '../bytes/memory/order.ts';
-import { plural } from '../bytes/text/humanize.ts';
-import { once } from '../bytes/work/once.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { BadSectors } from '../base/fs/bad-sectors.ts';
+import { FileSource, type Source } from '../base/fs/source.ts';
+import { startSha256 } from '../base/hash/sha256.ts';
+import { compareBytes } from '../base/bytes/order.ts';
+import { plural } from '../base/text/humanize.ts';
+import { once } from '../base/work/once.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { checkAgreement } from '../check/agreement.ts';
 import type { AbsentWrite, Subject } from '../check/agreement/subject.ts';
 import type { HistoryCheck } from '../check/history.ts';
@@ -17,11 +17,11 @@ import { CorruptError, type Finding, ignoreDamage, ToolError } from '../errors.t
 import { type Metas, readMetas, withOlderMeta } from '../format/bolt/meta.ts';
 import { guessPageSize } from '../format/bolt/page-scan.ts';
 import type { Segment } from '../format/wal/reader.ts';
-import type { EffectiveWal } from '../member/effective-wal.ts';
-import { schemaOfView } from '../member/schema-reader.ts';
-import { type ExaminedWal, examineWal } from '../member/wal-reading.ts';
-import { assertUndamaged } from '../state/base.ts';
-import { type LastPosition, scanLastPosition } from '../state/last-position.ts';
+import type { EffectiveWal } from '../datadir/effective-wal.ts';
+import { schemaOfView } from '../datadir/schema-reader.ts';
+import { type ExaminedWal, examineWal } from '../datadir/wal-reading.ts';
+import { assertUndamaged } from '../replay/base.ts';
+import { type LastPosition, scanLastPosition } from '../replay/last-position.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { readFileParts } from '../store/file-parts.ts';
 

@@ -1,12 +1,12 @@
 /** The loss report of a recovery: where its records come from, what is lost, and which keys are affected. */
-import { collectGarbage } from '../bytes/memory/garbage.ts';
-import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
-import { plural } from '../bytes/text/humanize.ts';
+import { collectGarbage } from '../base/bytes/garbage.ts';
+import { fromLatin1, latin1 } from '../base/bytes/order.ts';
+import { plural } from '../base/text/humanize.ts';
 import { damageBetween } from '../check/agreement/writes.ts';
 import { findZeroedValues } from '../check/zeroed-values.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
-import { findDisputedKeys } from '../state/comparison.ts';
-import { scanPuts } from '../state/last-position.ts';
+import { findDisputedKeys } from '../replay/comparison.ts';
+import { scanPuts } from '../replay/last-position.ts';
 import {
   type AffectedKey,
   distinct,
@@ -14,8 +14,8 @@ import {
   namedKeys,
   type SourceCount,
   type Uncertainty,
-} from '../state/losses.ts';
-import { countRevisions } from '../state/ranges.ts';
+} from '../replay/losses.ts';
+import { countRevisions } from '../replay/ranges.ts';
 import { RecordView } from '../store/mvcc/record.ts';
 import { eachRecord } from '../store/mvcc/records.ts';
 import { type ReadableInputs, UndecidedDifference } from './bases.ts';

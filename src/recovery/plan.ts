@@ -2,16 +2,16 @@
  * Decides how to recover: which state is the base, which WAL entries follow, and what is lost. An undamaged base is
  * preferred. Records are salvaged only if a damaged database may be newer than the result. Nothing is written.
  */
-import type { Pacer } from '../bytes/work/pacer.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { OTHER_WRITES, v3RequestOf } from '../check/agreement/writes.ts';
 import { CorruptError, type ErrorCode, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
-import { dataVersionOf } from '../member/data-version.ts';
-import type { Replay } from '../member/replay.ts';
-import { schemaOfView } from '../member/schema-reader.ts';
-import { findDisputedKeys } from '../state/comparison.ts';
-import { highestSeenRevision } from '../state/shared-history.ts';
-import { resolveUntil, type Until } from '../state/until.ts';
+import { dataVersionOf } from '../datadir/data-version.ts';
+import type { Replay } from '../datadir/replay.ts';
+import { schemaOfView } from '../datadir/schema-reader.ts';
+import { findDisputedKeys } from '../replay/comparison.ts';
+import { highestSeenRevision } from '../replay/shared-history.ts';
+import { resolveUntil, type Until } from '../replay/until.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { describeUnused, isEdited, type Origin } from '../store/schema/origin.ts';

@@ -1,11 +1,11 @@
 /** Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision. */
-import { fromLatin1, latin1 } from '../bytes/memory/order.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { fromLatin1, latin1 } from '../base/bytes/order.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { ToolError } from '../errors.ts';
-import type { WalEntry } from '../member/effective-wal.ts';
-import { voterIdsOf } from '../member/membership.ts';
-import { type Replay, replayEntries } from '../member/replay.ts';
-import { resolveUntil } from '../state/until.ts';
+import type { WalEntry } from '../datadir/effective-wal.ts';
+import { voterIdsOf } from '../datadir/membership.ts';
+import { type Replay, replayEntries } from '../datadir/replay.ts';
+import { resolveUntil } from '../replay/until.ts';
 import type { Applier } from '../store/apply/applier.ts';
 import type { Pair } from '../store/backend/backend.ts';
 import { Overlay } from '../store/backend/overlay.ts';
@@ -15,7 +15,7 @@ import { encodeRevision } from '../store/mvcc/record.ts';
 import { TRAITS, type Version } from '../store/versions.ts';
 import type { RecoveryBase } from './bases.ts';
 import type { AppliedPoint, MergedWal } from './inputs/merged-wal.ts';
-import type { Loss } from '../state/losses.ts';
+import type { Loss } from '../replay/losses.ts';
 import { withLostGuards } from './salvage/lost-writes.ts';
 import type { Repaired } from './salvage/repair-history.ts';
 import { replaceLostLeases } from './salvage/small-buckets.ts';

@@ -2,12 +2,12 @@
  * Server configuration: etcd's settings for one member. The CLI reads the values from flags, the environment and a
  * file. The checks follow etcd v3.6 server/embed/config.go `Validate`, in the same order and with the same messages.
  */
-import type { Context } from '../input/context.ts';
-import type { Disk } from '../bytes/disk/disk.ts';
+import type { Context } from '../context.ts';
+import type { Disk } from '../base/fs/disk.ts';
 import { UsageError } from '../errors.ts';
 import { addressOf } from '../format/urls.ts';
-import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../member/cluster-plan.ts';
-import type { Until } from '../state/until.ts';
+import { DEFAULT_CLUSTER, DEFAULT_NAME, DEFAULT_PEER_URLS, DEFAULT_TOKEN } from '../datadir/cluster-plan.ts';
+import type { Until } from '../replay/until.ts';
 import type { EngineName } from '../store/backend/engine-name.ts';
 import type { SupportedVersion } from '../store/versions.ts';
 import type { ServerLog } from './log.ts';

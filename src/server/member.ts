@@ -1,5 +1,5 @@
 /** Starts a member: opens its directory, creates the core and starts background tasks. */
-import { Pacer } from '../bytes/work/pacer.ts';
+import { Pacer } from '../base/work/pacer.ts';
 import { TRAITS } from '../store/versions.ts';
 import { AutoCompactor } from './auto-compactor.ts';
 import { requestTimeoutMs, type ServerConfig, type ServerContext, type Target } from './config.ts';

@@ -1,5 +1,5 @@
 /** Reads and writes the versions stored in the database: cluster, storage and downgrade target. */
-import { latin1 } from '../bytes/memory/order.ts';
+import { latin1 } from '../base/bytes/order.ts';
 import type { Backend } from '../store/backend/backend.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../store/schema/buckets.ts';
 import { decodeDowngrade, type Downgrade } from '../store/schema/state.ts';

@@ -2,9 +2,9 @@
  * Hashes of a whole database. The hash of the Maintenance.Hash RPC omits the fields that differ between members,
  * whereas the hash of `snapshot status` includes them. Source: etcd v3.6 server/storage/schema/bucket.go.
  */
-import { crc32c } from '../bytes/hash/crc32c.ts';
-import { latin1 } from '../bytes/memory/order.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import { crc32c } from '../base/hash/crc32c.ts';
+import { latin1 } from '../base/bytes/order.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { endOf, type LeafSource, type RowLeaf } from './backend/leaf-source.ts';
 
 const UNCOUNTED = ['consistent_index', 'term', 'storageVersion'];

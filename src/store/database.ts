@@ -1,9 +1,9 @@
 /** Opens a database or a backup for reading. The file is never written or locked. */
 import { isDeepStrictEqual } from 'node:util';
 import { fstatSync } from 'node:fs';
-import { closing } from '../bytes/closing.ts';
-import { FileSource, type Source } from '../bytes/disk/source.ts';
-import { startSha256, type PendingDigest } from '../bytes/hash/sha256.ts';
+import { closing } from '../base/closing.ts';
+import { FileSource, type Source } from '../base/fs/source.ts';
+import { startSha256, type PendingDigest } from '../base/hash/sha256.ts';
 import { CorruptError, type Finding, type FindingSink, ToolError } from '../errors.ts';
 import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';

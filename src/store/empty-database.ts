@@ -1,5 +1,5 @@
 /** The database of a member that has not applied any entry, built in memory. */
-import { MemorySource, type Source } from '../bytes/disk/source.ts';
+import { MemorySource, type Source } from '../base/fs/source.ts';
 import { BulkWriter } from '../format/bolt/bulk.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { type Database, databaseIn } from './database.ts';

@@ -1,7 +1,7 @@
 /** Finds the end of the database in a file, and the SHA-256 after it, also if the file was cut off or extended. */
-import { oddByteOf } from '../bytes/disk/chunks.ts';
-import { readAt, type Source } from '../bytes/disk/source.ts';
-import { plural } from '../bytes/text/humanize.ts';
+import { oddByteOf } from '../base/fs/chunks.ts';
+import { readAt, type Source } from '../base/fs/source.ts';
+import { plural } from '../base/text/humanize.ts';
 import type { Finding } from '../errors.ts';
 import { type Backup, readBackup, TRAILER_SIZE } from '../format/backup/trailer.ts';
 import { FORMAT_VERSION, MAGIC, PAGE_HEADER } from '../format/bolt/layout.ts';

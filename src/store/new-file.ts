@@ -2,13 +2,13 @@
  * Fills a staged bbolt file, either by a rewrite or by a copy with edits, then syncs and verifies it. A file must be
  * verified before it is committed.
  */
-import type { Disk } from '../bytes/disk/disk.ts';
-import { openFile, readAt, type Source } from '../bytes/disk/source.ts';
-import { withFinalNames } from '../bytes/disk/temporary-name.ts';
-import { WriteBehind } from '../bytes/disk/write-behind.ts';
-import { startSha256 } from '../bytes/hash/sha256.ts';
-import { compareBytes } from '../bytes/memory/order.ts';
-import type { Pacer } from '../bytes/work/pacer.ts';
+import type { Disk } from '../base/fs/disk.ts';
+import { openFile, readAt, type Source } from '../base/fs/source.ts';
+import { withFinalNames } from '../base/fs/temporary-name.ts';
+import { WriteBehind } from '../base/fs/write-behind.ts';
+import { startSha256 } from '../base/hash/sha256.ts';
+import { compareBytes } from '../base/bytes/order.ts';
+import type { Pacer } from '../base/work/pacer.ts';
 import { CorruptError, type ErrorCode } from '../errors.ts';
 import { type BulkOutput, type BulkResult } from '../format/bolt/bulk.ts';
 import { BoltFile } from '../format/bolt/file.ts';

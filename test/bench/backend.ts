@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import { LevelBackend } from '../../src/server/backend/level.ts';
 import type { DurableBackend } from '../../src/store/backend/backend.ts';

@@ -2,8 +2,8 @@
  * Measures the key index without disk or network: `node --expose-gc dist/test/bench/mvcc.js`. Records resemble those of
  * Kubernetes, with values of 1,500 bytes and keys of about 50.
  */
-import { latin1 } from '../../src/bytes/memory/order.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { latin1 } from '../../src/base/bytes/order.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { internalRaftRequest, rangeRequest } from '../../src/format/proto/rpcpb.ts';
 import { Applier } from '../../src/store/apply/applier.ts';

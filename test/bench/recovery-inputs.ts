@@ -12,9 +12,9 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { FileSource } from '../../src/bytes/disk/source.ts';
+import { FileSource } from '../../src/base/fs/source.ts';
 import { parseSegmentName } from '../../src/format/wal/name.ts';
-import { placeState } from '../../src/state/comparison.ts';
+import { placeState } from '../../src/replay/comparison.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { openDatabase } from '../../src/store/database.ts';
 import { makeBenchMembers } from '../oracle/bench-database.ts';

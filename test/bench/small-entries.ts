@@ -1,7 +1,7 @@
 /** Input of the `wal dump` job for small entries. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { SegmentWriter } from '../../src/format/wal/writer.ts';
 

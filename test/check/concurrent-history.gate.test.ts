@@ -3,7 +3,7 @@ import { renameSync, truncateSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../src/check/concurrent-history.ts';
 import { ToolError } from '../../src/errors.ts';
 import { openDatabase } from '../../src/store/database.ts';

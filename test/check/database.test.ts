@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import {
   accountDatabase,
   type DatabaseSinks,

@@ -16,8 +16,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
-import { crc32c } from '../../src/bytes/hash/crc32c.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
+import { crc32c } from '../../src/base/hash/crc32c.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';

@@ -3,18 +3,18 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { Writer } from '../../src/bytes/memory/writer.ts';
+import { Writer } from '../../src/base/bytes/writer.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
-import { verifyText } from '../../src/cli/print/verify.ts';
+import { verifyText } from '../../src/commands/verify/print-verify.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE, txnRequest } from '../../src/format/proto/rpcpb.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { checkUpgrade } from '../../src/ops/inspect/upgrade/check.ts';
-import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import { plainContext } from '../../src/context.ts';
+import { checkUpgrade } from '../../src/commands/upgrade-check/upgrade-check.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
+import { verifySnapshot } from '../../src/commands/verify/verify.ts';
 import {
   buildDatabase,
   compactedAt,

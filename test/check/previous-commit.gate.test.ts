@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { grant, put, remove } from '../store/apply/state-machine.ts';

@@ -1,5 +1,5 @@
 /** Databases with altered small buckets, and the findings of the schema check for them. */
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { walkDatabase } from '../../src/check/database.ts';
 import { checkSchema } from '../../src/check/schema.ts';
 import type { Finding } from '../../src/errors.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { walkDatabase } from '../../src/check/database.ts';
 import { checkSchema } from '../../src/check/schema.ts';
 import { labelWhere, type Severity } from '../../src/errors.ts';

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import { adviceText } from '../../src/check/advice.ts';
 import { LAYERS, type Layer, type VerifyReport } from '../../src/check/report.ts';
 import { verify, type VerifyOptions } from '../../src/check/verify.ts';
-import { verifyText } from '../../src/cli/print/verify.ts';
+import { verifyText } from '../../src/commands/verify/print-verify.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import {
   buildDatabase,

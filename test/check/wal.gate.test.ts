@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { openFile } from '../../src/bytes/disk/source.ts';
+import { openFile } from '../../src/base/fs/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { encodeConfState } from '../../src/format/proto/member-json.ts';
 import { SegmentReader } from '../../src/format/wal/segment.ts';

@@ -1,7 +1,7 @@
 /** Simulates an etcd that writes to a database while it is read. */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import type { TestContext } from 'node:test';
-import { openFile } from '../../src/bytes/disk/source.ts';
+import { openFile } from '../../src/base/fs/source.ts';
 import { encodeMetaPage, readMetas } from '../../src/format/bolt/meta.ts';
 
 const META_SIZE = 80;

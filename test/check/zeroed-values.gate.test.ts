@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { recover } from '../../src/ops/recover.ts';
+import { plainContext } from '../../src/context.ts';
+import { recover } from '../../src/recovery/recover.ts';
 import { put, remove, type Request } from '../store/apply/state-machine.ts';
 import { latin1 } from '../support/bolt-spec.ts';
 import { databasePath, SimulatedMember } from '../support/simulated-member.ts';

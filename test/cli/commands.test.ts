@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
 import { COMMAND_NAMES, commandsOf, FIRST_WORDS, loadCommands, NOUNS } from '../../src/cli/commands.ts';
-import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
-import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
-import { type Flags, flagValues } from '../../src/library/flags.ts';
-import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/library/shared-flags.ts';
+import { CTL_FLAGS } from '../../src/commands/ctl/global-flags.ts';
+import { CTL_COMMANDS } from '../../src/commands/ctl/table.ts';
+import { type Flags, flagValues } from '../../src/ui/flags.ts';
+import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../src/ui/shared-flags.ts';
 import { withOneSpelling } from '../../src/cli/spellings.ts';
 import { ROOT } from './program.ts';
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
 import { FIRST_WORDS, loadCommands } from '../../src/cli/commands.ts';
-import { type Flags, flagText } from '../../src/library/flags.ts';
+import { type Flags, flagText } from '../../src/ui/flags.ts';
 import { helpText } from '../../src/cli/help.ts';
-import { GLOBAL_FLAGS } from '../../src/library/shared-flags.ts';
+import { GLOBAL_FLAGS } from '../../src/ui/shared-flags.ts';
 
 test('help lists every visible flag and every example of a command', async () => {
   for (const command of await loadCommands()) {

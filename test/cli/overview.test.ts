@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
 import { FIRST_WORDS } from '../../src/cli/commands.ts';
 import { OVERVIEW, overviewText } from '../../src/cli/overview.ts';
-import { setTerminalWidth } from '../../src/cli/print/text.ts';
+import { setTerminalWidth } from '../../src/ui/print/text.ts';
 
 const [, table = '', examples = '', footer = ''] = OVERVIEW.split('\n\n');
 const GROUP_WIDTH = 13;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromLatin1, latin1 } from '../../src/bytes/memory/order.ts';
+import { fromLatin1, latin1 } from '../../src/base/bytes/order.ts';
 import { rangePages } from '../../src/client/range-pages.ts';
 import { type RangeResponse, rangeResponse } from '../../src/format/proto/kvpb.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';

@@ -8,7 +8,7 @@ import { copyFileSync, readFileSync, renameSync, rmSync, truncateSync, writeFile
 import { basename, join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import type { Command } from '../../src/cli/command.ts';
+import type { Command } from '../../src/ui/command.ts';
 import { loadCommands } from '../../src/cli/commands.ts';
 import { BIN } from '../cli/program.ts';
 import { type CommandResult, runCommand } from '../support/command.ts';

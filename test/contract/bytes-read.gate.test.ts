@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { FileSource, MemorySource } from '../../src/bytes/disk/source.ts';
+import { FileSource, MemorySource } from '../../src/base/fs/source.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { grant } from '../store/apply/state-machine.ts';

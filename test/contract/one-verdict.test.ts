@@ -14,7 +14,7 @@ import {
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { readAt } from '../../src/bytes/disk/source.ts';
+import { readAt } from '../../src/base/fs/source.ts';
 import { role } from '../../src/format/proto/authpb.ts';
 import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../src/format/proto/v2pb.ts';

@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { COMMAND_NAMES } from '../../src/cli/commands.ts';
-import { GLOBAL_FLAGS } from '../../src/library/shared-flags.ts';
+import { GLOBAL_FLAGS } from '../../src/ui/shared-flags.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
 import { runCommand } from '../support/command.ts';
 import { fixture } from '../support/fixtures.ts';

@@ -8,8 +8,8 @@ import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, wri
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { openFile } from '../../src/bytes/disk/source.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { openFile } from '../../src/base/fs/source.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';

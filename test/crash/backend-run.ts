@@ -3,7 +3,7 @@
  * acknowledged commits.
  */
 import { join } from 'node:path';
-import type { Disk } from '../../src/bytes/disk/disk.ts';
+import type { Disk } from '../../src/base/fs/disk.ts';
 import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import type { Backend, DurableBackend, DurableView } from '../../src/store/backend/backend.ts';
 import { type Content, copyOf } from '../support/database-content.ts';

@@ -5,9 +5,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import { readMetas } from '../../src/format/bolt/meta.ts';
-import { type Context, plainContext } from '../../src/input/context.ts';
+import { type Context, plainContext } from '../../src/context.ts';
 import type { Version } from '../../src/store/versions.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
 import { type Content, contentOf, type Entry, plantTree, readTree, type Tree } from './tree.ts';

@@ -1,6 +1,6 @@
 /**
  * Checks that every command that writes has a crash case. A command writes if its imports reach
- * `bytes/disk/staging.ts`.
+ * `base/fs/staging.ts`.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { CASES_BY_COMMAND } from './cases.ts';
 
 /** The compiled sources, which have no imports of types. */
 const SOURCE_DIR = fileURLToPath(new URL('../../src', import.meta.url));
-const STAGING = join(SOURCE_DIR, 'bytes/disk/staging.js');
+const STAGING = join(SOURCE_DIR, 'base/fs/staging.js');
 /** The table of commands. Help and completion import it, but run none of the commands. */
 const COMMAND_TABLE = join(SOURCE_DIR, 'cli/commands.js');
 const RELATIVE_IMPORT = /\b(?:from |import ?\(?)['"](\.[^'"]+)['"]/g;
@@ -21,7 +21,8 @@ const ONLY_SERVICE = 'changes only the service of a host, which test/hosts cover
 
 /** Commands that import the staging code but have no case, each with the reason. */
 const EXEMPT: Readonly<Record<string, string>> = {
-  backup: 'is covered by backup-kills.test.ts and ops/backup.gate.test.ts; its names differ between worlds',
+  backup:
+    'is covered by backup-kills.test.ts and commands/backup/backup.gate.test.ts; its names differ between worlds',
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore, which has cases',
   'member install': 'needs a host, and test/hosts kills it after each step',
@@ -44,7 +45,7 @@ function reachesStaging(entry: string): boolean {
 test('every command that writes has a case or an exemption', () => {
   const commands = [
     ...COMMAND_NAMES.map((name) => ({ name, entry: `cli/commands/${name.replaceAll(' ', '/')}.js` })),
-    { name: 'ctl', entry: 'cli/ctl/table.js' },
+    { name: 'ctl', entry: 'commands/ctl/table.js' },
   ];
   const writing = commands.filter(({ entry }) => reachesStaging(entry)).map(({ name }) => name);
   const listed = [...Object.keys(CASES_BY_COMMAND), ...Object.keys(EXEMPT)];

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
-import type { Disk } from '../../src/bytes/disk/disk.ts';
+import type { Disk } from '../../src/base/fs/disk.ts';
 import { RefusedError } from '../../src/errors.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import { plainContext } from '../../src/context.ts';
+import { verifySnapshot } from '../../src/commands/verify/verify.ts';
 import { type DiskCall, faultyDisk, hastyDisk } from '../support/faulty-disk.ts';
 import { type Case, usedSizeOf } from './case.ts';
 import {

@@ -3,7 +3,7 @@
  * commit in `ROOT.told`, and finally writes the content of every commit to `ROOT.json`.
  */
 import { closeSync, openSync, writeFileSync, writeSync } from 'node:fs';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { LevelBackend } from '../../src/server/backend/level.ts';
 import { randomFor } from '../support/mutate.ts';
 import { type Acknowledged, drive } from './backend-run.ts';

@@ -1,6 +1,6 @@
 /** The crash cases of `migrate`. */
 import { join } from 'node:path';
-import { migrate } from '../../src/ops/maintenance/migrate.ts';
+import { migrate } from '../../src/commands/migrate/migrate.ts';
 import type { Version } from '../../src/store/versions.ts';
 import { after, type Case, DATA_DATABASE, TIMEOUT_MS, usedSizeOf, written } from './case.ts';
 import { contentOf, type Tree } from './tree.ts';

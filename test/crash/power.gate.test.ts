@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import { readMetas } from '../../src/format/bolt/meta.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { type DiskCall, recordingDisk } from '../support/faulty-disk.ts';
 import { randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';

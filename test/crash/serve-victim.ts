@@ -1,8 +1,8 @@
 /** Runs `serve` on a disk that starts failing on SIGUSR2: `node serve-victim.js ILLNESS --flag=value…`. */
-import type { CommandCall } from '../../src/cli/command.ts';
-import { describeError, exitStatusOf, endWith, exitCodeOf } from '../../src/cli/exit.ts';
-import { serveWith } from '../../src/cli/serve/run-server.ts';
-import { styleOf } from '../../src/cli/style.ts';
+import type { CommandCall } from '../../src/ui/command.ts';
+import { describeError, exitStatusOf, endWith, exitCodeOf } from '../../src/ui/exit.ts';
+import { serveWith } from '../../src/commands/serve/run-server.ts';
+import { styleOf } from '../../src/ui/style.ts';
 import { startServer } from '../../src/server/server.ts';
 import { ailingDisk, ILLNESSES } from '../support/ailing-disk.ts';
 

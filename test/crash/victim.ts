@@ -4,7 +4,7 @@
  */
 import { writeSync } from 'node:fs';
 import { basename } from 'node:path';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { type DiskCall, type Fault, faultyDisk } from '../support/faulty-disk.ts';
 import { CASES } from './cases.ts';
 import { LARGE_CASES } from './large.ts';

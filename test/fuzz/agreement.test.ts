@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import { verify } from '../../src/check/verify.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { saveSnapshot } from '../../src/ops/snapshot/save.ts';
-import { LenientView } from '../../src/state/lenient-view.ts';
+import { plainContext } from '../../src/context.ts';
+import { saveSnapshot } from '../../src/commands/save/save.ts';
+import { LenientView } from '../../src/replay/lenient-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { assertLog } from '../check/directories.ts';
 import { damage, flipBit, type Random, randomFor, type Run } from '../support/mutate.ts';

@@ -1,12 +1,12 @@
 /** Damaged data directories, each with the undamaged directory that it was made from. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import { HEADER_SIZE, PAGE_BRANCH, PAGE_FREELIST, PAGE_HEADER } from '../../src/format/bolt/layout.ts';
 import { encodeMetaPage, type Meta, readMetas } from '../../src/format/bolt/meta.ts';
 import { ALARM_ACTION } from '../../src/format/proto/rpcpb.ts';
 import { formatSnapName } from '../../src/format/snap/file.ts';
-import type { SnapPoint } from '../../src/member/start.ts';
+import type { SnapPoint } from '../../src/datadir/start.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../../src/store/schema/origin.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';

@@ -1,5 +1,5 @@
 /** Database mutations: blind damage, and damage aimed at one structural field. */
-import { fnv64 } from '../../src/bytes/hash/fnv64.ts';
+import { fnv64 } from '../../src/base/hash/fnv64.ts';
 import {
   changedOffsets,
   changeField,

@@ -1,7 +1,7 @@
 /** Runs the simulation with deliberate faults in the planner. The audit must still prevent every false exit code 0. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { WalEntry } from '../../src/member/effective-wal.ts';
+import type { WalEntry } from '../../src/datadir/effective-wal.ts';
 import { InputDatabase } from '../../src/recovery/inputs/database.ts';
 import { RecoveryInputs } from '../../src/recovery/inputs/inputs.ts';
 import { type AppliedPoint, MergedWal, type TailRule } from '../../src/recovery/inputs/merged-wal.ts';

@@ -12,12 +12,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { findUntrustedPath } from '../../src/host/access.ts';
 import { findHost } from '../../src/host/find.ts';
 import type { Host } from '../../src/host/host.ts';
 import { Root } from '../../src/host/root.ts';
-import { readForEdit, writeFiles } from '../../src/ops/member/host-files.ts';
+import { readForEdit, writeFiles } from '../../src/commands/member/host-files.ts';
 import { hostTree, UNIT_TEXT } from '../support/host-trees.ts';
 import { NEEDS_ROOT, needsLinux } from '../support/needs.ts';
 

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { editSettings, type SettingChanges } from '../../src/host/edit.ts';
 import { findHost } from '../../src/host/find.ts';
-import { writeFiles } from '../../src/ops/member/host-files.ts';
+import { writeFiles } from '../../src/commands/member/host-files.ts';
 import { hostTree, podManifest } from '../support/host-trees.ts';
 
 const OLD = 'a=https://[::1]:2380';

@@ -8,7 +8,7 @@ import {
   type ListOptions,
   newestBackupOf,
 } from '../../src/input/backup-list.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { plantMember } from '../check/directories.ts';
 import { fixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';

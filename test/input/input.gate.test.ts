@@ -4,16 +4,16 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, wri
 import { join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { type Finding, ToolError, UnsupportedError } from '../../src/errors.ts';
 import type { ArchiveLimits } from '../../src/format/archive/archive.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { openInput, sharingInputs } from '../../src/input/input.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
-import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
-import { readState } from '../../src/state/state.ts';
+import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
+import { verifySnapshot } from '../../src/commands/verify/verify.ts';
+import { readState } from '../../src/replay/state.ts';
 import { tarEntry, TAR_END, tarOf } from '../support/archives.ts';
 import { withVariables } from '../support/command.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
@@ -185,7 +185,7 @@ describe('an input', () => {
     const module = (name: string): string => JSON.stringify(new URL(`../../src/${name}`, import.meta.url));
     const script = `
     import { readdirSync } from 'node:fs';
-    import { plainContext } from ${module('input/context.js')};
+    import { plainContext } from ${module('context.js')};
     import { openInput } from ${module('input/input.js')};
     await openInput(${JSON.stringify(path)}, {}, plainContext());
     process.exit(readdirSync(process.env.TMPDIR).length);`;

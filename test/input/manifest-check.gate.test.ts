@@ -4,13 +4,13 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
-import { ioError } from '../../src/bytes/disk/io-error.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
+import { ioError } from '../../src/base/fs/io-error.ts';
 import { adviceText } from '../../src/check/advice.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
 import type { Layer, VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import {
   decodeManifest,
   encodeManifest,
@@ -19,8 +19,8 @@ import {
   MANIFEST_SIZE_MAX,
 } from '../../src/input/manifest.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
-import { createBundle } from '../../src/ops/bundle/create.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import { createBundle } from '../../src/commands/bundle/bundle.ts';
+import { verifySnapshot } from '../../src/commands/verify/verify.ts';
 import { BIN, runProgram } from '../cli/program.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { tarOf } from '../support/archives.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { readAt } from '../../src/bytes/disk/source.ts';
+import { readAt } from '../../src/base/fs/source.ts';
 import { BoltBackend } from '../../src/server/backend/bolt.ts';
 import type { FileView } from '../../src/server/backend/views.ts';
 import { contentOfFile, type Content } from '../support/database-content.ts';

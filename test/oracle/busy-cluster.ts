@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Client } from '../../src/client/client.ts';
 import { decodeKeyValue, grantLease, prefixRange } from '../../src/client/kv.ts';
-import { readDatabaseSchema } from '../../src/member/schema-reader.ts';
+import { readDatabaseSchema } from '../../src/datadir/schema-reader.ts';
 import { RpcError } from '../../src/rpc/status.ts';
 import { databaseOf } from '../support/migration.ts';
 import { scratch } from '../support/scratch.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainContext } from '../../src/input/context.ts';
-import { convert } from '../../src/ops/maintenance/convert.ts';
+import { plainContext } from '../../src/context.ts';
+import { convert } from '../../src/commands/convert/convert.ts';
 import { scratch } from '../support/scratch.ts';
 import { makeBenchDatabase } from './bench-database.ts';
 import { freeMemberPorts, hashKv, skipReason } from './etcd.ts';

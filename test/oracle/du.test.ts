@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainContext } from '../../src/input/context.ts';
-import { measureSpace, type SpaceReport } from '../../src/ops/inspect/du.ts';
+import { plainContext } from '../../src/context.ts';
+import { measureSpace, type SpaceReport } from '../../src/commands/du/du.ts';
 import { scratch } from '../support/scratch.ts';
 import {
   ask,

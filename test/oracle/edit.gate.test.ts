@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { compareMembers } from '../../src/ops/inspect/compare.ts';
-import { editDatabase, type EditReport } from '../../src/ops/maintenance/edit.ts';
-import type { EditChanges } from '../../src/ops/maintenance/edit/changes.ts';
-import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
+import { plainContext } from '../../src/context.ts';
+import { compareMembers } from '../../src/commands/compare/compare.ts';
+import { editDatabase, type EditReport } from '../../src/commands/edit/edit.ts';
+import type { EditChanges } from '../../src/commands/edit/changes.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { scratch } from '../support/scratch.ts';
 import {
   ask,

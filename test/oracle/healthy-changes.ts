@@ -1,8 +1,8 @@
 /** Healthy directories after membership and version changes. `healthy.ts` has the other recipes. */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { plainContext } from '../../src/input/context.ts';
-import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
+import { plainContext } from '../../src/context.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import {
   VERSIONS,
   ask,

@@ -21,7 +21,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
 import type { TestContext } from 'node:test';
-import { shellQuote } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/base/text/shell.ts';
 import { parseYaml } from '../../src/format/yaml.ts';
 import { Authority, type IssueOptions } from '../support/authority.ts';
 import { podManifest, UNIT_TEXT } from '../support/host-trees.ts';

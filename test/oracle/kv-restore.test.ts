@@ -7,15 +7,15 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { prefixEnd } from '../../src/bytes/memory/order.ts';
+import { prefixEnd } from '../../src/base/bytes/order.ts';
 import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import {
   restoreKeys,
   type RestoreKeysOptions,
   type RestoreKeysReport,
-} from '../../src/ops/cluster/restore-keys.ts';
+} from '../../src/commands/kv-restore/kv-restore.ts';
 import { BIN, runProgram } from '../cli/program.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';

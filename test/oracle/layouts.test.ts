@@ -6,11 +6,11 @@ import { existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from '
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Client } from '../../src/client/client.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { UPLOAD_PART_SIZE } from '../../src/input/s3/write.ts';
-import { takeBackup } from '../../src/ops/backup.ts';
-import { drill } from '../../src/ops/drill.ts';
-import { hashServedKeys, type KeyHash } from '../../src/ops/drill/key-hash.ts';
+import { takeBackup } from '../../src/commands/backup/backup.ts';
+import { drill } from '../../src/commands/drill/drill.ts';
+import { hashServedKeys, type KeyHash } from '../../src/commands/drill/key-hash.ts';
 import { IDENTITY, LAYOUTS, RECIPIENT, verifyAll, writeFiles } from '../support/layouts.ts';
 import { s3Variables, SECRET_KEY, setVariables } from '../support/s3-stub.ts';
 import { scratch } from '../support/scratch.ts';

@@ -5,8 +5,8 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { plainContext } from '../../src/input/context.ts';
-import { convert } from '../../src/ops/maintenance/convert.ts';
+import { plainContext } from '../../src/context.ts';
+import { convert } from '../../src/commands/convert/convert.ts';
 import { scratch } from '../support/scratch.ts';
 import {
   ask,

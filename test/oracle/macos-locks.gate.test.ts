@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { lockExclusive } from '../../src/bytes/disk/lock.ts';
+import { lockExclusive } from '../../src/base/fs/lock.ts';
 import { runCommand, withVariables } from '../support/command.ts';
 import { copyFixture } from '../support/member-copy.ts';
 import { findOnPath, needsLinux } from '../support/needs.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { ascending } from '../../src/bytes/memory/order.ts';
+import { ascending } from '../../src/base/bytes/order.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';

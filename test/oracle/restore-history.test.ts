@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../src/input/context.ts';
-import { restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
+import { plainContext } from '../../src/context.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
 import {

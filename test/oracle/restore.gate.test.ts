@@ -5,10 +5,14 @@ import { join } from 'node:path';
 import { after, describe, test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { verify } from '../../src/check/verify.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { recover } from '../../src/ops/recover.ts';
-import { type RestoreOptions, type RestoreReport, restoreSnapshot } from '../../src/ops/snapshot/restore.ts';
-import { snapshotStatus } from '../../src/ops/snapshot/status.ts';
+import { plainContext } from '../../src/context.ts';
+import { recover } from '../../src/recovery/recover.ts';
+import {
+  type RestoreOptions,
+  type RestoreReport,
+  restoreSnapshot,
+} from '../../src/commands/restore/restore.ts';
+import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath } from '../support/simulated-member.ts';
 import { until } from '../support/wait.ts';

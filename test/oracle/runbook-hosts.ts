@@ -10,7 +10,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
-import { shellQuote } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/base/text/shell.ts';
 import { projectRoot } from '../support/project.ts';
 import { program } from './cache.ts';
 import { freeMemberPorts, peerUrlOf, startEtcd } from './etcd.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { serveWith } from '../../src/cli/serve/run-server.ts';
+import { serveWith } from '../../src/commands/serve/run-server.ts';
 import type { StartServer } from '../../src/server/config.ts';
 import { scratch } from '../support/scratch.ts';
 import { skipReason, startEtcd } from './etcd.ts';

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { openFile } from '../../src/bytes/disk/source.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { openFile } from '../../src/base/fs/source.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import type { Member } from '../../src/format/proto/member-json.ts';
 import { hashDatabase } from '../../src/store/database-hash.ts';

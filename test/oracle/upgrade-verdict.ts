@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Finding } from '../../src/errors.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import {
   checkUpgrade,
   type UpgradeCheckOptions,
   type UpgradeReport,
-} from '../../src/ops/inspect/upgrade/check.ts';
+} from '../../src/commands/upgrade-check/upgrade-check.ts';
 import { ask, type EtcdServer, etcdctl, OracleError, type StartOptions, startEtcd } from './etcd.ts';
 
 export type Target = UpgradeCheckOptions['to'] & ('3.5' | '3.6' | '3.7');

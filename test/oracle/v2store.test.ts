@@ -5,12 +5,12 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { editBolt } from '../../src/format/bolt/tx.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
-import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';
-import { checkV2Store, type V2StoreReport } from '../../src/ops/maintenance/v2store.ts';
+import { plainContext } from '../../src/context.ts';
+import { migrate, type MigrateOptions, type MigrateReport } from '../../src/commands/migrate/migrate.ts';
+import { parseTarget } from '../../src/commands/migrate/plan.ts';
+import { checkV2Store, type V2StoreReport } from '../../src/commands/check-v2store/check-v2store.ts';
 import {
   ask,
   etcdutl,

@@ -6,11 +6,11 @@ import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, truncateSync, w
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import type { StartReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
-import { recognise } from '../../src/member/paths.ts';
-import { openBase } from '../../src/state/base.ts';
+import { recognise } from '../../src/datadir/paths.ts';
+import { openBase } from '../../src/replay/base.ts';
 import { scratch } from '../support/scratch.ts';
 import { OracleError, VERSIONS, ask, runLoad, skipReason } from './etcd.ts';
 import type { EtcdServer, Version } from './etcd.ts';

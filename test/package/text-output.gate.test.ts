@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
-import { CTL_FLAGS } from '../../src/cli/ctl/global-flags.ts';
-import { checkCtlOperands, findCtlCommand, readCtlArguments } from '../../src/cli/ctl/line.ts';
-import { CTL_COMMANDS } from '../../src/cli/ctl/table.ts';
+import { CTL_FLAGS } from '../../src/commands/ctl/global-flags.ts';
+import { checkCtlOperands, findCtlCommand, readCtlArguments } from '../../src/commands/ctl/line.ts';
+import { CTL_COMMANDS } from '../../src/commands/ctl/table.ts';
 import { goldenFiles, parseGolden } from '../support/golden.ts';
 
 const WIDTH = 100;

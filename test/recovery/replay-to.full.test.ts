@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { ToolError } from '../../src/errors.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { readState } from '../../src/state/state.ts';
-import type { Until } from '../../src/state/until.ts';
+import { plainContext } from '../../src/context.ts';
+import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { readState } from '../../src/replay/state.ts';
+import type { Until } from '../../src/replay/until.ts';
 import { grant } from '../store/apply/state-machine.ts';
 import { readFixture, unpacked } from '../support/fixtures.ts';
 import { recoverGraded } from '../support/graded-recovery.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { shellQuote } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/base/text/shell.ts';
 import { parseGolden, runGolden } from '../support/golden.ts';
 import { projectRoot } from '../support/project.ts';
 import { RELEASE_NAME, releaseFile } from './image.ts';

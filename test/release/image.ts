@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { VERSION } from '../../src/ops/version.ts';
+import { VERSION } from '../../src/version.ts';
 import { projectRoot } from '../support/project.ts';
 
 /** A directory of the host that appears in the root file system. */

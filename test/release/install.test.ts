@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { VERSION } from '../../src/ops/version.ts';
+import { VERSION } from '../../src/version.ts';
 import { fixture } from '../support/fixtures.ts';
 import { commandsIn } from '../support/pages.ts';
 import { projectRoot } from '../support/project.ts';

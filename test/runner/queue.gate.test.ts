@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { shellQuote } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/base/text/shell.ts';
 import { needs } from '../support/needs.ts';
 import { scratch } from '../support/scratch.ts';
 import { HANG_MS } from '../support/tier.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
 import { ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { startMember } from '../../src/server/member.ts';
 import { Stats } from '../../src/server/monitor/stats.ts';

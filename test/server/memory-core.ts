@@ -1,5 +1,5 @@
 /** A core without WAL or disk. Proposals are applied asynchronously to rows in memory. */
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import type { ResponseHeader } from '../../src/format/proto/kvpb.ts';
 import { encodeMember, type Member } from '../../src/format/proto/member-json.ts';

@@ -1,6 +1,6 @@
 /** Builds small etcd databases from literal rows. */
 import { createHash } from 'node:crypto';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
 import type { FindingSink } from '../../src/errors.ts';
 import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
-import { crc32c } from '../../src/bytes/hash/crc32c.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { crc32c } from '../../src/base/hash/crc32c.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { CorruptError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { hashDatabase } from '../../src/store/database-hash.ts';

@@ -1,5 +1,5 @@
 /** The reference model of the key store: a list of records that every read scans. */
-import { ascending } from '../../src/bytes/memory/order.ts';
+import { ascending } from '../../src/base/bytes/order.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { text } from './database-builder.ts';

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type Disk, realDisk } from '../../src/bytes/disk/disk.ts';
-import { MemorySource, readAt } from '../../src/bytes/disk/source.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { type Disk, realDisk } from '../../src/base/fs/disk.ts';
+import { MemorySource, readAt } from '../../src/base/fs/source.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { ToolError } from '../../src/errors.ts';
 import {
   editFile,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
-import { crc32c } from '../../src/bytes/hash/crc32c.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { crc32c } from '../../src/base/hash/crc32c.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { CorruptError, labelWhere, UnsupportedError } from '../../src/errors.ts';
 import type { BoltFile } from '../../src/format/bolt/file.ts';
 import type { Page } from '../../src/format/bolt/page.ts';

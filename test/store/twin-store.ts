@@ -1,6 +1,6 @@
 /** Applies the same changes to a store and to its reference model. */
 import assert from 'node:assert/strict';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { Overlay } from '../../src/store/backend/overlay.ts';
 import type { Compaction } from '../../src/store/mvcc/compaction.ts';
 import { decodeMark } from '../../src/store/mvcc/marks.ts';

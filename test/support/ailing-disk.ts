@@ -1,5 +1,5 @@
 /** A disk with faults that can be switched on and off, selected by operation and file. */
-import type { Disk } from '../../src/bytes/disk/disk.ts';
+import type { Disk } from '../../src/base/fs/disk.ts';
 import { type DiskCall, failureOf, watchedDisk } from './faulty-disk.ts';
 
 export interface Illness {

@@ -1,5 +1,5 @@
 /** Builds small bbolt files from literals, and reads any bbolt file in full. */
-import type { Source } from '../../src/bytes/disk/source.ts';
+import type { Source } from '../../src/base/fs/source.ts';
 import type { Finding } from '../../src/errors.ts';
 import { BoltFile, type Bucket } from '../../src/format/bolt/file.ts';
 import { checkFreelist } from '../../src/format/bolt/freelist.ts';

@@ -6,9 +6,9 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { extract } from 'tar-stream';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { writeArchive } from '../../src/format/archive/writer.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { MANIFEST_NAME } from '../../src/input/manifest.ts';
-import { createBundle } from '../../src/ops/bundle/create.ts';
+import { createBundle } from '../../src/commands/bundle/bundle.ts';
 import { fixture } from './fixtures.ts';
 
 export interface Entry {

@@ -1,7 +1,7 @@
 /** Runs a command line in the test's own process. Use `cli/program.ts` only if the process itself is the subject. */
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
-import { withOutputTo } from '../../src/cli/output.ts';
+import { withOutputTo } from '../../src/ui/output.ts';
 import { run } from '../../src/cli/run.ts';
 import { unwrapped, unwrappedOutput } from './text.ts';
 

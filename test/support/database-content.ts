@@ -1,7 +1,7 @@
 /** Checks a database file in full and returns its content. */
 import assert from 'node:assert/strict';
-import { MemorySource, openFile, type Source } from '../../src/bytes/disk/source.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { MemorySource, openFile, type Source } from '../../src/base/fs/source.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import type { Finding } from '../../src/errors.ts';
 import type { DurableView } from '../../src/store/backend/backend.ts';
 import { readBolt } from './bolt-spec.ts';

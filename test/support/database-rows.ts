@@ -1,5 +1,5 @@
 /** Reads all rows of a database for comparison. */
-import { openFile } from '../../src/bytes/disk/source.ts';
+import { openFile } from '../../src/base/fs/source.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 
 /** Values by `bucket/key`; keys in latin1, revisions in hex. */

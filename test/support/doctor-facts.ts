@@ -1,8 +1,8 @@
 /** Hosts for the checks of `doctor`, without a running etcd. */
 import type { TestContext } from 'node:test';
 import type { Diagnosis } from '../../src/host/doctor/diagnosis.ts';
-import { plainContext } from '../../src/input/context.ts';
-import { diagnoseHost } from '../../src/ops/doctor.ts';
+import { plainContext } from '../../src/context.ts';
+import { diagnoseHost } from '../../src/commands/doctor/doctor.ts';
 import { hostTree, podManifest, UNIT_TEXT } from './host-trees.ts';
 
 export const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';

@@ -10,8 +10,8 @@
  * - `kill`: the process dies of SIGKILL before an operation, or in the middle of a write. Data that was written
  *   and not synced survives that, as it does in a real kill; what a power cut takes away is `power-cut.ts`'s business.
  */
-import { type Disk, type Owner, realDisk } from '../../src/bytes/disk/disk.ts';
-import { ioError } from '../../src/bytes/disk/io-error.ts';
+import { type Disk, type Owner, realDisk } from '../../src/base/fs/disk.ts';
+import { ioError } from '../../src/base/fs/io-error.ts';
 
 export type Operation = keyof Disk;
 

@@ -1,6 +1,6 @@
 /** Runs `recover` for the tests of rules whose only effect is a limit. */
-import type { RecoverReport } from '../../src/ops/recover-summary.ts';
-import { recover } from '../../src/ops/recover.ts';
+import type { RecoverReport } from '../../src/recovery/recover-summary.ts';
+import { recover } from '../../src/recovery/recover.ts';
 
 export type GradedReport = Omit<RecoverReport, 'verdict'> & {
   verdict: RecoverReport['verdict'] | 'CONSISTENT with limits';

@@ -5,11 +5,11 @@ import { buffer } from 'node:stream/consumers';
 import { Readable } from 'node:stream';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { startEncryption } from '../../src/format/archive/age.ts';
-import { plainContext } from '../../src/input/context.ts';
+import { plainContext } from '../../src/context.ts';
 import { listInputs, type ListOptions } from '../../src/input/backup-list.ts';
-import type { BackupSummary } from '../../src/ops/snapshot/backup-summary.ts';
-import { verifySeries } from '../../src/ops/snapshot/verify-series.ts';
-import { verifySnapshot } from '../../src/ops/snapshot/verify.ts';
+import type { BackupSummary } from '../../src/commands/verify/backup-summary.ts';
+import { verifySeries } from '../../src/commands/verify/verify-series.ts';
+import { verifySnapshot } from '../../src/commands/verify/verify.ts';
 import { tarOf, zipOf } from './archives.ts';
 import { readFixture, unpacked } from './fixtures.ts';
 

@@ -1,6 +1,6 @@
 /** Checks a LevelDB directory in full and returns its content. */
 import assert from 'node:assert/strict';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import type { Finding } from '../../src/errors.ts';
 import { LevelDirectory } from '../../src/format/level/directory.ts';
 import { LevelView } from '../../src/store/backend/level-files.ts';

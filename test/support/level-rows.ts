@@ -1,5 +1,5 @@
 /** Converts the rows of a bbolt file to LevelDB rows. */
-import { openFile } from '../../src/bytes/disk/source.ts';
+import { openFile } from '../../src/base/fs/source.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { encodeRow } from '../../src/format/level/rows.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';

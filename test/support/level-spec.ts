@@ -1,9 +1,9 @@
 /** Builds LevelDB files from literals without LevelDB, for damaged files and for hosts that lack the package. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
-import { crc32c } from '../../src/bytes/hash/crc32c.ts';
-import { Writer } from '../../src/bytes/memory/writer.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { crc32c } from '../../src/base/hash/crc32c.ts';
+import { Writer } from '../../src/base/bytes/writer.ts';
 import {
   fileNumber,
   LOG_BLOCK_SIZE,

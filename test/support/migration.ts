@@ -1,14 +1,14 @@
 /** Runs `migrate` on a data directory and inspects the result. */
 import { join } from 'node:path';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
-import { type Log, plainContext } from '../../src/input/context.ts';
-import type { EffectiveWal } from '../../src/member/effective-wal.ts';
-import type { MemberState } from '../../src/member/member-state.ts';
-import { type MigrationPaths, readMember } from '../../src/member/reader.ts';
-import { obstaclesTo } from '../../src/member/upgrade.ts';
-import { hashKV } from '../../src/ops/inspect/hashkv.ts';
-import { migrate, type MigrateOptions, type MigrateReport } from '../../src/ops/maintenance/migrate.ts';
-import { parseTarget } from '../../src/ops/maintenance/migrate/plan.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
+import { type Log, plainContext } from '../../src/context.ts';
+import type { EffectiveWal } from '../../src/datadir/effective-wal.ts';
+import type { MemberState } from '../../src/datadir/member-state.ts';
+import { type MigrationPaths, readMember } from '../../src/datadir/reader.ts';
+import { obstaclesTo } from '../../src/datadir/upgrade.ts';
+import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { migrate, type MigrateOptions, type MigrateReport } from '../../src/commands/migrate/migrate.ts';
+import { parseTarget } from '../../src/commands/migrate/plan.ts';
 
 export const databaseOf = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
 

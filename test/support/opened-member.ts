@@ -1,6 +1,6 @@
 /** Opens members and writes to them as the server does: append to the WAL, sync, apply. */
-import { realDisk } from '../../src/bytes/disk/disk.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import { clusterId, memberId } from '../../src/format/ids.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';

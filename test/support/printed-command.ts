@@ -1,7 +1,7 @@
 /** Runs the commands that the program prints as advice. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { shellQuote } from '../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../src/base/text/shell.ts';
 import { BIN } from '../cli/program.ts';
 import { unwrapped } from './text.ts';
 

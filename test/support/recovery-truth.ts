@@ -1,8 +1,8 @@
 /** Compares a recovered backup, and the report about it, with the true history of the cluster. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
-import { latin1 } from '../../src/bytes/memory/order.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { latin1 } from '../../src/base/bytes/order.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import type { BackendView } from '../../src/store/backend/backend.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';

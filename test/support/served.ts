@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Disk, realDisk } from '../../src/bytes/disk/disk.ts';
+import { type Disk, realDisk } from '../../src/base/fs/disk.ts';
 import { verify } from '../../src/check/verify.ts';
 import type { Channel } from '../../src/client/channel.ts';
 import { rangeResponse } from '../../src/format/proto/kvpb.ts';

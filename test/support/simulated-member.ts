@@ -1,10 +1,10 @@
 /** A member without a server: it applies requests to a real database file and writes the matching WAL. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { realDisk } from '../../src/bytes/disk/disk.ts';
-import { MemorySource } from '../../src/bytes/disk/source.ts';
-import { latin1 } from '../../src/bytes/memory/order.ts';
-import { Pacer } from '../../src/bytes/work/pacer.ts';
+import { realDisk } from '../../src/base/fs/disk.ts';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { latin1 } from '../../src/base/bytes/order.ts';
+import { Pacer } from '../../src/base/work/pacer.ts';
 import type { MessageInit } from '../../src/format/proto/field.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';

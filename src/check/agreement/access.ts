@@ -7,7 +7,7 @@
  * Memory grows with the users, roles and live leases, and not with the WAL.
  */
 import { isUtf8 } from 'node:buffer';
-import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Permission } from '../../format/proto/authpb.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';

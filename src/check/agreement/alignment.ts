@@ -10,9 +10,9 @@
  * At an entry that does not match, further alignments branch off that assume a difference. Differences add to the cost
  * and matches reduce it. The cheapest alignment wins, so one changed byte yields one difference.
  */
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
-import type { EffectiveWal, EntryRange } from '../../member/effective-wal.ts';
+import type { EffectiveWal, EntryRange } from '../../datadir/effective-wal.ts';
 import type { AccessOf } from './restrictions.ts';
 import type { RevisionReader } from './revisions.ts';
 import { canProduce, isDistinctive, mustWrite, v3RequestOf, writeOf } from './writes.ts';

@@ -2,7 +2,7 @@
  * Finds the operations that an entry must have applied. The WAL has no outcomes, but a record that no later entry has
  * written was the same before the entry, and so decides the guards on its key.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { type Compare, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { holdsFor } from '../../store/apply/txn.ts';
 import { expectedRevisionOf, flatten } from './writes.ts';

@@ -1,6 +1,6 @@
 /** Compares key, value and lease of every revision above the last compaction with the entry that wrote it. */
-import { compareBytes, latin1, showBytes } from '../../bytes/memory/order.ts';
-import { plural } from '../../bytes/text/humanize.ts';
+import { compareBytes, latin1, showBytes } from '../../base/bytes/order.ts';
+import { plural } from '../../base/text/humanize.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';

@@ -2,8 +2,8 @@
  * Checks the records of puts with `ignore_value` or `ignore_lease`. The entry lacks the part that it keeps,
  * but the previous record of the key has it. Memory and time are only spent if the WAL has such a put.
  */
-import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
+import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { AlignmentInput } from './alignment.ts';

@@ -6,13 +6,13 @@
  * changes no key. The database shows the alarms and users after their last change. Before that, the entry of the newest
  * revision shows them, because it was not refused.
  */
-import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
-import { once } from '../../bytes/work/once.ts';
+import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
+import { once } from '../../base/work/once.ts';
 import type { Finding } from '../../errors.ts';
 import { requestName } from '../../format/proto/request.ts';
 import { ALARM_ACTION, type InternalRaftRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
-import { changesAccess } from '../../member/cluster-log.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
+import { changesAccess } from '../../datadir/cluster-log.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
 import { Alarms } from '../../store/apply/alarms.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { leaseKey } from '../../store/apply/leases.ts';

@@ -17,7 +17,7 @@
  *
  * Memory is 32 bytes per key, besides that of `missing-keys.ts`, which runs in the same pass.
  */
-import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
+import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
 import type { InternalRaftRequest, PutRequest, RequestOp } from '../../format/proto/rpcpb.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';

@@ -6,7 +6,7 @@
  *
  * Memory is 16 bytes per key of the database, and per key that the WAL deletes.
  */
-import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import {
   COMPARE_RESULT,
   COMPARE_TARGET,

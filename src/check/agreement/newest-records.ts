@@ -2,7 +2,7 @@
  * A backend for a replay whose result is compared with a database. It keeps only the newest record of each key, and reads
  * that from the database if it is the same there. Memory thus grows with the live keys, not with the WAL.
  */
-import { compareBytes, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import type { Backend, BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { RecordView } from '../../store/mvcc/record.ts';

@@ -2,9 +2,9 @@
 import { dirname } from 'node:path';
 import type { ErrorCode, Severity } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { certainEntries } from '../../member/effective-wal.ts';
-import { hasPlaceholderMember } from '../../member/membership.ts';
-import { RESTORE_TERM } from '../../member/start.ts';
+import { certainEntries } from '../../datadir/effective-wal.ts';
+import { hasPlaceholderMember } from '../../datadir/membership.ts';
+import { RESTORE_TERM } from '../../datadir/start.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion } from '../../store/versions.ts';
 import type { Subject } from './subject.ts';

@@ -2,11 +2,11 @@
  * Compares the database with a state that is rebuilt from a complete WAL. The rebuilt state covers data that the
  * comparison by revision misses: live keys below the last compaction, and the set of leases, users and roles.
  */
-import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { lease } from '../../format/proto/leasepb.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
-import { replayWal } from '../../member/replay.ts';
+import { dataVersionOf } from '../../datadir/data-version.ts';
+import { replayWal } from '../../datadir/replay.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import type { BackendView } from '../../store/backend/backend.ts';

@@ -10,9 +10,9 @@ import {
   type RequestOp,
   type AlarmMember,
 } from '../../format/proto/rpcpb.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
-import { entriesToApply } from '../../member/replay.ts';
+import { dataVersionOf } from '../../datadir/data-version.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
+import { entriesToApply } from '../../datadir/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { PanicError, RestrictedError } from '../../store/apply/rejected.ts';
 import { REPLAY_RULES, type ReplayRules } from '../../store/apply/replay-rules.ts';

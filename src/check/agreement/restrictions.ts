@@ -1,8 +1,8 @@
 /** Decides whether an alarm or authentication can have refused an applied write. The WAL does not record that. */
 import { requestName } from '../../format/proto/request.ts';
 import type { InternalRaftRequest, RequestHeader } from '../../format/proto/rpcpb.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
-import type { RejectedEntry } from '../../member/replay.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
+import type { RejectedEntry } from '../../datadir/replay.ts';
 import { checkPermission, hasUncertainPermission } from '../../store/apply/permissions.ts';
 import { isRejection } from '../../store/apply/rejected.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';

@@ -1,7 +1,7 @@
 /** The input that all parts of the comparison share. */
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import type { HistoryCheck } from '../history.ts';

@@ -10,7 +10,7 @@ import {
   withOverflow,
 } from '../../format/bolt/page-scan.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import type { AlignmentInput } from './alignment.ts';

@@ -2,7 +2,7 @@
  * Decides from a request alone which records it can produce. An entry that changes keys produces exactly one revision,
  * with one record per change in the order of its operations. Source: etcd v3.6 server/storage/mvcc/kvstore_txn.go.
  */
-import { compareBytes, compareRuns } from '../../bytes/memory/order.ts';
+import { compareBytes, compareRuns } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
@@ -17,7 +17,7 @@ import {
 } from '../../format/proto/rpcpb.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
 import { quickRequest } from '../../format/wal/quick-request.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import { rangeOf, scanOf } from '../../store/mvcc/store.ts';

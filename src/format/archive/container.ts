@@ -1,5 +1,5 @@
 /** Detects an archive from its first bytes, without loading the code that reads it. */
-import { FileSource } from '../../bytes/disk/source.ts';
+import { FileSource } from '../../base/fs/source.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
 import { foreignProgramOf } from './foreign-compression.ts';
 import { isTarStart } from './tar-header.ts';

@@ -1,6 +1,6 @@
 /** Recognizes unsupported compression and encryption formats, so that they are not reported as damage. */
-import { STDIN } from '../../bytes/disk/chunks.ts';
-import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { STDIN } from '../../base/fs/chunks.ts';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { UnsupportedError } from '../../errors.ts';
 
 interface Program {

@@ -1,6 +1,6 @@
 /** Inflates one deflate stream with `node:zlib` on the thread pool, and finds where the stream ends. */
 import { createInflateRaw } from 'node:zlib';
-import { onDispose } from '../../bytes/closing.ts';
+import { onDispose } from '../../base/closing.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 

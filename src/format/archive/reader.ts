@@ -3,12 +3,12 @@
  * first bytes. Memory use is constant, and nothing is written except a scratch file for a zip from a stream.
  */
 import { basename } from 'node:path';
-import { onAsyncDispose } from '../../bytes/closing.ts';
-import { extentChunks, STDIN, stdinChunks } from '../../bytes/disk/chunks.ts';
-import { type Disk, realDisk } from '../../bytes/disk/disk.ts';
-import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
-import { FileSource } from '../../bytes/disk/source.ts';
-import type { ProgressSink } from '../../bytes/work/pacer.ts';
+import { onAsyncDispose } from '../../base/closing.ts';
+import { extentChunks, STDIN, stdinChunks } from '../../base/fs/chunks.ts';
+import { type Disk, realDisk } from '../../base/fs/disk.ts';
+import { ScratchFile } from '../../base/fs/scratch-file.ts';
+import { FileSource } from '../../base/fs/source.ts';
+import type { ProgressSink } from '../../base/work/pacer.ts';
 import { type FindingSink, ToolError } from '../../errors.ts';
 import { type AgeIdentity, Archive, type ArchiveLimits, type ArchiveUsage } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';

@@ -1,5 +1,5 @@
 /** Checks the end of an archive or a compressed stream. Zeros after it are accepted as padding. */
-import { oddByteOf } from '../../bytes/disk/chunks.ts';
+import { oddByteOf } from '../../base/fs/chunks.ts';
 import type { Where } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';

@@ -4,7 +4,7 @@
  * uncompressed entry without a size is lost.
  */
 import { crc32 } from 'node:zlib';
-import { layout, u16, u32 } from '../../bytes/memory/layout.ts';
+import { layout, u16, u32 } from '../../base/bytes/layout.ts';
 import type { Archive } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { normalName, problemOfName } from './entry-name.ts';

@@ -4,7 +4,7 @@
  * client/v3/snapshot, etcdutl/snapshot.
  */
 import { createHash } from 'node:crypto';
-import { readAt, type Source } from '../../bytes/disk/source.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 
 /** Size of the digest in bytes. */

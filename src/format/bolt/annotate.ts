@@ -2,9 +2,9 @@
  * Annotates every byte of a page: fields, keys, values and unused space. Accepts damaged pages. Fields of an element
  * are named like `[3] keySize`, and fields inside an inline bucket like `[3][0] keySize`.
  */
-import { fnv64 } from '../../bytes/hash/fnv64.ts';
-import { type LayoutField, type FieldAt, fieldsAt, type Layout } from '../../bytes/memory/layout.ts';
-import { isPrintable, readable, startOfText } from '../../bytes/text/go-text.ts';
+import { fnv64 } from '../../base/hash/fnv64.ts';
+import { type LayoutField, type FieldAt, fieldsAt, type Layout } from '../../base/bytes/layout.ts';
+import { isPrintable, readable, startOfText } from '../../base/text/go-text.ts';
 import { inlinePage } from './file.ts';
 import {
   BRANCH_ELEMENT,

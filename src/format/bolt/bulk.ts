@@ -5,7 +5,7 @@
  * Differs from bbolt: pages are filled completely, and later elements use the space left in overflow pages. Every bbolt
  * version reads both layouts.
  */
-import { compareRuns, showBytes } from '../../bytes/memory/order.ts';
+import { compareRuns, showBytes } from '../../base/bytes/order.ts';
 import { ToolError } from '../../errors.ts';
 import {
   BRANCH_ELEMENT,

@@ -3,7 +3,7 @@
  * keys and values without gaps, makes a parent's key equal to its child's first key, and allocates only the pages it
  * needs. Any deviation is therefore damage.
  */
-import { compareRuns, compareWithin, showBytes, ViewCache } from '../../bytes/memory/order.ts';
+import { compareRuns, compareWithin, showBytes, ViewCache } from '../../base/bytes/order.ts';
 import {
   CorruptError,
   type ErrorCode,

@@ -2,8 +2,8 @@
  * Read-only access to a bbolt file: the live meta, the buckets in name order, and their leaves. Memory use is limited
  * to the page buffers and, if pages are claimed, one byte per page.
  */
-import type { Source } from '../../bytes/disk/source.ts';
-import { showBytes } from '../../bytes/memory/order.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { showBytes } from '../../base/bytes/order.ts';
 import { CorruptError, type FindingSink, type Where } from '../../errors.ts';
 import { type KeyBounds, PageChecker } from './check.ts';
 import { BUCKET_HEADER, ELEMENT_BUCKET, HEADER_SIZE } from './layout.ts';

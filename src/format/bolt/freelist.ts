@@ -2,7 +2,7 @@
  * Reads the stored freelist and checks that it agrees with the tree. etcd on Linux does not store a freelist; in that
  * case every unreachable page is free.
  */
-import { readAt } from '../../bytes/disk/source.ts';
+import { readAt } from '../../base/fs/source.ts';
 import { affectedBy, CorruptError, type Finding } from '../../errors.ts';
 import type { BoltFile } from './file.ts';
 import {

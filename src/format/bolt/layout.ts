@@ -1,5 +1,5 @@
 /** Offset tables and constants of a bbolt file, version 2 (bbolt 1.3–1.5). Little-endian; see README.md here. */
-import { id64, layout, u16, u32 } from '../../bytes/memory/layout.ts';
+import { id64, layout, u16, u32 } from '../../base/bytes/layout.ts';
 
 /** Header of every page. Overflow pages have no header. */
 export const PAGE_HEADER = layout('bolt page header', 16, {

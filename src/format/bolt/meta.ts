@@ -2,9 +2,9 @@
  * Reads the two meta pages. Only this module determines the live meta and the page size. The live meta is the valid one
  * with the higher transaction id.
  */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
-import { fnv64 } from '../../bytes/hash/fnv64.ts';
-import { textStart } from '../../bytes/text/text-start.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
+import { fnv64 } from '../../base/hash/fnv64.ts';
+import { textStart } from '../../base/text/text-start.ts';
 import { CorruptError, type ErrorCode, type Finding, UnsupportedError } from '../../errors.ts';
 import {
   FIRST_DATA_PAGE,

@@ -2,7 +2,7 @@
  * The mutable in-memory form of a page during a transaction. Elements point into the original page or into the bytes
  * that were put, so nothing is copied until the node is written.
  */
-import { compareRuns } from '../../bytes/memory/order.ts';
+import { compareRuns } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import {
   BRANCH_ELEMENT,

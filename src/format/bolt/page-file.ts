@@ -3,7 +3,7 @@
  * that is read at once. Otherwise each page is read separately. Memory use is one buffer for the run and one for the
  * largest page with overflow.
  */
-import type { Source } from '../../bytes/disk/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { CorruptError } from '../../errors.ts';
 import { FIRST_DATA_PAGE, HEADER_SIZE, LONG_PAGE_SIZE_MAX } from './layout.ts';
 import { Page } from './page.ts';

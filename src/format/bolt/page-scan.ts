@@ -1,6 +1,6 @@
 /** Reads the pages of a file in file order, without meta pages or parents. Free pages are included. */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import {
   ELEMENT_SIZE,
   FIRST_DATA_PAGE,

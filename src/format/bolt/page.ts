@@ -3,7 +3,7 @@
  * valid only until the next load.
  */
 import { endianness } from 'node:os';
-import { compareRuns } from '../../bytes/memory/order.ts';
+import { compareRuns } from '../../base/bytes/order.ts';
 import { UnsupportedError } from '../../errors.ts';
 import { ELEMENT_SIZE, HEADER_SIZE, PAGE_BRANCH, PAGE_HEADER, PAGE_LEAF } from './layout.ts';
 

@@ -1,5 +1,5 @@
 /** Reads pages regardless of their role, including meta, free and damaged pages. Trusts nothing but the file size. */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
 import { CorruptError, type Finding } from '../../errors.ts';
 import {
   BRANCH_ELEMENT,

@@ -7,9 +7,9 @@
  * walking the tree, and rejects a damaged database. The live meta is never overwritten. In a backup, its page number
  * may not match the parity of its transaction id; the next commit then skips one id.
  */
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { FileSource, type Source } from '../../bytes/disk/source.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { FileSource, type Source } from '../../base/fs/source.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { PageChecker } from './check.ts';
 import { BoltFile, type Bucket, describeBucket } from './file.ts';

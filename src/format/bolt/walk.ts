@@ -2,7 +2,7 @@
  * Walks the tree of one bucket in forward or reverse key order and checks every page. The subtree of a damaged page is
  * skipped. Adjacent leaves are read together. Memory use is one branch page per level.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { ChildBounds, type KeyBounds, type PageChecker } from './check.ts';
 import { TREE_DEPTH_MAX } from './layout.ts';

@@ -4,7 +4,7 @@
  */
 import { createDecipheriv } from 'node:crypto';
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js';
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import type { JsonValue } from '../proto/json-ids.ts';
 import { itemsOf, membersOf } from './members.ts';
 

@@ -2,7 +2,7 @@
  * Decodes Kubernetes objects from protobuf to the JSON that the Go types produce. Decoding is table-driven. Unknown
  * fields are skipped and reported.
  */
-import { Cursor } from '../../bytes/memory/cursor.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
 import { CorruptError } from '../../errors.ts';
 import type { JsonObject, JsonValue } from '../proto/json-ids.ts';
 import { checkDepth, readEnd, readTag, skipField, WIRE_TYPE } from '../proto/wire.ts';

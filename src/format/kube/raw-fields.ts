@@ -3,8 +3,8 @@
  * type is chosen.
  */
 import { isUtf8 } from 'node:buffer';
-import { Cursor } from '../../bytes/memory/cursor.ts';
-import { latin1 } from '../../bytes/memory/order.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import type { JsonObject } from '../proto/json-ids.ts';
 import { DEPTH_MAX, readTag, WIRE_TYPE } from '../proto/wire.ts';

@@ -3,7 +3,7 @@
  * value.
  */
 import { isUtf8 } from 'node:buffer';
-import type { Cursor } from '../../bytes/memory/cursor.ts';
+import type { Cursor } from '../../base/bytes/cursor.ts';
 import { CorruptError } from '../../errors.ts';
 import { bytes, choice, int64, optional, repeated, text } from '../proto/field.ts';
 import { type JsonValue, parseJson } from '../proto/json-ids.ts';

@@ -2,7 +2,7 @@
  * Decodes a value stored by a Kubernetes API server: a protobuf or JSON object, encrypted data, or foreign data. Never
  * throws. A malformed value yields an error message and the parts that could be decoded.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { bytes, embed, text } from '../proto/field.ts';
 import { type JsonObject, parseJson } from '../proto/json-ids.ts';

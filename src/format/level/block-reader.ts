@@ -2,7 +2,7 @@
  * Reads, verifies and decompresses table blocks. During sequential access the reader uses increasingly large reads,
  * because the cost of a small read is mostly the system call.
  */
-import type { Source } from '../../bytes/disk/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { CorruptError, type Where } from '../../errors.ts';
 import { BLOCK_TRAILER_SIZE, COMPRESSION, PIECE_SIZE_MAX, readU32, storedCrc } from './layout.ts';
 import { SnappyDecoder } from './snappy.ts';

@@ -2,7 +2,7 @@
  * Reads the rows of one table block. Keys are prefix-compressed, and a list of restart points at the end locates the
  * uncompressed keys. Source: LevelDB 1.20 table/block_builder.cc, block.cc.
  */
-import { compareRuns, showBytes } from '../../bytes/memory/order.ts';
+import { compareRuns, showBytes } from '../../base/bytes/order.ts';
 import { CorruptError, type Where } from '../../errors.ts';
 import { readU32, ROW_TYPE, TAG_SIZE } from './layout.ts';
 import type { VersionedRow } from './row.ts';

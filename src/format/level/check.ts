@@ -1,7 +1,7 @@
 /** Checks every byte of the files in one LevelDB state, and checks that the files are consistent with each other. */
-import type { FileSource } from '../../bytes/disk/source.ts';
-import { compareBytes, showBytes } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { FileSource } from '../../base/fs/source.ts';
+import { compareBytes, showBytes } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { CorruptError, findingOf, type FindingSink } from '../../errors.ts';
 import { MemoryTable } from './memory-table.ts';
 import type { FaultSink, RecordLogEnd } from './record-log.ts';

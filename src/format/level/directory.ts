@@ -3,8 +3,8 @@
  * open, silently drops damaged log records, and returns corrupt data without an error. Each `LevelDirectory` is a
  * consistent view of the database that later writes do not affect.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { findingOf, type FindingSink } from '../../errors.ts';
 import { checkState, type LevelByteLine } from './check.ts';
 import { IndexCache } from './index-cache.ts';

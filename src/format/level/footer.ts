@@ -1,6 +1,6 @@
 /** The footer of a table, which locates the index and the list of filters. Source: LevelDB 1.20 table/format.cc. */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
-import { Cursor } from '../../bytes/memory/cursor.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
 import { CorruptError } from '../../errors.ts';
 import type { BlockHandle } from './block-reader.ts';
 import { FOOTER_MAGIC_AT, FOOTER_SIZE, hasTableMagic } from './layout.ts';

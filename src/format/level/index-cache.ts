@@ -1,5 +1,5 @@
 /** An LRU cache of table indexes. Without it, a lookup would read hundreds of kilobytes to find a 4 KB block. */
-import type { Source } from '../../bytes/disk/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { BlockReader } from './block-reader.ts';
 import { type Footer, readFooter } from './footer.ts';
 import { FOOTER_SIZE } from './layout.ts';

@@ -3,7 +3,7 @@
  * may have reached the disk, so the write looks like damage instead of a torn end. An interrupted write is never
  * followed by an intact record.
  */
-import { type Source, prefixOf } from '../../bytes/disk/source.ts';
+import { type Source, prefixOf } from '../../base/fs/source.ts';
 import { RecordReader } from './record-log.ts';
 
 /**

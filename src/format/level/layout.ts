@@ -2,8 +2,8 @@
  * Names, sizes and small structures of a LevelDB directory; offset tables in README.md.
  * Source: LevelDB 1.20, doc/, db/filename.cc, db/log_format.h, table/format.h.
  */
-import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { id64, layout, u32, u64 } from '../../bytes/memory/layout.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
+import { id64, layout, u32, u64 } from '../../base/bytes/layout.ts';
 
 /** Block size of the manifest and the logs. Record fragments never cross a block boundary. */
 export const LOG_BLOCK_SIZE = 32768;

@@ -2,9 +2,9 @@
  * Reads the manifest, a log of edits that add tables to levels or remove them. Applying all edits yields the live
  * version. Source: LevelDB 1.20 db/version_edit.cc, version_set.cc.
  */
-import type { Source } from '../../bytes/disk/source.ts';
-import { Cursor } from '../../bytes/memory/cursor.ts';
-import { showBytes } from '../../bytes/memory/order.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
+import { showBytes } from '../../base/bytes/order.ts';
 import { CorruptError, UnsupportedError, type Where } from '../../errors.ts';
 import { LEVEL_COUNT, TAG_SIZE } from './layout.ts';
 import { type FaultSink, type RecordLogEnd, RecordReader } from './record-log.ts';

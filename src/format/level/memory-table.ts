@@ -2,9 +2,9 @@
  * Holds the rows from LevelDB's logs, which have not been written to a table yet. As in LevelDB, all of these rows are
  * kept in memory. The size of a log is limited by LevelDB's write buffer size. Source: LevelDB 1.20 db/write_batch.cc.
  */
-import type { Source } from '../../bytes/disk/source.ts';
-import { Cursor } from '../../bytes/memory/cursor.ts';
-import { compareRuns } from '../../bytes/memory/order.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
+import { compareRuns } from '../../base/bytes/order.ts';
 import { affectedBy, CorruptError, type Where } from '../../errors.ts';
 import { BATCH_HEAD, ROW_TYPE } from './layout.ts';
 import type { LevelVersion } from './manifest.ts';

@@ -1,5 +1,5 @@
 /** Merges sorted runs into the newest version of each key, in order, skipping deleted keys. */
-import { compareRuns } from '../../bytes/memory/order.ts';
+import { compareRuns } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import type { FaultSink } from './record-log.ts';
 import { compareKeys, compareRows, RowMark, type Run, showKey } from './row.ts';

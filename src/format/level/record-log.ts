@@ -9,7 +9,7 @@
  *
  * After damage, the reader resumes at the next valid chain of fragments. Source: LevelDB 1.20 db/log_writer.cc.
  */
-import type { Source } from '../../bytes/disk/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { CorruptError, type ErrorCode } from '../../errors.ts';
 import {
   LOG_BLOCK_SIZE,

@@ -1,5 +1,5 @@
 /** Rows, their order, and the iterator interface. */
-import { compareRuns, showBytes } from '../../bytes/memory/order.ts';
+import { compareRuns, showBytes } from '../../base/bytes/order.ts';
 
 /** One version of a key. The iterator (`Run`) that owns this object overwrites its fields on every step. */
 export interface VersionedRow {

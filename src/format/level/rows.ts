@@ -3,8 +3,8 @@
  * bucket and then by key, as in bbolt. Each value starts with a CRC-32C of key and value, because LevelDB can return
  * corrupt data without an error.
  */
-import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { showBytes } from '../../bytes/memory/order.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
+import { showBytes } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { readU32 } from './layout.ts';
 import type { LevelRange } from './merge.ts';

@@ -3,8 +3,8 @@
  * sequence numbers, so the original levels do not matter. Tables that do not overlap share a level and are read
  * sequentially.
  */
-import type { FileSource } from '../../bytes/disk/source.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
+import type { FileSource } from '../../base/fs/source.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import type { FaultSink } from './record-log.ts';
 import { type Table, TableIndex, TableRun } from './table.ts';

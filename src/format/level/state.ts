@@ -7,9 +7,9 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { entryAt, listNames } from '../../bytes/disk/directory.ts';
-import { FileSource, type Source } from '../../bytes/disk/source.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { entryAt, listNames } from '../../base/fs/directory.ts';
+import { FileSource, type Source } from '../../base/fs/source.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { manifestNameIn, readCurrent } from '../level-current.ts';
 import { beforeCutWrite } from './last-write.ts';

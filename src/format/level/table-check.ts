@@ -2,8 +2,8 @@
  * Checks every byte of a table: blocks are contiguous and match their checksums, rows are sorted, and keys agree with
  * the index and the manifest.
  */
-import { Cursor } from '../../bytes/memory/cursor.ts';
-import { compareBytes, compareRuns, showBytes } from '../../bytes/memory/order.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
+import { compareBytes, compareRuns, showBytes } from '../../base/bytes/order.ts';
 import { CorruptError, type ErrorCode } from '../../errors.ts';
 import { type BlockHandle, BlockReader } from './block-reader.ts';
 import { BlockCursor } from './block.ts';

@@ -2,9 +2,9 @@
  * Reads tables, which are immutable files of sorted rows. The footer locates the index, and the index locates the
  * blocks. Source: LevelDB 1.20 table/format.cc, table.cc.
  */
-import type { Source } from '../../bytes/disk/source.ts';
-import { Cursor } from '../../bytes/memory/cursor.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { CorruptError } from '../../errors.ts';
 import { type BlockHandle, BlockReader } from './block-reader.ts';
 import { BlockCursor } from './block.ts';

@@ -2,9 +2,9 @@
  * Table-driven protobuf codec. One field table defines decoding, encoding and the TypeScript type, without generated
  * code. A decoded message remembers unknown fields and omitted zeros, so re-encoding it reproduces etcd's bytes.
  */
-import { Cursor } from '../../bytes/memory/cursor.ts';
-import { Writer } from '../../bytes/memory/writer.ts';
-import { decodeString, encodeString, hasRawBytes } from '../../bytes/text/go-text.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
+import { Writer } from '../../base/bytes/writer.ts';
+import { decodeString, encodeString, hasRawBytes } from '../../base/text/go-text.ts';
 import { CorruptError, type Where } from '../../errors.ts';
 import type { Decoded, Field, Fields, Kind, Message, Zeros } from './field.ts';
 import { wireTypeOf } from './field.ts';

@@ -2,9 +2,9 @@
  * Prints messages in protobuf's single-line text format, like etcd's tools up to 3.6: `put:<key:"a" value:"b" >`, with
  * a space after every field (golang/protobuf 1.5 proto/text_encode.go).
  */
-import { Cursor } from '../../bytes/memory/cursor.ts';
-import { latin1 } from '../../bytes/memory/order.ts';
-import { quote, encodeString } from '../../bytes/text/go-text.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
+import { latin1 } from '../../base/bytes/order.ts';
+import { quote, encodeString } from '../../base/text/go-text.ts';
 import type { Field, Message } from './field.ts';
 import { messageOf, jsonNamesOf } from './json-names.ts';
 import { REST } from './message.ts';

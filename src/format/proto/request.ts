@@ -1,5 +1,5 @@
 /** Decodes the request in a normal WAL entry. */
-import { hasRawBytes } from '../../bytes/text/go-text.ts';
+import { hasRawBytes } from '../../base/text/go-text.ts';
 import { CorruptError, type Where } from '../../errors.ts';
 import { type InternalRaftRequest, internalRaftRequest } from './rpcpb.ts';
 import { type V2Request, v2Request } from './v2pb.ts';

@@ -2,8 +2,8 @@
  * Protobuf's wire format, independent of any message: tags, wire types and skipping of unknown fields. Every length is
  * checked against its container before use.
  */
-import type { Cursor } from '../../bytes/memory/cursor.ts';
-import type { Writer } from '../../bytes/memory/writer.ts';
+import type { Cursor } from '../../base/bytes/cursor.ts';
+import type { Writer } from '../../base/bytes/writer.ts';
 import { CorruptError, type Where } from '../../errors.ts';
 
 /** Wire types. 3 and 4 are proto2 groups, which etcd never writes. */

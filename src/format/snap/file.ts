@@ -2,8 +2,8 @@
  * Reads and writes `.snap` files: the name, the checksum and the raft snapshot. See README.md for the format and
  * `v2store.ts` for the snapshot's `data`. Source: etcd v3.6 server/etcdserver/api/snap/snapshotter.go.
  */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
-import { crc32c } from '../../bytes/hash/crc32c.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
 import { CorruptError, findingOf, type FindingSink, type Where } from '../../errors.ts';
 import type { MessageInit, Zeros } from '../proto/field.ts';
 import { type Snapshot, snapshot as snapshotMessage } from '../proto/raftpb.ts';

@@ -5,10 +5,10 @@
  */
 import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { closing } from '../../bytes/closing.ts';
-import { plural } from '../../bytes/text/humanize.ts';
-import { ioError } from '../../bytes/disk/io-error.ts';
-import { openFile, type Source } from '../../bytes/disk/source.ts';
+import { closing } from '../../base/closing.ts';
+import { plural } from '../../base/text/humanize.ts';
+import { ioError } from '../../base/fs/io-error.ts';
+import { openFile, type Source } from '../../base/fs/source.ts';
 import { CorruptError, type ErrorCode, type FindingSink, type Where } from '../../errors.ts';
 import type { Message } from '../proto/field.ts';
 import { type Metadata, metadata as metadataMessage } from '../proto/memberpb.ts';

@@ -2,9 +2,9 @@
  * Finds the next frame after a damaged length word, so that a check can continue. The search is a heuristic. It accepts
  * a position that holds two consecutive records with consistent CRCs, or one record that ends the segment.
  */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
-import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { Cursor } from '../../bytes/memory/cursor.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
+import { Cursor } from '../../base/bytes/cursor.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { decodeFrame, FRAME_WORD_SIZE, RECORD_SIZE_MAX, RECORD_TYPE, SECTOR_SIZE } from './layout.ts';
 import { SegmentReader } from './segment.ts';

@@ -2,8 +2,8 @@
  * Reads one segment record by record through a read buffer, called the window. Checks the frames and the running CRC,
  * and continues after a damaged record if its frame length is usable. `reader.ts` interprets the records.
  */
-import type { Source } from '../../bytes/disk/source.ts';
-import { crc32c } from '../../bytes/hash/crc32c.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
 import type { ErrorCode } from '../../errors.ts';
 import { CorruptError } from '../../errors.ts';
 import { record as recordMessage } from '../proto/walpb.ts';

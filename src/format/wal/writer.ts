@@ -2,9 +2,9 @@
  * Creates a segment, or appends records after the last intact record of an existing one. Frames, running CRC and
  * padding match etcd's (etcd v3.6 server/storage/wal/encoder.go).
  */
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { Writer } from '../../bytes/memory/writer.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
+import { Writer } from '../../base/bytes/writer.ts';
 import type { MessageInit, Zeros } from '../proto/field.ts';
 import { type Metadata, metadata as metadataMessage } from '../proto/memberpb.ts';
 import { type Entry, entry as entryMessage, type HardState, hardState } from '../proto/raftpb.ts';

@@ -1,5 +1,5 @@
 /** The decision table. The first row that matches is the cause, and names at most one action. */
-import { humanizeBytes, joinWithAnd } from '../../bytes/text/humanize.ts';
+import { humanizeBytes, joinWithAnd } from '../../base/text/humanize.ts';
 import { isRancher } from '../host.ts';
 import { listLeftovers } from '../service.ts';
 import type { CauseId } from './causes.ts';

@@ -1,5 +1,5 @@
 /** Decides whether an action is safe. `doctor` asks before it prints one, and the `member` commands before they run one. */
-import { humanizeBytes, plural } from '../../bytes/text/humanize.ts';
+import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { CAUSES } from './causes.ts';
 import { listMissingJoinSettings } from './join.ts';

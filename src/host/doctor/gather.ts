@@ -5,11 +5,11 @@
 import { setMaxListeners } from 'node:events';
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isFile } from '../../bytes/disk/directory.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import { isFile } from '../../base/fs/directory.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
-import type { Context } from '../../input/context.ts';
+import type { Context } from '../../context.ts';
 import { findUntrustedPath } from '../access.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editSettings } from '../edit.ts';

@@ -1,5 +1,5 @@
 /** Derives one model of the cluster from the facts. No other file compares members. */
-import { joinWithAnd } from '../../bytes/text/humanize.ts';
+import { joinWithAnd } from '../../base/text/humanize.ts';
 import type { DoctorFacts, ListedMember, MemberStatus, PeerFacts } from './facts.ts';
 
 type LogPosition = Pick<MemberStatus, 'revision' | 'index' | 'term'>;

@@ -1,5 +1,5 @@
 /** The report of `doctor`. The types of the library include this file, so it must not import the schema of the facts. */
-import type { ShellText } from '../../bytes/text/shell.ts';
+import type { ShellText } from '../../base/text/shell.ts';
 import type { CauseId } from './causes.ts';
 
 /** A cause or a warning. */

@@ -1,10 +1,10 @@
 /** Turns the steps of a decision into sentences and commands. Every value of the facts is quoted, and no step deletes data. */
 import { dirname, join } from 'node:path';
-import { joinWithAnd } from '../../bytes/text/humanize.ts';
-import { argument, option, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { joinWithAnd } from '../../base/text/humanize.ts';
+import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
-import { memberDatabaseOf } from '../../member/paths.ts';
+import { memberDatabaseOf } from '../../datadir/paths.ts';
 import { startCommands, stopCommands } from '../service.ts';
 import { type CauseId, CAUSES } from './causes.ts';
 import { findFullest, type PlannedStep } from './decide.ts';

@@ -2,7 +2,7 @@
 import { BlockList, isIPv4 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { posix } from 'node:path';
-import { isFile } from '../../bytes/disk/directory.ts';
+import { isFile } from '../../base/fs/directory.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
   type DockerContainer,

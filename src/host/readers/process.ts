@@ -1,7 +1,7 @@
 /** Reads etcd from the arguments and the environment of a running process. */
 import { join, resolve } from 'node:path';
-import { isDirectory } from '../../bytes/disk/directory.ts';
-import { identityIfVisible } from '../../bytes/disk/open-file-holders.ts';
+import { isDirectory } from '../../base/fs/directory.ts';
+import { identityIfVisible } from '../../base/fs/open-file-holders.ts';
 import { etcdDataDirOf, type Host, localPathIn, type ProcessView } from '../host.ts';
 import { hasMemberOpen, listPids, readProcessFile, readProcessLink } from '../processes.ts';
 import { Root } from '../root.ts';

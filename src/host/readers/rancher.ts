@@ -1,6 +1,6 @@
 /** Reads etcd from k3s and RKE2, which write its configuration file at each start. */
 import { posix } from 'node:path';
-import { isThere, realPathOf } from '../../bytes/disk/directory.ts';
+import { isThere, realPathOf } from '../../base/fs/directory.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';

@@ -3,10 +3,10 @@ import { statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
-import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../bytes/disk/directory.ts';
-import { isLockedByOther } from '../../bytes/disk/lock.ts';
+import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../base/fs/directory.ts';
+import { isLockedByOther } from '../../base/fs/lock.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
-import { memberDatabaseOf } from '../../member/paths.ts';
+import { memberDatabaseOf } from '../../datadir/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
   type ClientFiles,

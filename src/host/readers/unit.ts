@@ -1,7 +1,7 @@
 /** Reads etcd from the files of a systemd unit. Source: systemd.unit(5), systemd.service(5), systemd.exec(5). */
 import { hostname } from 'node:os';
 import { basename, posix } from 'node:path';
-import { isFile } from '../../bytes/disk/directory.ts';
+import { isFile } from '../../base/fs/directory.ts';
 import { dataDirOf, HOLD_DROP_IN, type Host, localPathIn, type Service } from '../host.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
 import { linkAt, type Root } from '../root.ts';

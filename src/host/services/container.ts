@@ -1,5 +1,5 @@
 /** Controls a container of Docker. A hold turns its restart policy off, and the record of the stop keeps that policy. */
-import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
 
 type Control = ControlOf<'container'>;

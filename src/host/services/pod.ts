@@ -1,7 +1,7 @@
 /** Controls a static pod, by moving its manifest out of the kubelet's directory and back. */
 import { dirname, join } from 'node:path';
-import { isThere } from '../../bytes/disk/directory.ts';
-import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { isThere } from '../../base/fs/directory.ts';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { CONTROL_PLANE, PARKING_DIRECTORY } from '../host.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
 

@@ -1,5 +1,5 @@
 /** The interface of each kind of installation. */
-import type { ShellText } from '../../bytes/text/shell.ts';
+import type { ShellText } from '../../base/text/shell.ts';
 import type { DoctorFacts, StopRecord } from '../doctor/facts.ts';
 import type { ServiceControl } from '../host.ts';
 import type { Root } from '../root.ts';

@@ -1,6 +1,6 @@
 /** Controls a systemd unit. A drop-in holds it, whose assertion fails while that file exists. */
 import { dirname } from 'node:path';
-import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { HOLD_DROP_IN } from '../host.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
 

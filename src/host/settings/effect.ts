@@ -2,7 +2,7 @@
  * Decides whether a setting changes the behaviour of etcd. It does not if it has its default value, or if it tunes a
  * feature that is off. Source: etcd v3.6 server/embed/config.go, v3.5 server/etcdmain/config.go.
  */
-import { parseDuration } from '../../bytes/text/duration.ts';
+import { parseDuration } from '../../base/text/duration.ts';
 import type { Setting } from './config-file.ts';
 import { SERVE_FLAGS, type ServeFlag } from './flags.ts';
 import { parseGoInteger } from './launch-errors.ts';

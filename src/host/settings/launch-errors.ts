@@ -3,7 +3,7 @@
  * the rules with real etcd for every setting. No message repeats a value that can be a secret.
  */
 import { isIP } from 'node:net';
-import { parseDuration } from '../../bytes/text/duration.ts';
+import { parseDuration } from '../../base/text/duration.ts';
 import { UsageError } from '../../errors.ts';
 import { checkCipherSuites, checkHttp2CipherSuites } from '../../format/tls/cipher-suites.ts';
 import { addressOf, parseUrls } from '../../format/urls.ts';

@@ -7,10 +7,10 @@ import { validateHeaderValue } from 'node:http';
 import { Agent } from 'node:https';
 import { BlockList, isIP } from 'node:net';
 import { homedir } from 'node:os';
-import { ioError } from '../../bytes/disk/io-error.ts';
-import { formatDuration } from '../../bytes/text/duration.ts';
+import { ioError } from '../../base/fs/io-error.ts';
+import { formatDuration } from '../../base/text/duration.ts';
 import { type ErrorCode, ToolError } from '../../errors.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../context.ts';
 import type * as Sdk from './sdk.ts';
 
 const DEFAULT_TIMEOUT_MS = 30_000;

@@ -1,7 +1,7 @@
 /** Downloads a data directory that is stored as separate objects. */
 import { ToolError } from '../../errors.ts';
 import { problemOfName } from '../../format/archive/entry-name.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../context.ts';
 import { childOf, type FolderEntry } from '../folder-entry.ts';
 import type { Folder } from '../folder.ts';
 import { PartFiles } from '../part-files.ts';

@@ -1,9 +1,9 @@
 /** Lists and downloads objects. A download yields one version of an object in full, or throws an error of access. */
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../context.ts';
 import type { FolderEntry } from '../folder-entry.ts';
 import { connectToS3, requestS3, s3Error, type S3Failure } from './client.ts';
 import { parseS3Url } from './url.ts';

@@ -1,6 +1,6 @@
 /** Looks into objects that are not inputs, to tell text from data. */
 import { ToolError } from '../../errors.ts';
-import type { Context } from '../context.ts';
+import type { Context } from '../../context.ts';
 import { childOf } from '../folder-entry.ts';
 import { HEAD_SIZE } from '../file-type.ts';
 import { isNamedAsText } from '../layouts.ts';

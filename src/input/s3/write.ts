@@ -1,7 +1,7 @@
 /** Stores and removes objects. An object appears only when all of its bytes have arrived. */
 import { createHash } from 'node:crypto';
-import type { Extent } from '../../bytes/disk/chunks.ts';
-import type { Context } from '../context.ts';
+import type { Extent } from '../../base/fs/chunks.ts';
+import type { Context } from '../../context.ts';
 import { requestS3, type S3Failure } from './client.ts';
 import { statObject } from './read.ts';
 import { parseS3Url } from './url.ts';

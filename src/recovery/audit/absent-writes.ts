@@ -2,14 +2,14 @@
  * Checks the writes of the WAL that the source does not show. Each has failed, or a stale page has lost it.
  * `verify` reports only those that cannot have failed.
  */
-import { latin1, partitionPoint } from '../../bytes/memory/order.ts';
-import { plural } from '../../bytes/text/humanize.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { latin1, partitionPoint } from '../../base/bytes/order.ts';
+import { plural } from '../../base/text/humanize.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { flatten, isInRange } from '../../check/agreement/writes.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { findAnchors } from '../../state/rebuild/anchors.ts';
-import { writeIn } from '../../state/shared-history.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { findAnchors } from '../../replay/rebuild/anchors.ts';
+import { writeIn } from '../../replay/shared-history.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';

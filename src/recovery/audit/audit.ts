@@ -5,9 +5,9 @@
  */
 import { countsAsDamage } from '../../check/outcome.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { placeState } from '../../state/comparison.ts';
-import type { AffectedKey, Loss } from '../../state/losses.ts';
-import type { RevisionRange } from '../../state/ranges.ts';
+import { placeState } from '../../replay/comparison.ts';
+import type { AffectedKey, Loss } from '../../replay/losses.ts';
+import type { RevisionRange } from '../../replay/ranges.ts';
 import type { RecoveryClaim } from '../claim.ts';
 import type { InputFacts } from '../facts.ts';
 import { auditAbsentWrites, auditDroppedPuts } from './absent-writes.ts';

@@ -1,13 +1,13 @@
 /** The facts that the rules of the audit read, and the objections that they yield. */
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { fromLatin1 } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { fromLatin1 } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import { OTHER_WRITES } from '../../check/agreement/writes.ts';
 import { affectedBy, type Finding } from '../../errors.ts';
-import { certainEntries, type EntryRange, isCertainSpan } from '../../member/effective-wal.ts';
-import { type PlacedState, placeState } from '../../state/comparison.ts';
-import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../../state/losses.ts';
+import { certainEntries, type EntryRange, isCertainSpan } from '../../datadir/effective-wal.ts';
+import { type PlacedState, placeState } from '../../replay/comparison.ts';
+import { type AffectedKey, distinct, type Loss, namedKeys, type Uncertainty } from '../../replay/losses.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { RecoveryClaim } from '../claim.ts';
 import { compareWithWal, type TreeFacts, type WalComparison } from '../facts.ts';

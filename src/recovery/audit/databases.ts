@@ -1,6 +1,6 @@
 /** Requires that every database is placed, and agrees with the result or is explained. */
-import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
-import { plural } from '../../bytes/text/humanize.ts';
+import { compareBytes, latin1 } from '../../base/bytes/order.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { isDamagedCopy, v3RequestOf } from '../../check/agreement/writes.ts';
 import { findZeroedValues } from '../../check/zeroed-values.ts';
 import type { Finding } from '../../errors.ts';
@@ -13,9 +13,9 @@ import {
   findDifferentRow,
   findDisputedKeys,
   type PlacedState,
-} from '../../state/comparison.ts';
-import type { Loss, Uncertainty } from '../../state/losses.ts';
-import { lastWritesOf, leadsTo, requestIn, shareMember } from '../../state/shared-history.ts';
+} from '../../replay/comparison.ts';
+import type { Loss, Uncertainty } from '../../replay/losses.ts';
+import { lastWritesOf, leadsTo, requestIn, shareMember } from '../../replay/shared-history.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';

@@ -1,9 +1,9 @@
 /** Names the keys for which a database that was not used, or not wholly, may have a better record than a PARTIAL result. */
-import { fromLatin1, latin1 } from '../../bytes/memory/order.ts';
-import { once } from '../../bytes/work/once.ts';
+import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
+import { once } from '../../base/work/once.ts';
 import { flatten, isInRange } from '../../check/agreement/writes.ts';
-import { distinct, namedKeys } from '../../state/losses.ts';
-import { lastWritesOf, leadsTo, requestIn, writeIn } from '../../state/shared-history.ts';
+import { distinct, namedKeys } from '../../replay/losses.ts';
+import { lastWritesOf, leadsTo, requestIn, writeIn } from '../../replay/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';

@@ -4,8 +4,8 @@
  * The lost entries can have changed any row that has no history, and can have repeated any put. So only a flipped bit in a
  * tombstone or in the lease of a record counts here. `values.ts` compares the values.
  */
-import { fromLatin1, latin1, showBytes } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { align } from '../../check/agreement/alignment.ts';
 import { alignmentInputOf } from '../../check/agreement/content.ts';
 import { keyOfChange, type StoredChange } from '../../check/agreement/revisions.ts';
@@ -18,10 +18,10 @@ import {
 } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
-import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
-import type { PlacedState } from '../../state/comparison.ts';
-import { type Anchor, findAnchors } from '../../state/rebuild/anchors.ts';
-import { writeIn } from '../../state/shared-history.ts';
+import { type EntrySpan, isCertainSpan } from '../../datadir/effective-wal.ts';
+import type { PlacedState } from '../../replay/comparison.ts';
+import { type Anchor, findAnchors } from '../../replay/rebuild/anchors.ts';
+import { writeIn } from '../../replay/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

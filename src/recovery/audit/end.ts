@@ -1,13 +1,13 @@
 /** Requires that no WAL shows or hides a write after the result, and counts the voters whose WALs end there. */
-import { listNames } from '../../bytes/disk/directory.ts';
-import { plural } from '../../bytes/text/humanize.ts';
+import { listNames } from '../../base/fs/directory.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { kindOfPath } from '../../format/datadir.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { snapIndexOf } from '../../input/member-files.ts';
-import type { EntrySpan, WalEntry } from '../../member/effective-wal.ts';
-import type { PlacedState } from '../../state/comparison.ts';
-import { distinct, type Loss, namedKeys } from '../../state/losses.ts';
+import type { EntrySpan, WalEntry } from '../../datadir/effective-wal.ts';
+import type { PlacedState } from '../../replay/comparison.ts';
+import { distinct, type Loss, namedKeys } from '../../replay/losses.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   ALL_ENTRIES,

@@ -1,13 +1,13 @@
 /** Compares the readable records of a database, which may be damaged, with the result. */
-import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import { damageBetween } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import { certainEntries } from '../../member/effective-wal.ts';
-import { scanPuts } from '../../state/last-position.ts';
-import { namedKeys } from '../../state/losses.ts';
+import { certainEntries } from '../../datadir/effective-wal.ts';
+import { scanPuts } from '../../replay/last-position.ts';
+import { namedKeys } from '../../replay/losses.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';

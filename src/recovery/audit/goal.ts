@@ -1,12 +1,12 @@
 /** Requires that the result is the point that `--until` names, and states which of its rows can be later. */
 import { ToolError } from '../../errors.ts';
 import type { InternalRaftRequest } from '../../format/proto/rpcpb.ts';
-import type { EffectiveWal, WalEntry } from '../../member/effective-wal.ts';
-import { type PlacedState, placeState } from '../../state/comparison.ts';
-import type { Loss } from '../../state/losses.ts';
-import { findAnchors } from '../../state/rebuild/anchors.ts';
-import { requestIn } from '../../state/shared-history.ts';
-import { resolveUntil, type Until } from '../../state/until.ts';
+import type { EffectiveWal, WalEntry } from '../../datadir/effective-wal.ts';
+import { type PlacedState, placeState } from '../../replay/comparison.ts';
+import type { Loss } from '../../replay/losses.ts';
+import { findAnchors } from '../../replay/rebuild/anchors.ts';
+import { requestIn } from '../../replay/shared-history.ts';
+import { resolveUntil, type Until } from '../../replay/until.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   ACCOUNT_WRITES,

@@ -4,12 +4,12 @@
  * therefore only a doubt, unless the source has the record under a damaged key. A second one is proof, unless a guard confirms
  * the numbering.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { damageBetween, expectedRevisionOf } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
-import type { PlacedState } from '../../state/comparison.ts';
-import { requestIn, rowsAt } from '../../state/shared-history.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
+import type { PlacedState } from '../../replay/comparison.ts';
+import { requestIn, rowsAt } from '../../replay/shared-history.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 

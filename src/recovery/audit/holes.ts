@@ -1,12 +1,12 @@
 /** Fills the holes of a damaged database from its WAL, or else bounds the loss of a result by them. */
-import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
-import { certainEntries, type WalEntry } from '../../member/effective-wal.ts';
-import { placeState } from '../../state/comparison.ts';
-import { lossesIn } from '../../state/losses.ts';
-import { appendRange, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
-import { canFollow, findAnchors, walFloor } from '../../state/rebuild/anchors.ts';
-import { rebuildRecords } from '../../state/rebuild/records.ts';
+import { compareBytes, latin1 } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
+import { certainEntries, type WalEntry } from '../../datadir/effective-wal.ts';
+import { placeState } from '../../replay/comparison.ts';
+import { lossesIn } from '../../replay/losses.ts';
+import { appendRange, type RevisionRange, subtractRanges } from '../../replay/ranges.ts';
+import { canFollow, findAnchors, walFloor } from '../../replay/rebuild/anchors.ts';
+import { rebuildRecords } from '../../replay/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';

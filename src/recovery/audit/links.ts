@@ -1,10 +1,15 @@
 /** Finds the entries between two states in the WALs of the result's history, and applies them. */
 import { writesOfOldUsers } from '../../check/agreement/restrictions.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
-import { type EntryRange, type EntrySpan, isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
-import { type Replay, replayEntries } from '../../member/replay.ts';
-import type { PlacedState } from '../../state/comparison.ts';
+import { dataVersionOf } from '../../datadir/data-version.ts';
+import {
+  type EntryRange,
+  type EntrySpan,
+  isCertainSpan,
+  type WalEntry,
+} from '../../datadir/effective-wal.ts';
+import { type Replay, replayEntries } from '../../datadir/replay.ts';
+import type { PlacedState } from '../../replay/comparison.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

@@ -2,9 +2,9 @@
  * Locates the damage of a database: each damaged page is unreadable by its own evidence, and its intact parent gives the
  * range of its rows. The other pages are then trusted as far as those of an undamaged database.
  */
-import { readAt, type Source } from '../../bytes/disk/source.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { walkDatabase, type WalkFollower } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
 import { affectedBy, type ErrorCode, type Finding, ignoreDamage } from '../../errors.ts';
@@ -12,7 +12,7 @@ import type { KeyBounds } from '../../format/bolt/check.ts';
 import { BoltFile, type Bucket } from '../../format/bolt/file.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { SECTOR_SIZE } from '../../format/wal/layout.ts';
-import type { RevisionRange } from '../../state/ranges.ts';
+import type { RevisionRange } from '../../replay/ranges.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { readFileParts } from '../../store/file-parts.ts';

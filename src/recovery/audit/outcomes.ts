@@ -1,12 +1,17 @@
 /** Applies the entries between the source and the result, and requires that no outcome was guessed. */
-import { plural } from '../../bytes/text/humanize.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { plural } from '../../base/text/humanize.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
-import type { RejectedEntry } from '../../member/replay.ts';
-import { ACCESS_BUCKETS, findConflictingKeys, findDifferentRow, placeState } from '../../state/comparison.ts';
-import { findReapplied } from '../../state/early-rows.ts';
-import type { Loss } from '../../state/losses.ts';
-import { requestIn } from '../../state/shared-history.ts';
+import type { RejectedEntry } from '../../datadir/replay.ts';
+import {
+  ACCESS_BUCKETS,
+  findConflictingKeys,
+  findDifferentRow,
+  placeState,
+} from '../../replay/comparison.ts';
+import { findReapplied } from '../../replay/early-rows.ts';
+import type { Loss } from '../../replay/losses.ts';
+import { requestIn } from '../../replay/shared-history.ts';
 import type { Restriction } from '../../store/apply/rejected.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

@@ -1,9 +1,9 @@
 /** Places a database before or after the result, or in another history. */
 import { isDeepStrictEqual } from 'node:util';
-import { RESTORE_TERM } from '../../member/start.ts';
-import type { PlacedState } from '../../state/comparison.ts';
-import type { Loss } from '../../state/losses.ts';
-import { endsInBump, shareMember } from '../../state/shared-history.ts';
+import { RESTORE_TERM } from '../../datadir/start.ts';
+import type { PlacedState } from '../../replay/comparison.ts';
+import type { Loss } from '../../replay/losses.ts';
+import { endsInBump, shareMember } from '../../replay/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { type AuditCase, hasOwnWal, isIntact } from './case.ts';

@@ -6,19 +6,19 @@
  * So a WAL refutes a database only if no restart can have caused the difference. Each restart begins a new term.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { compareBytes, latin1 } from '../../bytes/memory/order.ts';
+import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import { isDamagedCopy } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
 import {
   ACCOUNT_BUCKETS,
   findConflictingKeys,
   findDifferentRow,
   type PlacedState,
   placeState,
-} from '../../state/comparison.ts';
-import { lastWritesOf, leadsTo, requestIn, rowsAt } from '../../state/shared-history.ts';
+} from '../../replay/comparison.ts';
+import { lastWritesOf, leadsTo, requestIn, rowsAt } from '../../replay/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

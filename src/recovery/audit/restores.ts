@@ -2,12 +2,12 @@
  * Decides whether a database and the WAL of a restored member are from the same restore. Two restores keep the ids and
  * repeat the indexes, and an application repeats its first writes after each of them. So a few common writes prove nothing.
  */
-import { plural } from '../../bytes/text/humanize.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { countPossibleRevisions, countWrites, mustWrite } from '../../check/agreement/writes.ts';
-import { RESTORE_TERM } from '../../member/start.ts';
-import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
-import { findAnchors } from '../../state/rebuild/anchors.ts';
-import { writeIn } from '../../state/shared-history.ts';
+import { RESTORE_TERM } from '../../datadir/start.ts';
+import { findConflictingKeys, type PlacedState, placeState } from '../../replay/comparison.ts';
+import { findAnchors } from '../../replay/rebuild/anchors.ts';
+import { writeIn } from '../../replay/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {

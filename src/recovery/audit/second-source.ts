@@ -2,11 +2,11 @@
  * Derives the result again, from another member, a backup or the empty database. This is the second copy of the rows that no checksum
  * covers: leases, users, roles, and the fields of a record besides its value.
  */
-import { plural } from '../../bytes/text/humanize.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { REVOCATION } from '../../check/agreement/writes.ts';
 import { findZeroedValues } from '../../check/zeroed-values.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
-import { isCertainSpan, type WalEntry } from '../../member/effective-wal.ts';
+import { dataVersionOf } from '../../datadir/data-version.ts';
+import { isCertainSpan, type WalEntry } from '../../datadir/effective-wal.ts';
 import {
   ACCOUNT_BUCKETS,
   authLeadOf,
@@ -14,8 +14,8 @@ import {
   findDifferentRow,
   type PlacedState,
   placeState,
-} from '../../state/comparison.ts';
-import { lastWritesOf, leadsTo, requestIn, shareMember, writeIn } from '../../state/shared-history.ts';
+} from '../../replay/comparison.ts';
+import { lastWritesOf, leadsTo, requestIn, shareMember, writeIn } from '../../replay/shared-history.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

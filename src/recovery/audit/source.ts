@@ -1,17 +1,17 @@
 /** Proves that the result is an undamaged database, or the empty one, plus committed WAL entries without a gap. */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { listNames } from '../../bytes/disk/directory.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { listNames } from '../../base/fs/directory.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { countWrites, mustWrite } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
-import { dataVersionOf, unsupportedVersionOf } from '../../member/data-version.ts';
-import { type EntrySpan, isCertainSpan } from '../../member/effective-wal.ts';
-import { type PlacedState, placeState } from '../../state/comparison.ts';
-import { writeIn } from '../../state/shared-history.ts';
+import { dataVersionOf, unsupportedVersionOf } from '../../datadir/data-version.ts';
+import { type EntrySpan, isCertainSpan } from '../../datadir/effective-wal.ts';
+import { type PlacedState, placeState } from '../../replay/comparison.ts';
+import { writeIn } from '../../replay/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { emptyDatabase } from '../../store/empty-database.ts';
 import { startsHistory } from '../../store/schema/origin.ts';

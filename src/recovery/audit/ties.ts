@@ -5,9 +5,9 @@
 import { isForeignWal, isRestoredByOldEtcdctl } from '../../check/agreement/position.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import type { Finding } from '../../errors.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import type { PlacedState } from '../../state/comparison.ts';
-import { compareWals, hasPutUpTo, lastWritesOf, leadsTo } from '../../state/shared-history.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import type { PlacedState } from '../../replay/comparison.ts';
+import { compareWals, hasPutUpTo, lastWritesOf, leadsTo } from '../../replay/shared-history.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';

@@ -1,9 +1,9 @@
 /** Objects to the keys of the v2 API, which a backup cannot hold. */
 import { ToolError } from '../../errors.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { readSnapDirectory } from '../../member/snap-reader.ts';
-import { describeV2Keys } from '../../member/v2-data.ts';
+import { dataVersionOf } from '../../datadir/data-version.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { readSnapDirectory } from '../../datadir/snap-reader.ts';
+import { describeV2Keys } from '../../datadir/v2-data.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { type AuditCase, lossOf, type Objection } from './case.ts';
 import { lastWithoutGap } from './end.ts';

@@ -1,20 +1,20 @@
 /** Checks the rows of the source that no checksum covers against their second copies. */
-import { fromLatin1, latin1 } from '../../bytes/memory/order.ts';
-import { plural } from '../../bytes/text/humanize.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
+import { plural } from '../../base/text/humanize.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
-import { isCertainSpan } from '../../member/effective-wal.ts';
+import { isCertainSpan } from '../../datadir/effective-wal.ts';
 import {
   findAltered,
   findDamagedCopies,
   type LoggedSpan,
   PutDigests,
   type RecordPosition,
-} from '../../state/doubtful-values.ts';
-import { hasAlteredTtl } from '../../state/lease-ttls.ts';
-import type { AffectedKey, Uncertainty } from '../../state/losses.ts';
-import { walFloor } from '../../state/rebuild/anchors.ts';
+} from '../../replay/doubtful-values.ts';
+import { hasAlteredTtl } from '../../replay/lease-ttls.ts';
+import type { AffectedKey, Uncertainty } from '../../replay/losses.ts';
+import { walFloor } from '../../replay/rebuild/anchors.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { KeyTable } from '../../store/mvcc/key-table.ts';

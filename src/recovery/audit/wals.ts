@@ -1,13 +1,13 @@
 /** Places the WALs that are not tied to the source: in the result's history and before its end, or elsewhere. */
-import { crc32c } from '../../bytes/hash/crc32c.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
-import { replayWal } from '../../member/replay.ts';
-import { findConflictingKeys, type PlacedState, placeState } from '../../state/comparison.ts';
-import { type Anchor, canFollow, findAnchors } from '../../state/rebuild/anchors.ts';
-import { compareWals, endsInBump, rowsAt } from '../../state/shared-history.ts';
+import { dataVersionOf } from '../../datadir/data-version.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
+import { replayWal } from '../../datadir/replay.ts';
+import { findConflictingKeys, type PlacedState, placeState } from '../../replay/comparison.ts';
+import { type Anchor, canFollow, findAnchors } from '../../replay/rebuild/anchors.ts';
+import { compareWals, endsInBump, rowsAt } from '../../replay/shared-history.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

@@ -1,11 +1,11 @@
 /** Records what each input of a recovery shows on its own, from the shared facts. Damage is never an error. */
 import { resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { isFile } from '../../bytes/disk/directory.ts';
-import type { Source } from '../../bytes/disk/source.ts';
-import { ascending } from '../../bytes/memory/order.ts';
-import { once } from '../../bytes/work/once.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { isFile } from '../../base/fs/directory.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { ascending } from '../../base/bytes/order.ts';
+import { once } from '../../base/work/once.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
 import { ignoreDamage } from '../../errors.ts';
@@ -19,12 +19,12 @@ import {
   listUnusedData,
   snapIndexOf,
 } from '../../input/member-files.ts';
-import type { EffectiveWal } from '../../member/effective-wal.ts';
-import { schemaOfBolt } from '../../member/schema-reader.ts';
-import { readSnapDirectory } from '../../member/snap-reader.ts';
-import type { ExaminedWal } from '../../member/wal-reading.ts';
-import { endsBeforeCompaction, type LastPosition } from '../../state/last-position.ts';
-import { hasStaleRoot } from '../../state/stale-root.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { schemaOfBolt } from '../../datadir/schema-reader.ts';
+import { readSnapDirectory } from '../../datadir/snap-reader.ts';
+import type { ExaminedWal } from '../../datadir/wal-reading.ts';
+import { endsBeforeCompaction, type LastPosition } from '../../replay/last-position.ts';
+import { hasStaleRoot } from '../../replay/stale-root.ts';
 import { holdsSecondDatabase, readFileParts } from '../../store/file-parts.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';

@@ -1,12 +1,12 @@
 /** An input database, with the planner's conclusions about it. */
 import { fstatSync } from 'node:fs';
-import type { FileSource, Source } from '../../bytes/disk/source.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { FileSource, Source } from '../../base/fs/source.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { affectedBy, CorruptError, ignoreDamage, type ToolError } from '../../errors.ts';
 import { withOlderMeta } from '../../format/bolt/meta.ts';
 import { kindOfPath } from '../../format/datadir.ts';
-import { endsBeforeCompaction } from '../../state/last-position.ts';
-import { hasStaleRoot } from '../../state/stale-root.ts';
+import { endsBeforeCompaction } from '../../replay/last-position.ts';
+import { hasStaleRoot } from '../../replay/stale-root.ts';
 import { readFileParts } from '../../store/file-parts.ts';
 import { type Origin, originOf } from '../../store/schema/origin.ts';
 import { type DatabaseFacts, describeBadSectors, type InputFacts, type TreeFacts } from '../facts.ts';

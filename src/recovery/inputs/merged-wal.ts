@@ -4,7 +4,7 @@ import {
   type EntrySpan,
   isCertainSpan,
   type WalEntry,
-} from '../../member/effective-wal.ts';
+} from '../../datadir/effective-wal.ts';
 
 /** The WAL of one member. */
 export interface InputWal {

@@ -1,7 +1,7 @@
 /** References to the records of bucket `key` that a salvage has found. */
-import type { BadSectors } from '../../bytes/disk/bad-sectors.ts';
-import { readAt, type Source } from '../../bytes/disk/source.ts';
-import type { Uncertainty, SourceCount } from '../../state/losses.ts';
+import type { BadSectors } from '../../base/fs/bad-sectors.ts';
+import { readAt, type Source } from '../../base/fs/source.ts';
+import type { Uncertainty, SourceCount } from '../../replay/losses.ts';
 
 /** A file or a WAL, and the way in which its records were found. */
 export interface RecordOrigin extends Pick<SourceCount, 'path' | 'by'> {

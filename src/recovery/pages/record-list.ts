@@ -3,7 +3,7 @@
  * fields that most records of a chunk share are stored once. Lists that are derived from each other share the chunks
  * that they have in common, so a change through `set` can show in all of them.
  */
-import { partitionPoint } from '../../bytes/memory/order.ts';
+import { partitionPoint } from '../../base/bytes/order.ts';
 import { comparePositions, type FoundRecord, type MainAndSub } from './found-record.ts';
 
 const CHUNK_RECORDS = 4096;

@@ -2,11 +2,11 @@
  * Merges the records that a salvage finds in trees, free pages and WALs. A record never changes after it was written,
  * so any intact copy of a revision is as good as the original.
  */
-import type { Source } from '../../bytes/disk/source.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { RefusedError } from '../../errors.ts';
-import { includesRevision, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
+import { includesRevision, type RevisionRange, subtractRanges } from '../../replay/ranges.ts';
 import { type FoundRecord, type MainAndSub, readRecord } from './found-record.ts';
 import type { ScanFilter } from './page-scan.ts';
 import { RecordList } from './record-list.ts';

@@ -1,6 +1,6 @@
 /** Reads the values of found records, and presents them as bucket `key`. */
-import { READ_UNIT } from '../../bytes/disk/bad-sectors.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { READ_UNIT } from '../../base/fs/bad-sectors.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import type { BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { type FoundRecord, readRecord } from './found-record.ts';

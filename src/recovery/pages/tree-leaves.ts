@@ -1,13 +1,13 @@
 /** Collects the records that the tree of bucket `key` leads to. */
-import { latin1 } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { latin1 } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { Finding } from '../../errors.ts';
 import { type KeyBounds, PageChecker } from '../../format/bolt/check.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
-import { appendRange, type RevisionRange } from '../../state/ranges.ts';
+import { appendRange, type RevisionRange } from '../../replay/ranges.ts';
 import { type FoundRecord, readRecord, type RecordOrigin } from './found-record.ts';
 import { LeafReader } from './leaf-reader.ts';
 import { RecordList } from './record-list.ts';

@@ -1,6 +1,6 @@
 /** One state of a database file, as a root page describes it: its small buckets and its position in the history. */
-import type { Source } from '../../bytes/disk/source.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Source } from '../../base/fs/source.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { walkDatabase } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
 import type { FindingSink, Where } from '../../errors.ts';

@@ -6,17 +6,17 @@
  * names. A guard that names at least the stored mod revision of its key has then seen the key's last write, or a lost
  * one, and passes. A guard that names less is from a client that had missed a write, and fails.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { latin1 } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { countWrites, expectedRevisionOf, flatten, writeOf } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
 import { type Compare, internalRaftRequest } from '../../format/proto/rpcpb.ts';
-import type { EntryRange, WalEntry } from '../../member/effective-wal.ts';
-import { voterIdsOf } from '../../member/membership.ts';
-import { schemaOfView } from '../../member/schema-reader.ts';
-import { appendRange, countRevisions, type RevisionRange } from '../../state/ranges.ts';
+import type { EntryRange, WalEntry } from '../../datadir/effective-wal.ts';
+import { voterIdsOf } from '../../datadir/membership.ts';
+import { schemaOfView } from '../../datadir/schema-reader.ts';
+import { appendRange, countRevisions, type RevisionRange } from '../../replay/ranges.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import type { Backend } from '../../store/backend/backend.ts';

@@ -2,14 +2,14 @@
  * Estimates the writes of lost revisions that the WAL holds, but cannot rebuild with proof. The entries are applied as
  * behind a gap. The last write of a key is taken if it can have a lost revision, and no record of the key is as new.
  */
-import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../bytes/memory/order.ts';
+import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../base/bytes/order.ts';
 import { expectedRevisionOf, flatten, isDamagedCopy } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { type Compare, internalRaftRequest } from '../../format/proto/rpcpb.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
-import { includesRevision, type RevisionRange } from '../../state/ranges.ts';
-import type { Anchor } from '../../state/rebuild/anchors.ts';
-import { requestIn, writeIn } from '../../state/shared-history.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
+import { includesRevision, type RevisionRange } from '../../replay/ranges.ts';
+import type { Anchor } from '../../replay/rebuild/anchors.ts';
+import { requestIn, writeIn } from '../../replay/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';

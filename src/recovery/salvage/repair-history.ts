@@ -2,7 +2,7 @@
  * Turns salvaged records into a history that etcd accepts. A history with a gap would mislead watchers, so it is
  * compacted at the last revision that a loss affects. The newest record of every key is kept.
  */
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { KeyIndex } from '../../store/mvcc/key-index.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import { malformedRecord } from '../../store/mvcc/records.ts';
@@ -10,7 +10,7 @@ import type { FoundRecord } from '../pages/found-record.ts';
 import { RecordList } from '../pages/record-list.ts';
 import type { RecordSet } from '../pages/record-set.ts';
 import { FoundValueReader, valueSizeOf } from '../pages/records-view.ts';
-import { appendRange, type RevisionRange, subtractRanges } from '../../state/ranges.ts';
+import { appendRange, type RevisionRange, subtractRanges } from '../../replay/ranges.ts';
 
 const RECORDS_PER_PACER_CHECK = 256;
 /** Marks of a record: it does not count, or it is the value of its key at the compaction. */

@@ -7,15 +7,15 @@
  * 4. `repair-history.ts` makes the history consistent.
  * 5. `lost-writes.ts` estimates the last writes in the holes that remain.
  */
-import { collectGarbage } from '../../bytes/memory/garbage.ts';
-import { latin1 } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { collectGarbage } from '../../base/bytes/garbage.ts';
+import { latin1 } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { affectedBy, type ErrorCode } from '../../errors.ts';
 import type { PagedFile } from '../../format/bolt/page-scan.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
-import type { EntryRange } from '../../member/effective-wal.ts';
-import { canFollow, findAnchors, type Anchor, anchorBefore, walFloor } from '../../state/rebuild/anchors.ts';
-import { rebuildRecords } from '../../state/rebuild/records.ts';
+import type { EntryRange } from '../../datadir/effective-wal.ts';
+import { canFollow, findAnchors, type Anchor, anchorBefore, walFloor } from '../../replay/rebuild/anchors.ts';
+import { rebuildRecords } from '../../replay/rebuild/records.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { withoutValue } from '../../store/mvcc/key-value.ts';
@@ -25,7 +25,7 @@ import { encodeIndex } from '../../store/schema/rows.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { InputDatabase } from '../inputs/database.ts';
 import type { MergedWal } from '../inputs/merged-wal.ts';
-import { type Loss, lossesIn } from '../../state/losses.ts';
+import { type Loss, lossesIn } from '../../replay/losses.ts';
 import { type FoundRecord, newRecord, type RecordOrigin } from '../pages/found-record.ts';
 import { scanRecords, scanRoots } from '../pages/page-scan.ts';
 import { RecordList } from '../pages/record-list.ts';
@@ -40,7 +40,7 @@ import {
   includesRevision,
   type RevisionRange,
   subtractRanges,
-} from '../../state/ranges.ts';
+} from '../../replay/ranges.ts';
 import { estimateLostWrites, type LossyHistory, repairValues } from './lost-writes.ts';
 import {
   lostRevisions,

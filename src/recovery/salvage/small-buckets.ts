@@ -1,10 +1,10 @@
 /** Assembles all buckets except `key` for a salvage, each from the newest tree in which it is undamaged. */
-import { plural } from '../../bytes/text/humanize.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { CorruptError } from '../../errors.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';
-import { requestIn } from '../../state/shared-history.ts';
-import type { WalEntry } from '../../member/effective-wal.ts';
+import { requestIn } from '../../replay/shared-history.ts';
+import type { WalEntry } from '../../datadir/effective-wal.ts';
 import { leaseKey, TTL_MAX } from '../../store/apply/leases.ts';
 import { Users } from '../../store/apply/users.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
@@ -14,7 +14,7 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import type { BucketName } from '../../store/schema/buckets.ts';
 import { type Row, encodeIndex } from '../../store/schema/rows.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
-import type { Loss } from '../../state/losses.ts';
+import type { Loss } from '../../replay/losses.ts';
 import type { StateTree } from '../pages/tree.ts';
 
 /** Buckets that must come from one tree, with the name of their content if losing it matters after a restore. */

@@ -1,5 +1,5 @@
 /** Checks that the server can enforce the users and roles stored in its data. */
-import { argument, sh } from '../../bytes/text/shell.ts';
+import { argument, sh } from '../../base/text/shell.ts';
 import { RefusedError } from '../../errors.ts';
 import type { Users } from '../../store/apply/users.ts';
 

@@ -10,8 +10,8 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { ioError } from '../../bytes/disk/io-error.ts';
-import { parseDuration } from '../../bytes/text/duration.ts';
+import { ioError } from '../../base/fs/io-error.ts';
+import { parseDuration } from '../../base/text/duration.ts';
 import { UsageError } from '../../errors.ts';
 
 interface KeyKind {

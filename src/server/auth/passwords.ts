@@ -7,7 +7,7 @@
  * The thread starts with the first job, does not keep the process alive, and is restarted if it dies.
  */
 import type { Worker } from 'node:worker_threads';
-import { spawnWorker } from '../../bytes/work/program.ts';
+import { spawnWorker } from '../../base/work/program.ts';
 import { ToolError } from '../../errors.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { type Clock, MONOTONIC_CLOCK } from '../clock.ts';

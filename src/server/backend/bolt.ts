@@ -2,12 +2,12 @@
  * A writable backend in a bbolt file. If the disk is full, a commit changes nothing, and the next commit writes the
  * same changes again.
  */
-import { closing, onDispose } from '../../bytes/closing.ts';
-import { entryAt } from '../../bytes/disk/directory.ts';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { FileSource } from '../../bytes/disk/source.ts';
-import type { StagedFile } from '../../bytes/disk/staging.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import { closing, onDispose } from '../../base/closing.ts';
+import { entryAt } from '../../base/fs/directory.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { FileSource } from '../../base/fs/source.ts';
+import type { StagedFile } from '../../base/fs/staging.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { assertPair } from '../../format/bolt/transaction.ts';
 import { BoltEditor } from '../../format/bolt/tx.ts';
 import type { Pair, ScanRange } from '../../store/backend/backend.ts';

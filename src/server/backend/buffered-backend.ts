@@ -7,7 +7,7 @@
  * If a failed commit is known to have written nothing, the next one retries. After any other failure all later commits
  * fail.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import { ToolError } from '../../errors.ts';
 import type { DurableBackend, DurableView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import { Changes } from '../../store/backend/changes.ts';

@@ -1,9 +1,9 @@
 /** Creates the file of the bbolt backend, and stages its defragmented replacement. */
 import { lstatSync } from 'node:fs';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import type { Source } from '../../bytes/disk/source.ts';
-import { type StagedFile, stageFile } from '../../bytes/disk/staging.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { type StagedFile, stageFile } from '../../base/fs/staging.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { BulkWriter } from '../../format/bolt/bulk.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { boltTarget } from '../../store/new-file.ts';

@@ -2,7 +2,7 @@
  * A writable backend on top of a read-only one. Rows of the upper backend take precedence. Each value in the upper
  * backend starts with a marker byte that distinguishes a put from a delete.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import type { Backend, BackendView, Pair, ScanRange } from '../../store/backend/backend.ts';
 
 const IS_THERE = 1;

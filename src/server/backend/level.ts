@@ -5,9 +5,9 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { onDispose } from '../../bytes/closing.ts';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { latin1 } from '../../bytes/memory/order.ts';
+import { onDispose } from '../../base/closing.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import { ToolError } from '../../errors.ts';
 import { assertPair } from '../../format/bolt/transaction.ts';
 import type { DurableView, Pair, ScanRange } from '../../store/backend/backend.ts';

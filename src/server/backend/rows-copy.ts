@@ -1,9 +1,9 @@
 /** Copies the rows of any backend to an unlinked bbolt file, which disappears when it is closed. */
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { FileSource } from '../../bytes/disk/source.ts';
-import { temporaryPath } from '../../bytes/disk/temporary-name.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { FileSource } from '../../base/fs/source.ts';
+import { temporaryPath } from '../../base/fs/temporary-name.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import type { BackendView, DurableView } from '../../store/backend/backend.ts';
 import { GatheredLeaves, type GatheredLeavesOptions } from '../../store/backend/gathered-leaves.ts';
 import { FileView, packPages } from './views.ts';

@@ -2,7 +2,7 @@
  * Presents one held state of a live database as a backup file. Both meta pages name the same root page, and the file
  * ends at the state's high-water mark. Unused pages read as zeros, because later commits may overwrite them.
  */
-import type { Source } from '../../bytes/disk/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { CorruptError } from '../../errors.ts';
 import { FIRST_DATA_PAGE } from '../../format/bolt/layout.ts';
 import { encodeMetaPage } from '../../format/bolt/meta.ts';

@@ -1,7 +1,7 @@
 /** Views of a committed state, backed by a database file or by the rows of any backend. */
-import type { Source } from '../../bytes/disk/source.ts';
-import { compareBytes } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { ToolError } from '../../errors.ts';
 import { type BulkOutput, BulkWriter } from '../../format/bolt/bulk.ts';
 import { BoltFile } from '../../format/bolt/file.ts';

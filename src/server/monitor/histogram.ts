@@ -1,5 +1,5 @@
 /** A histogram that records values without allocating. */
-import type { Steps } from '../../bytes/work/steps.ts';
+import type { Steps } from '../../base/work/steps.ts';
 
 /** A histogram that counts each bucket separately. The counts are made cumulative when the metrics are exported. */
 export class Histogram {

@@ -3,8 +3,8 @@
  * in a temporary file, and are never committed to the input.
  */
 import { tmpdir } from 'node:os';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { type Source, prefixOf } from '../../bytes/disk/source.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { type Source, prefixOf } from '../../base/fs/source.ts';
 import type { Backend, DurableBackend, DurableView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import type { Database } from '../../store/database.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';

@@ -4,17 +4,17 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Source } from '../../bytes/disk/source.ts';
-import { makeTemporaryDirectory } from '../../bytes/disk/temporary-directory.ts';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import type { Source } from '../../base/fs/source.ts';
+import { makeTemporaryDirectory } from '../../base/fs/temporary-directory.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
 import { RefusedError, UsageError, throwDamage } from '../../errors.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import { walOwnerOf } from '../../member/identity.ts';
-import { assertUndamaged, type Base, openBase } from '../../state/base.ts';
-import { describeReplay, replayMember } from '../../state/member-replay.ts';
-import { type ResolvedUntil, resolveInMember, type Until } from '../../state/until.ts';
+import { walOwnerOf } from '../../datadir/identity.ts';
+import { assertUndamaged, type Base, openBase } from '../../replay/base.ts';
+import { describeReplay, replayMember } from '../../replay/member-replay.ts';
+import { type ResolvedUntil, resolveInMember, type Until } from '../../replay/until.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';

@@ -2,7 +2,7 @@
  * A reusable buffer for the frames that a server appends to the WAL in one batch. Entries and HardStates are encoded by
  * hand, because every write needs them. The output is identical to that of the general protobuf encoder.
  */
-import { crc32c } from '../../bytes/hash/crc32c.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
 import type { MessageInit, Zeros } from '../../format/proto/field.ts';
 import { type Metadata, metadata as metadataMessage } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';

@@ -3,8 +3,8 @@
  * last snapshot covers all of its entries. etcd v3.6 client/pkg/fileutil/purge.go, server/storage/wal.
  */
 import { join } from 'node:path';
-import { listNames } from '../../bytes/disk/directory.ts';
-import type { Disk } from '../../bytes/disk/disk.ts';
+import { listNames } from '../../base/fs/directory.ts';
+import type { Disk } from '../../base/fs/disk.ts';
 import { ToolError } from '../../errors.ts';
 import { parseSnapName, parseReceivedName } from '../../format/snap/file.ts';
 import { oldSegments } from '../../format/wal/name.ts';

@@ -6,14 +6,14 @@
  * Source: etcd v3.6 server/storage/wal/wal.go, storage.go.
  */
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { removeTree, stageDirectory } from '../../bytes/disk/staging.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { removeTree, stageDirectory } from '../../base/fs/staging.ts';
 import { ToolError } from '../../errors.ts';
 import type { Metadata } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { formatSegmentName } from '../../format/wal/name.ts';
-import { type RaftSnapshot, saveSnapFile, snapPath } from '../../member/snap-file.ts';
+import { type RaftSnapshot, saveSnapFile, snapPath } from '../../datadir/snap-file.ts';
 import { TRAITS, type Version } from '../../store/versions.ts';
 import type { ServerLog } from '../log.ts';
 import { type EntryInput, FrameBuffer, type FrameMark } from './frames.ts';

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Disk } from '../../bytes/disk/disk.ts';
+import type { Disk } from '../../base/fs/disk.ts';
 import { ZeroFill } from './zero-fill.ts';
 
 const SEGMENT_MODE = 0o600;

@@ -2,7 +2,7 @@
  * Saves a raft snapshot after a fixed number of entries, so that the next start reads less and old segments can be
  * purged. etcd v3.6 server/etcdserver/server.go (snapshot), storage.go.
  */
-import type { RaftSnapshot } from '../../member/snap-file.ts';
+import type { RaftSnapshot } from '../../datadir/snap-file.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import { isDiskFull } from '../failures.ts';
 import type { ServerLog } from '../log.ts';

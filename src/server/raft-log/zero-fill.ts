@@ -2,7 +2,7 @@
  * Fills the unused part of a segment with zeros in the background, because Node has no fallocate. Later data syncs
  * then need not update the file's size or extents, which saves 40 to 90 us each.
  */
-import type { Disk } from '../../bytes/disk/disk.ts';
+import type { Disk } from '../../base/fs/disk.ts';
 
 const PIECE_SIZE = 512 << 10;
 const PIECE = new Uint8Array(PIECE_SIZE);

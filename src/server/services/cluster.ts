@@ -2,7 +2,7 @@
  * The Cluster service of a cluster with one voter. etcd v3.6 server/etcdserver/api/v3rpc/member.go and
  * server/etcdserver/server.go.
  */
-import { ascending } from '../../bytes/memory/order.ts';
+import { ascending } from '../../base/bytes/order.ts';
 import {
   memberAddRequest,
   memberAddResponse,

@@ -2,7 +2,7 @@
  * The FIFO queue behind locks and elections. Each contender is a key `name/lease`, and the oldest key wins. etcd v3.6
  * client/v3/concurrency, which the server runs on behalf of its clients.
  */
-import { ascending, prefixEnd } from '../../bytes/memory/order.ts';
+import { ascending, prefixEnd } from '../../base/bytes/order.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader, TxnResponse } from '../../format/proto/kvpb.ts';
 import { type KeyValue, keyValue } from '../../format/proto/mvccpb.ts';

@@ -1,5 +1,5 @@
 /** The v3election service. etcd v3.6 server/etcdserver/api/v3election. */
-import { onDispose } from '../../bytes/closing.ts';
+import { onDispose } from '../../base/closing.ts';
 import * as messages from '../../format/proto/concurrency-services.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';

@@ -2,7 +2,7 @@
  * The standard gRPC health service for load balancers and probes.
  * https://github.com/grpc/grpc/blob/master/doc/health-checking.md
  */
-import { onDispose } from '../../bytes/closing.ts';
+import { onDispose } from '../../base/closing.ts';
 import {
   healthCheckRequest,
   healthCheckResponse,

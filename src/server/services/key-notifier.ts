@@ -1,5 +1,5 @@
 /** Notifies listeners of key changes as they happen. Unlike watches, it has no history and buffers nothing. */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import type { Change, KeyRange } from '../../store/mvcc/key-change.ts';
 import { etcdError } from '../rpc-errors.ts';
 

@@ -1,5 +1,5 @@
 /** Validates KV requests before they read or write anything. etcd v3.6 server/etcdserver/api/v3rpc/key.go. */
-import { ascending, latin1 } from '../../bytes/memory/order.ts';
+import { ascending, latin1 } from '../../base/bytes/order.ts';
 import {
   type DeleteRangeRequest,
   type PutRequest,

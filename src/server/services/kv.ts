@@ -3,7 +3,7 @@
  * current. A large read runs in slices, at the revision of its first slice.
  * etcd v3.6 server/etcdserver/api/v3rpc/key.go, v3_server.go.
  */
-import { type Meter, runInSlices, type Steps } from '../../bytes/work/steps.ts';
+import { type Meter, runInSlices, type Steps } from '../../base/work/steps.ts';
 import {
   compactionResponse,
   type DeleteRangeResponse,

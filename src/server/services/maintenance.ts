@@ -1,5 +1,5 @@
 /** The Maintenance service. etcd v3.6 server/etcdserver/api/v3rpc/maintenance.go. */
-import { Pacer } from '../../bytes/work/pacer.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { hashKvRequest } from '../../format/proto/kvpb.ts';
 import {

@@ -2,7 +2,7 @@
  * `KV.RangeStream` of etcd 3.7: the answer to a range in chunks, all read at one revision.
  * Source: etcd v3.7 server/etcdserver/v3_server.go, api/v3rpc/key.go.
  */
-import { runInSlices, type Steps } from '../../bytes/work/steps.ts';
+import { runInSlices, type Steps } from '../../base/work/steps.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import { type RangeResponse, rangeStreamResponse, type ResponseHeader } from '../../format/proto/kvpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER } from '../../format/proto/rpcpb.ts';

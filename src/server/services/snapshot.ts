@@ -3,7 +3,7 @@
  * server/etcdserver/api/v3rpc/maintenance.go.
  */
 import { createHash } from 'node:crypto';
-import { Pacer } from '../../bytes/work/pacer.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { snapshotRequest, snapshotResponse } from '../../format/proto/maintenance-service.ts';
 import type { FileStream } from '../../store/backend/backend.ts';
 import type { Core } from '../core.ts';

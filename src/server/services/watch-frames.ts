@@ -2,7 +2,7 @@
  * Encodes WatchResponse messages. Each message is a short prefix that is specific to the watcher, followed by the
  * events, which are encoded once for all watchers.
  */
-import { Writer } from '../../bytes/memory/writer.ts';
+import { Writer } from '../../base/bytes/writer.ts';
 import { type ResponseHeader, responseHeader } from '../../format/proto/kvpb.ts';
 import type { EventBatch } from '../watch/event-batch.ts';
 

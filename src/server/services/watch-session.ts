@@ -2,7 +2,7 @@
  * Handles one stream of the Watch service. Only a limited amount of data is buffered for a slow client. Once the client
  * catches up, the watch hub reads the remaining events from the store again.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import type { MessageInit } from '../../format/proto/field.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
 import {

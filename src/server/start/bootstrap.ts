@@ -4,7 +4,7 @@
  * Tested against etcd 3.5 to 3.7.
  */
 import type { Member } from '../../format/proto/member-json.ts';
-import type { MemberPaths } from '../../member/paths.ts';
+import type { MemberPaths } from '../../datadir/paths.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';

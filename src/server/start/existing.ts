@@ -1,16 +1,16 @@
 /**
  * Restarts an existing member like a single-voter etcd: applies the whole WAL and starts a new term. An unsupported
  * directory is rejected before anything is modified. etcd v3.6 server/etcdserver/bootstrap.go, raft.go. See
- * `member/replay.ts` for the entries that are applied.
+ * `datadir/replay.ts` for the entries that are applied.
  */
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { argument, sh } from '../../bytes/text/shell.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { argument, sh } from '../../base/text/shell.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
-import { dataVersionOf } from '../../member/data-version.ts';
-import { assertContinues } from '../../member/replay.ts';
-import type { MemberFiles } from '../../member/startup-files.ts';
-import { isNewer } from '../../member/upgrade.ts';
-import { cannotRebuild } from '../../state/base.ts';
+import { dataVersionOf } from '../../datadir/data-version.ts';
+import { assertContinues } from '../../datadir/replay.ts';
+import type { MemberFiles } from '../../datadir/startup-files.ts';
+import { isNewer } from '../../datadir/upgrade.ts';
+import { cannotRebuild } from '../../replay/base.ts';
 import { Applier } from '../../store/apply/applier.ts';
 import { REPLAY_RULES } from '../../store/apply/replay-rules.ts';
 import { Users } from '../../store/apply/users.ts';

@@ -4,7 +4,7 @@
  */
 import { RefusedError } from '../../errors.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import { planCluster } from '../../member/cluster-plan.ts';
+import { planCluster } from '../../datadir/cluster-plan.ts';
 import type { ServerConfig } from '../config.ts';
 
 /**

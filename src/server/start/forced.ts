@@ -3,12 +3,12 @@
  * dropped and logged. The other members are removed through WAL entries, so that later readers see the change. etcd
  * v3.6 server/etcdserver/bootstrap.go, server/storage/util.go.
  */
-import { ascending } from '../../bytes/memory/order.ts';
+import { ascending } from '../../base/bytes/order.ts';
 import { RefusedError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
-import type { MemberFiles } from '../../member/startup-files.ts';
+import type { MemberFiles } from '../../datadir/startup-files.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import { Cluster } from '../../store/apply/cluster.ts';
 import { isRejection } from '../../store/apply/rejected.ts';

@@ -3,10 +3,10 @@
  * etcd v3.6 server/storage/wal/repair.go.
  */
 import { existsSync } from 'node:fs';
-import { type Disk, truncateSynced } from '../../bytes/disk/disk.ts';
-import { openFile } from '../../bytes/disk/source.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
-import type { Cut } from '../../member/startup-files.ts';
+import { type Disk, truncateSynced } from '../../base/fs/disk.ts';
+import { openFile } from '../../base/fs/source.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
+import type { Cut } from '../../datadir/startup-files.ts';
 import type { ServerLog } from '../log.ts';
 
 const SEGMENT_MODE = 0o600;

@@ -1,8 +1,8 @@
 /** Options and results for opening a member's directory. */
-import type { Disk } from '../../bytes/disk/disk.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import type { MemberPaths } from '../../member/paths.ts';
+import type { MemberPaths } from '../../datadir/paths.ts';
 import type { Applier, ApplierOptions } from '../../store/apply/applier.ts';
 import type { DurableBackend } from '../../store/backend/backend.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';

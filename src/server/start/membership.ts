@@ -1,8 +1,8 @@
 /** Cluster membership in the form that raft and its snapshots use. */
-import { ascending } from '../../bytes/memory/order.ts';
+import { ascending } from '../../base/bytes/order.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import type { V2Store } from '../../format/snap/v2store.ts';
-import { type RaftSnapshot, v2StoreBytes } from '../../member/snap-file.ts';
+import { type RaftSnapshot, v2StoreBytes } from '../../datadir/snap-file.ts';
 import type { Applier } from '../../store/apply/applier.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { Version } from '../../store/versions.ts';

@@ -1,5 +1,5 @@
 /** Builds the TLS state that all secure listeners share. */
-import type { Disk } from '../../bytes/disk/disk.ts';
+import type { Disk } from '../../base/fs/disk.ts';
 import type { ServerLog } from '../log.ts';
 import type { HandshakeStats } from '../transport/secure.ts';
 import { type KeyPair, readKeyPair } from '../../format/tls/files.ts';

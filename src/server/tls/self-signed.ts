@@ -5,9 +5,9 @@
 import { createPrivateKey, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
-import { entryAt } from '../../bytes/disk/directory.ts';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { stageFile } from '../../bytes/disk/staging.ts';
+import { entryAt } from '../../base/fs/directory.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { stageFile } from '../../base/fs/staging.ts';
 import { addressOf } from '../../format/urls.ts';
 import type { ServerLog } from '../log.ts';
 import type { KeyPair } from '../../format/tls/files.ts';

@@ -2,7 +2,7 @@
 import { createServer, type RequestListener, type Server as HttpServer } from 'node:http';
 import type { Http2Server } from 'node:http2';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TIMER_MS_MAX } from '../../bytes/text/duration.ts';
+import { TIMER_MS_MAX } from '../../base/text/duration.ts';
 import {
   asBuffer,
   logVerbosity,

@@ -2,8 +2,8 @@
  * Watch events: encodes changes as mvccpb.Event, once for all watchers, and reads past events from bucket `key`.
  * Source: etcd v3.6 server/storage/mvcc/watchable_store.go.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
-import { Writer } from '../../bytes/memory/writer.ts';
+import { latin1 } from '../../base/bytes/order.ts';
+import { Writer } from '../../base/bytes/writer.ts';
 import { CorruptError } from '../../errors.ts';
 import { EVENT_TYPE } from '../../format/proto/mvccpb.ts';
 import type { BackendView } from '../../store/backend/backend.ts';

@@ -3,7 +3,7 @@
  * ranges in an interval tree. The tree is rebuilt only after many changes; until then new ranges are searched linearly,
  * and empty groups remain. Keys are `latin1`.
  */
-import { ascending } from '../../bytes/memory/order.ts';
+import { ascending } from '../../base/bytes/order.ts';
 
 /** An undefined `end` means one key; an empty `end` means all keys from `key` on. */
 export interface WatchRange {

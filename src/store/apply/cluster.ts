@@ -1,5 +1,5 @@
 /** Cluster state: members, versions and downgrades. Source: etcd v3.6 server/etcdserver/api/membership. */
-import { ascending } from '../../bytes/memory/order.ts';
+import { ascending } from '../../base/bytes/order.ts';
 import { formatId, parseId } from '../../format/ids.ts';
 import {
   attributesOf,

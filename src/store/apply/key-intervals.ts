@@ -2,7 +2,7 @@
  * Sets of keys as unions of intervals, for permission checks. etcd may deny an interval that ends before it begins.
  * Source: etcd v3.6 pkg/adt/interval_tree.go.
  */
-import { ascending, latin1 } from '../../bytes/memory/order.ts';
+import { ascending, latin1 } from '../../base/bytes/order.ts';
 
 /** The `latin1` keys in `[begin, end)`. An empty `end` is unbounded. */
 export interface KeyInterval {

@@ -2,7 +2,7 @@
  * Leases (bucket `lease`) and their attached keys. Expiry is not handled here. Source: etcd v3.6
  * server/lease/lessor.go.
  */
-import { ascending } from '../../bytes/memory/order.ts';
+import { ascending } from '../../base/bytes/order.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import type { LeaseCheckpointRequest, LeaseGrantRequest } from '../../format/proto/rpcpb.ts';
 import type { Backend } from '../backend/backend.ts';

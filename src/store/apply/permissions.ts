@@ -2,7 +2,7 @@
  * Permission checks for requests while authentication is enabled. Source: etcd v3.6
  * server/etcdserver/apply/apply_auth.go.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import type { RequestName } from '../../format/proto/request.ts';
 import type {
   InternalRaftRequest,

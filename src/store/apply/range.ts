@@ -1,6 +1,6 @@
 /** Answers a RangeRequest like etcd, with filters, order and limit. Source: etcd v3.6 server/etcdserver/txn. */
-import { compareBytes } from '../../bytes/memory/order.ts';
-import { type Meter, runAtOnce, type Steps } from '../../bytes/work/steps.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
+import { type Meter, runAtOnce, type Steps } from '../../base/work/steps.ts';
 import type { RangeResponse } from '../../format/proto/kvpb.ts';
 import type { RangeRequest } from '../../format/proto/rpcpb.ts';
 import { valueOf, viewKeyValue, withoutValue } from '../mvcc/key-value.ts';

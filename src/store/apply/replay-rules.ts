@@ -26,7 +26,7 @@ export interface ReplayRules {
   panicsOnUnknownAlarm?: boolean;
   /** Whether an alarm or a grant without content stops etcd, also at each later start. Seen in etcd 3.4.23. */
   panicsOnEmptyRequests?: boolean;
-  /** Whether a permission check can see an old row of its user; see `member/outdated-users.ts`. */
+  /** Whether a permission check can see an old row of its user; see `datadir/outdated-users.ts`. */
   mayReadOldUsers?: boolean;
 }
 

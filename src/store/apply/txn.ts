@@ -2,8 +2,8 @@
  * Applies puts, deletes and transactions. As in etcd, all comparisons and checks use the state before the first change.
  * Source: etcd v3.6 server/etcdserver/txn.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
-import type { Steps } from '../../bytes/work/steps.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
+import type { Steps } from '../../base/work/steps.ts';
 import type {
   DeleteRangeResponse,
   PutResponse,

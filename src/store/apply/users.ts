@@ -1,6 +1,6 @@
 /** Users and roles in the buckets `auth`, `authUsers` and `authRoles`. Source: etcd v3.6 server/auth/store.go. */
-import { compareBytes } from '../../bytes/memory/order.ts';
-import { decodeString, encodeString } from '../../bytes/text/go-text.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
+import { decodeString, encodeString } from '../../base/text/go-text.ts';
 import { hashSync } from '../../format/bcrypt.ts';
 import { KEY_SIZE_MAX } from '../../format/bolt/layout.ts';
 import type {

@@ -1,5 +1,5 @@
 /** Interfaces for the storage of etcd's state: buckets of rows in byte order, independent of the engine. */
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { LeafSource } from './leaf-source.ts';
 
 export interface Pair {

@@ -1,5 +1,5 @@
 /** A read-only view of a bbolt file. Every page is checked when it is read. */
-import type { Source } from '../../bytes/disk/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { TreeReader } from '../../format/bolt/tree-reader.ts';
 import type { BackendView, Pair, ScanRange } from './backend.ts';

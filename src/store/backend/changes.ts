@@ -2,7 +2,7 @@
  * Puts and deletes that are held in memory on top of the stored rows. Keys are sorted on demand, unless they already
  * arrived in ascending order, as revisions do.
  */
-import { ascending, fromLatin1, latin1 } from '../../bytes/memory/order.ts';
+import { ascending, fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import type { Edits } from '../rewrite.ts';
 import type { Pair, ScanRange } from './backend.ts';
 

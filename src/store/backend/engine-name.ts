@@ -1,6 +1,6 @@
 /** Determines the storage engine of a database, without loading either engine. */
 import { statSync } from 'node:fs';
-import { ioError } from '../../bytes/disk/io-error.ts';
+import { ioError } from '../../base/fs/io-error.ts';
 
 export type EngineName = 'bolt' | 'level';
 

@@ -2,7 +2,7 @@
  * In-memory changes on top of a read-only backend. Used to apply a WAL without modifying the database. Memory grows
  * with the changes.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import type { Edits } from '../rewrite.ts';
 import type { Backend, BackendView, Pair, ScanRange } from './backend.ts';
 import { Changes } from './changes.ts';

@@ -8,8 +8,8 @@
  */
 import { fstatSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { openFile } from '../../bytes/disk/source.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { openFile } from '../../base/fs/source.ts';
 import { ToolError } from '../../errors.ts';
 import { HEADER_SIZE, META_LAYOUT } from '../../format/bolt/layout.ts';
 import { readMetas } from '../../format/bolt/meta.ts';

@@ -2,7 +2,7 @@
  * Row counts of the large buckets of a LevelDB. LevelDB can silently drop the rows of a damaged table, so the counts
  * are written with every change, and a full scan of a bucket checks them.
  */
-import { Pacer } from '../../bytes/work/pacer.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import type { Changes } from './changes.ts';
 import { encodeBucket, levelKeyOf, type LevelRow, type LevelView, rowCountOf } from './level-files.ts';
 

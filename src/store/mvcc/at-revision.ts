@@ -2,7 +2,7 @@
  * A view of a backend at an older revision. It hides the newer records of bucket `key`. The other buckets have no
  * history, so the view shows their current rows.
  */
-import { compareBytes } from '../../bytes/memory/order.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
 import type { BackendView, Pair, ScanRange } from '../backend/backend.ts';
 import { encodeRevision } from './record.ts';
 

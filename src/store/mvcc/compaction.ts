@@ -2,7 +2,7 @@
  * A running compaction. It deletes records in steps, between which reads and writes can run. An interrupted compaction
  * restarts when the store is opened. Source: etcd v3.6 server/storage/mvcc/kvstore_compaction.go.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { Backend, BackendView } from '../backend/backend.ts';
 import { DroppedRevisions } from './dropped-revisions.ts';

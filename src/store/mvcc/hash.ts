@@ -6,8 +6,8 @@
  * CRCs of these records are kept until then. Uses about 25 bytes per key, and 16 per record of a compacted revision.
  * Source: etcd v3.6 server/storage/mvcc/hash.go and key_index.go.
  */
-import { crc32c, joinCrc32c } from '../../bytes/hash/crc32c.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import { crc32c, joinCrc32c } from '../../base/hash/crc32c.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { CorruptError, UsageError } from '../../errors.ts';
 import { endOf, type LeafSource, type RowLeaf } from '../backend/leaf-source.ts';
 import { assertHeldRevision } from './held-revision.ts';

@@ -1,5 +1,5 @@
 /** Checks that a file can be read at a requested revision. */
-import { argument, sh, type ShellText } from '../../bytes/text/shell.ts';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { ToolError } from '../../errors.ts';
 
 interface HeldRevisions {

@@ -1,5 +1,5 @@
 /** Estimates how many records a compaction at the last revision would delete. It reads a few leaves, spread over the tree. */
-import type { Source } from '../../bytes/disk/source.ts';
+import type { Source } from '../../base/fs/source.ts';
 import { BoltFile, type Bucket } from '../../format/bolt/file.ts';
 import { TREE_DEPTH_MAX } from '../../format/bolt/layout.ts';
 import { Page } from '../../format/bolt/page.ts';

@@ -1,5 +1,5 @@
 /** Builds the key index from the records of bucket `key`, in one pass and without an allocation per record. */
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { BackendView } from '../backend/backend.ts';
 import { KeyIndex, SUB_MAX } from './key-index.ts';
 import { eachRecord, malformedRecord } from './records.ts';

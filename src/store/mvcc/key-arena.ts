@@ -2,7 +2,7 @@
  * An arena that packs keys into chunks and identifies each by a 32-bit address. The space of a removed key is reused
  * for a key of similar size. Keys are aligned to 8 bytes and never span two chunks.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 
 const CHUNK_SIZE = 1 << 16;
 const ALIGNMENT = 8;

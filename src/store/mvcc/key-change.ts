@@ -1,5 +1,5 @@
 /** The changes of one revision: writes their records, and describes them for watchers. */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import type { Backend } from '../backend/backend.ts';
 import type { KeyIndex } from './key-index.ts';
 import { encodeKeyValue, leaseWords } from './key-value.ts';

@@ -3,10 +3,10 @@
  * order needs this directory. Keys are packed in memory. Beyond a limit, sorted runs spill to a temporary file and are
  * merged on reading.
  */
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { crc32c } from '../../bytes/hash/crc32c.ts';
-import { compareRuns } from '../../bytes/memory/order.ts';
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { crc32c } from '../../base/hash/crc32c.ts';
+import { compareRuns } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
 import type { BackendView, ScanRange } from '../backend/backend.ts';
 import { joinEntries, type KeyEntry, unpackEntry } from './key-entry.ts';

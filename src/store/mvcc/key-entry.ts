@@ -1,5 +1,5 @@
 /** The summary of one key, and its packed layout in memory and in the spill file. */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import { joinLease } from './record.ts';
 import { TOMBSTONE } from './older-revisions.ts';
 

@@ -7,7 +7,7 @@
  * based on a record must therefore be able to read the actual key again (see `check/history.ts`).
  */
 import { randomBytes } from 'node:crypto';
-import { ViewCache } from '../../bytes/memory/order.ts';
+import { ViewCache } from '../../base/bytes/order.ts';
 import type { RowLeaf } from '../backend/leaf-source.ts';
 
 const FIRST_SLOTS = 1 << 12;

@@ -2,7 +2,7 @@
  * Encodes and slices mvccpb.KeyValue without an intermediate object, because records are on the hot path and are sent
  * as stored. Produces the same bytes as the table in `format/proto/mvccpb.ts`.
  */
-import { Slab } from '../../bytes/memory/slab.ts';
+import { Slab } from '../../base/bytes/slab.ts';
 import { CorruptError } from '../../errors.ts';
 import { RecordView } from './record.ts';
 

@@ -3,7 +3,7 @@
  * hot loop of every pass, so it allocates nothing. Format: etcd v3.6 server/storage/mvcc/revision.go and
  * api/mvccpb/kv.proto.
  */
-import { setU64be } from '../../bytes/memory/writer.ts';
+import { setU64be } from '../../base/bytes/writer.ts';
 
 export const REVISION_SIZE = 17;
 /** Size of the revision key of a tombstone, which ends with the extra byte `t`. */

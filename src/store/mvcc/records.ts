@@ -1,5 +1,5 @@
 /** Reads the records of bucket `key` in revision order, and decodes each in place. */
-import type { Pacer } from '../../bytes/work/pacer.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
 import { CorruptError, type FindingSink, findingOf } from '../../errors.ts';
 import type { BackendView, Pair, ScanRange } from '../backend/backend.ts';
 import { RecordView } from './record.ts';

@@ -1,6 +1,6 @@
 /** Sorted runs of keys in a temporary file. Each packed entry is followed by its key, padded to 8 bytes. */
-import type { Disk } from '../../bytes/disk/disk.ts';
-import { ScratchFile } from '../../bytes/disk/scratch-file.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { ScratchFile } from '../../base/fs/scratch-file.ts';
 import { ENTRY_WORDS, type PackedEntry, WORD } from './key-entry.ts';
 
 const ENTRY_SIZE = ENTRY_WORDS * 4;

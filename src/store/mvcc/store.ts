@@ -2,8 +2,8 @@
  * The multi-version key store on top of any backend: reads at a revision, changes and compaction. Permissions are not
  * checked here. Source: etcd v3.6 server/storage/mvcc.
  */
-import type { Pacer } from '../../bytes/work/pacer.ts';
-import type { Meter, Steps } from '../../bytes/work/steps.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
+import type { Meter, Steps } from '../../base/work/steps.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import type { RangeRequest } from '../../format/proto/rpcpb.ts';
 import type { Backend, ScanRange } from '../backend/backend.ts';

@@ -4,7 +4,7 @@
  * etcd ignores the row, but `etcdutl snapshot restore` keeps it, and etcd then copies it into every later backup. The
  * record therefore names the state that it describes, and is void in any other state.
  */
-import { plural } from '../../bytes/text/humanize.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { CorruptError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';

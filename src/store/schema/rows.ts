@@ -1,5 +1,5 @@
 /** Reads all rows of the small buckets, which are all buckets except `key` and `lease`. */
-import { setU64be } from '../../bytes/memory/writer.ts';
+import { setU64be } from '../../base/bytes/writer.ts';
 import { CorruptError, type Where } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
 import type { Page } from '../../format/bolt/page.ts';

@@ -2,7 +2,7 @@
  * Decodes the small buckets of a database. A malformed row is reported and skipped. Source: etcd v3.6
  * server/storage/schema, server/etcdserver/version.
  */
-import { latin1 } from '../../bytes/memory/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import {
   CorruptError,
   type ErrorCode,

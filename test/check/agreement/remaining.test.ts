@@ -6,7 +6,7 @@ import { verify } from '../../../src/check/verify.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION } from '../../../src/format/proto/rpcpb.ts';
-import { plainContext } from '../../../src/input/context.ts';
+import { plainContext } from '../../../src/context.ts';
 import { VERSIONS } from '../../../src/store/versions.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER, text } from '../../store/database-builder.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { crc32, deflateRawSync, gzipSync } from 'node:zlib';
-import { shellQuote } from '../../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../../src/base/text/shell.ts';
 import type { ToolError } from '../../../src/errors.ts';
 import { containerOf } from '../../../src/format/archive/container.ts';
 import { readParts } from '../../../src/format/archive/reader.ts';

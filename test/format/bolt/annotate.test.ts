@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { annotatePage, type Note } from '../../../src/format/bolt/annotate.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { Page } from '../../../src/format/bolt/page.ts';

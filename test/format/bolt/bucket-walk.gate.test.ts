@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import type { Finding } from '../../../src/errors.ts';
 import { BucketWalk, pathOf } from '../../../src/format/bolt/bucket-walk.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { MemorySource, openFile, type Source } from '../../../src/bytes/disk/source.ts';
+import { MemorySource, openFile, type Source } from '../../../src/base/fs/source.ts';
 import { labelWhere } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';

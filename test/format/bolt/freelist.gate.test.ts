@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource, openFile } from '../../../src/bytes/disk/source.ts';
+import { MemorySource, openFile } from '../../../src/base/fs/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { readFreelist } from '../../../src/format/bolt/freelist.ts';
 import { CLAIM } from '../../../src/format/bolt/reachable-pages.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import * as layouts from '../../../src/format/bolt/layout.ts';
 import { boltFile, readBolt } from '../../support/bolt-spec.ts';
 import { projectRoot } from '../../support/project.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { CorruptError, type Finding, UnsupportedError } from '../../../src/errors.ts';
 import { checkMetas, encodeMetaPage, type Meta, readMetas } from '../../../src/format/bolt/meta.ts';
 import { boltFile, readBolt } from '../../support/bolt-spec.ts';

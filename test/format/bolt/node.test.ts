@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { elementFor, Node, pairElement, nodeValueOf } from '../../../src/format/bolt/node.ts';
 import { PageFile } from '../../../src/format/bolt/page-file.ts';
 import { Page } from '../../../src/format/bolt/page.ts';

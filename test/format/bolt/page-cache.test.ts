@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource, type Source } from '../../../src/bytes/disk/source.ts';
+import { MemorySource, type Source } from '../../../src/base/fs/source.ts';
 import { PageChecker } from '../../../src/format/bolt/check.ts';
 import { PageCache } from '../../../src/format/bolt/page-cache.ts';
 import { PageFile } from '../../../src/format/bolt/page-file.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { PageFile } from '../../../src/format/bolt/page-file.ts';
 import { Page } from '../../../src/format/bolt/page.ts';
 import { boltFile, latin1, type PageSpec } from '../../support/bolt-spec.ts';

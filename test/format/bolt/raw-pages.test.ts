@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { PAGE_HEADER } from '../../../src/format/bolt/layout.ts';
 import { elementsOf, freelistOf, RawPages } from '../../../src/format/bolt/raw-pages.ts';
 import { boltFile } from '../../support/bolt-spec.ts';

@@ -1,6 +1,6 @@
 /** A small file with a page of every type, and a map of all its bytes. */
 import assert from 'node:assert/strict';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { BUCKET_HEADER, ELEMENT_SIZE, HEADER_SIZE, META_LAYOUT } from '../../../src/format/bolt/layout.ts';
 import type { Page } from '../../../src/format/bolt/page.ts';

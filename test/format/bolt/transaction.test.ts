@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import type { Disk } from '../../../src/bytes/disk/disk.ts';
+import type { Disk } from '../../../src/base/fs/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { BoltEditor } from '../../../src/format/bolt/tx.ts';
 import { text } from '../../store/database-builder.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource, type Source } from '../../../src/bytes/disk/source.ts';
+import { MemorySource, type Source } from '../../../src/base/fs/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { TreeReader } from '../../../src/format/bolt/tree-reader.ts';
 import { buildDatabase, text } from '../../store/database-builder.ts';

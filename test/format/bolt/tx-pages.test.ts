@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { FreePages } from '../../../src/format/bolt/free-pages.ts';
 import { Node, pairElement } from '../../../src/format/bolt/node.ts';
 import { PageFile } from '../../../src/format/bolt/page-file.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { MemorySource, type Source } from '../../../src/bytes/disk/source.ts';
+import { MemorySource, type Source } from '../../../src/base/fs/source.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { PageChecker } from '../../../src/format/bolt/check.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';

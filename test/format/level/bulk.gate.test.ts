@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import test from 'node:test';
-import { onAsyncDispose } from '../../../src/bytes/closing.ts';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { onAsyncDispose } from '../../../src/base/closing.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import type { Finding } from '../../../src/errors.ts';
 import {
   type BuiltLevel,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import { type Finding, ToolError } from '../../../src/errors.ts';
 import type { LevelByteLine } from '../../../src/format/level/check.ts';
 import { LevelDirectory } from '../../../src/format/level/directory.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { ascending } from '../../../src/bytes/memory/order.ts';
+import { ascending } from '../../../src/base/bytes/order.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { isLevelDirectory } from '../../../src/format/level-current.ts';
 import { LevelDirectory } from '../../../src/format/level/directory.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource, readAt } from '../../../src/bytes/disk/source.ts';
+import { MemorySource, readAt } from '../../../src/base/fs/source.ts';
 import { beforeCutWrite, cutWriteAt } from '../../../src/format/level/last-write.ts';
 import { logOf } from '../../support/level-spec.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { UnsupportedError } from '../../../src/errors.ts';
 import { readLevelManifest, type LevelVersion } from '../../../src/format/level/manifest.ts';
 import * as fc from '../../support/fast-check.ts';

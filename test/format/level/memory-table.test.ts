@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { MemoryTable } from '../../../src/format/level/memory-table.ts';
 import * as fc from '../../support/fast-check.ts';
 import { batchOf, logOf } from '../../support/level-spec.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { LOG_BLOCK_SIZE } from '../../../src/format/level/layout.ts';
 import { type RecordLogEnd, RecordReader } from '../../../src/format/level/record-log.ts';
 import { logOf } from '../../support/level-spec.ts';

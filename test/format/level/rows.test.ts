@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { compareBytes } from '../../../src/bytes/memory/order.ts';
+import { compareBytes } from '../../../src/base/bytes/order.ts';
 import { bucketRange, decodeLevelRow, encodeBucket, encodeRow } from '../../../src/format/level/rows.ts';
 import * as fc from '../../support/fast-check.ts';
 

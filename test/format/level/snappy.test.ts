@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { Writer } from '../../../src/bytes/memory/writer.ts';
+import { Writer } from '../../../src/base/bytes/writer.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { SnappyDecoder } from '../../../src/format/level/snappy.ts';
 import * as fc from '../../support/fast-check.ts';

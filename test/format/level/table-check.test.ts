@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { TableCheck } from '../../../src/format/level/table-check.ts';
 import { type Table, TableRun } from '../../../src/format/level/table.ts';
 import { type RowSpec, tableOf } from '../../support/level-spec.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Writer } from '../../../src/bytes/memory/writer.ts';
+import { Writer } from '../../../src/base/bytes/writer.ts';
 import { CorruptError, ToolError } from '../../../src/errors.ts';
 import * as authRequests from '../../../src/format/proto/auth-requests.ts';
 import * as authpb from '../../../src/format/proto/authpb.ts';

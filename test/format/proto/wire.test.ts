@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Cursor } from '../../../src/bytes/memory/cursor.ts';
-import { Writer } from '../../../src/bytes/memory/writer.ts';
+import { Cursor } from '../../../src/base/bytes/cursor.ts';
+import { Writer } from '../../../src/base/bytes/writer.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { readEnd, readTag, skipField, WIRE_TYPE, writeTag } from '../../../src/format/proto/wire.ts';
 

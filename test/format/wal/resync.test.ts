@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { Writer } from '../../../src/bytes/memory/writer.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
+import { Writer } from '../../../src/base/bytes/writer.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { findFrame } from '../../../src/format/wal/resync.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
 import { entry } from '../../../src/format/proto/raftpb.ts';
 import { SEGMENT_SIZE } from '../../../src/format/wal/layout.ts';
 import { listSegments, type WalEvent, WalReader } from '../../../src/format/wal/reader.ts';

@@ -5,13 +5,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { latin1 } from '../../../src/base/bytes/order.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
-import { changesAccess } from '../../../src/member/cluster-log.ts';
-import { isOfPages } from '../../../src/ops/recover-summary.ts';
+import { changesAccess } from '../../../src/datadir/cluster-log.ts';
+import { isOfPages } from '../../../src/recovery/recover-summary.ts';
 import { BUCKETS } from '../../../src/store/schema/buckets.ts';
 import {
   damagedBytes,

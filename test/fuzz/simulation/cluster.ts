@@ -1,14 +1,14 @@
 /** A simulated raft cluster. It records the state after every entry, and the files at chosen moments. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ascending } from '../../../src/bytes/memory/order.ts';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { ascending } from '../../../src/base/bytes/order.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import { clusterId, formatId, memberId } from '../../../src/format/ids.ts';
 import { encodeConfState, encodeMember, type Member } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
-import { plainContext } from '../../../src/input/context.ts';
-import { editDatabase } from '../../../src/ops/maintenance/edit.ts';
+import { plainContext } from '../../../src/context.ts';
+import { editDatabase } from '../../../src/commands/edit/edit.ts';
 import { Applier } from '../../../src/store/apply/applier.ts';
 import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';

@@ -1,6 +1,6 @@
 /** Draws the inputs of one recovery from the files of a moment, and damages them. */
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
+import { latin1 } from '../../../src/base/bytes/order.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { SEGMENT_SIZE } from '../../../src/format/wal/layout.ts';
 import type { Random } from '../../support/mutate.ts';

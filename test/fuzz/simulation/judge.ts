@@ -1,5 +1,5 @@
 /** Judges one recovery against the true history. */
-import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
+import { crc32c } from '../../../src/base/hash/crc32c.ts';
 import { hasSilentDamage, looksLikeAncestor, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { damagedBytes, hasDamage, type Input, isIntact } from './files.ts';

@@ -1,6 +1,6 @@
 /** One member of a simulated cluster. It writes its WAL, raft snapshots and database in the order of etcd 3.6. */
-import { latin1 } from '../../../src/bytes/memory/order.ts';
-import { Writer } from '../../../src/bytes/memory/writer.ts';
+import { latin1 } from '../../../src/base/bytes/order.ts';
+import { Writer } from '../../../src/base/bytes/writer.ts';
 import { metadata } from '../../../src/format/proto/memberpb.ts';
 import { entry as entryMessage, hardState } from '../../../src/format/proto/raftpb.ts';
 import { walSnapshot } from '../../../src/format/proto/walpb.ts';
@@ -8,7 +8,7 @@ import { formatSnapName } from '../../../src/format/snap/file.ts';
 import { RECORD_TYPE } from '../../../src/format/wal/layout.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { encodeRecord } from '../../../src/format/wal/writer.ts';
-import { snapBytes, v2StoreBytes } from '../../../src/member/snap-file.ts';
+import { snapBytes, v2StoreBytes } from '../../../src/datadir/snap-file.ts';
 import { type Scope, SimulatedMember } from '../../support/simulated-member.ts';
 import type { Input, RecordSpan, SimulatedFile } from './files.ts';
 import type { TrueEntry } from './state.ts';

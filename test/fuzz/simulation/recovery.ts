@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { ToolError } from '../../../src/errors.ts';
-import { plainContext } from '../../../src/input/context.ts';
-import type { RecoverReport } from '../../../src/ops/recover-summary.ts';
-import { recover } from '../../../src/ops/recover.ts';
-import { placeState } from '../../../src/state/comparison.ts';
+import { plainContext } from '../../../src/context.ts';
+import type { RecoverReport } from '../../../src/recovery/recover-summary.ts';
+import { recover } from '../../../src/recovery/recover.ts';
+import { placeState } from '../../../src/replay/comparison.ts';
 import { readLost } from '../../support/recovery-truth.ts';
 import { UNSYNCED_DISK } from '../../support/simulated-member.ts';
 import type { TryOptions } from './draw.ts';

@@ -1,7 +1,7 @@
 /** The states of a simulated cluster, and the entries that lead to them. */
 import { createHash } from 'node:crypto';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
+import { latin1 } from '../../../src/base/bytes/order.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import type { CommittedEntry } from '../../../src/store/apply/applier.ts';
 import type { BackendView } from '../../../src/store/backend/backend.ts';

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { doctorText } from '../../../src/cli/commands/doctor-printer.ts';
+import { doctorText } from '../../../src/commands/doctor/print.ts';
 import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
 import { type DoctorFacts, parseFacts } from '../../../src/host/doctor/facts.ts';
 import { NEEDS, type NeedName } from '../../../src/host/doctor/gate.ts';
 import { LAWS, modelOf } from '../../../src/host/doctor/model.ts';
-import { findRefusal, planReplacement } from '../../../src/ops/member/replace-plan.ts';
+import { findRefusal, planReplacement } from '../../../src/commands/member/replace-plan.ts';
 import { projectRoot } from '../../support/project.ts';
 
 const FOLDER = join(projectRoot(), 'test/host/doctor/states');

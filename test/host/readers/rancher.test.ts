@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { openFile } from '../../../src/bytes/disk/source.ts';
+import { openFile } from '../../../src/base/fs/source.ts';
 import { usesServerData } from '../../../src/host/readers/rancher.ts';
 import { hostTree } from '../../support/host-trees.ts';
 import { needsLinux } from '../../support/needs.ts';

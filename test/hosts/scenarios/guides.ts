@@ -1,6 +1,6 @@
 /** Scenarios that follow the guides as a new user does. Each command must succeed at the first try. */
 import assert from 'node:assert/strict';
-import { VERSION } from '../../../src/ops/version.ts';
+import { VERSION } from '../../../src/version.ts';
 import { commandsIn, type SECTIONS } from '../../support/pages.ts';
 import type { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';

@@ -1,6 +1,6 @@
 /** Scenarios with `member stop`, `member start` and `member install`. */
 import assert from 'node:assert/strict';
-import { shellQuote } from '../../../src/bytes/text/shell.ts';
+import { shellQuote } from '../../../src/base/text/shell.ts';
 import { commandsIn } from '../../support/pages.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Host } from '../host.ts';

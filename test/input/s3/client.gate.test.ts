@@ -5,7 +5,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../../src/input/context.ts';
+import { plainContext } from '../../../src/context.ts';
 import { statObject } from '../../../src/input/s3/read.ts';
 import { Authority } from '../../support/authority.ts';
 import { writeFiles } from '../../support/layouts.ts';

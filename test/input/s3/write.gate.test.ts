@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
-import { plainContext } from '../../../src/input/context.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
+import { plainContext } from '../../../src/context.ts';
 import { UPLOAD_PART_SIZE, writeObject } from '../../../src/input/s3/write.ts';
 import { S3Stub, sendError } from '../../support/s3-stub.ts';
 

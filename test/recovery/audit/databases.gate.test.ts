@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../../src/input/context.ts';
+import { plainContext } from '../../../src/context.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';

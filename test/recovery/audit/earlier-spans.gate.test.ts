@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
-import { plainContext } from '../../../src/input/context.ts';
+import { plainContext } from '../../../src/context.ts';
 import { grant as grantLease, put, remove } from '../../store/apply/state-machine.ts';
 import { text } from '../../store/database-builder.ts';
 import { recoverGraded } from '../../support/graded-recovery.ts';

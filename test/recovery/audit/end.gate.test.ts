@@ -17,9 +17,9 @@ import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/pr
 import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { formatSnapName, receivedName } from '../../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
-import { plainContext } from '../../../src/input/context.ts';
-import { describeVerdict } from '../../../src/ops/recover-summary.ts';
-import { recover } from '../../../src/ops/recover.ts';
+import { plainContext } from '../../../src/context.ts';
+import { describeVerdict } from '../../../src/recovery/recover-summary.ts';
+import { recover } from '../../../src/recovery/recover.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
 import { type GradedReport, recoverGraded } from '../../support/graded-recovery.ts';

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
-import { plainContext } from '../../../src/input/context.ts';
+import { plainContext } from '../../../src/context.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
 import { put } from '../../store/apply/state-machine.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
-import { plainContext } from '../../../src/input/context.ts';
+import { plainContext } from '../../../src/context.ts';
 import type { SimulatedCluster } from '../../fuzz/simulation/cluster.ts';
 import { type Input, writeInput } from '../../fuzz/simulation/files.ts';
 import { flush, simulate } from '../../fuzz/simulation/history.ts';

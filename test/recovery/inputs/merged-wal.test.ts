@@ -8,9 +8,9 @@ import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/pr
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../src/format/wal/writer.ts';
-import { plainContext } from '../../../src/input/context.ts';
-import type { RecoverOptions } from '../../../src/ops/recover.ts';
-import { recover } from '../../../src/ops/recover.ts';
+import { plainContext } from '../../../src/context.ts';
+import type { RecoverOptions } from '../../../src/recovery/recover.ts';
+import { recover } from '../../../src/recovery/recover.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
 import { runCommand } from '../../support/command.ts';

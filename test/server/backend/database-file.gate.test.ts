@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, chownSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, test } from 'node:test';
-import type { Disk } from '../../../src/bytes/disk/disk.ts';
+import type { Disk } from '../../../src/base/fs/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { makeDatabase } from '../../../src/server/backend/database-file.ts';

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { before, after, describe, test } from 'node:test';
-import { temporaryPath } from '../../../src/bytes/disk/temporary-name.ts';
+import { temporaryPath } from '../../../src/base/fs/temporary-name.ts';
 import { CorruptError, RefusedError, type ToolError } from '../../../src/errors.ts';
 import { manifestAt } from '../../../src/format/level-current.ts';
 import { RECORD_HEAD_SIZE } from '../../../src/format/level/layout.ts';

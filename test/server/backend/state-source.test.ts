@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { MemorySource, openFile, readAt, type Source } from '../../../src/bytes/disk/source.ts';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { MemorySource, openFile, readAt, type Source } from '../../../src/base/fs/source.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import type { FileView } from '../../../src/server/backend/views.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import { RowsView } from '../../../src/server/backend/views.ts';
 import type { Pair } from '../../../src/store/backend/backend.ts';
 import { contentOfSource, fileOfView } from '../../support/database-content.ts';

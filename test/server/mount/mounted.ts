@@ -1,5 +1,5 @@
 /** A mount with all services, called without a transport. */
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import {
   hashKvRequest,
@@ -21,7 +21,7 @@ import { openMountable, startMount } from '../../../src/server/mount/mount.ts';
 import { makeServices } from '../../../src/server/services.ts';
 import type { ServerTarget } from '../../../src/server/target.ts';
 import type { Methods } from '../../../src/server/transport/handler-types.ts';
-import type { Until } from '../../../src/state/until.ts';
+import type { Until } from '../../../src/replay/until.ts';
 import { ask, open } from '../fake-call.ts';
 import { keptLog } from '../monitor/healthy-view.ts';
 import { OPEN_AUTH } from '../open-access.ts';

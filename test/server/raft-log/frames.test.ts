@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Writer } from '../../../src/bytes/memory/writer.ts';
+import { Writer } from '../../../src/base/bytes/writer.ts';
 import type { Zeros } from '../../../src/format/proto/field.ts';
 import { metadata } from '../../../src/format/proto/memberpb.ts';
 import { entry, hardState } from '../../../src/format/proto/raftpb.ts';

@@ -1,7 +1,7 @@
 /** Helpers that create WALs in a scratch directory and read them back. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Disk, realDisk } from '../../../src/bytes/disk/disk.ts';
+import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
 import type { HardState } from '../../../src/format/proto/raftpb.ts';
 import { listSegments, WalReader } from '../../../src/format/wal/reader.ts';
 import type { EntryInput } from '../../../src/server/raft-log/frames.ts';

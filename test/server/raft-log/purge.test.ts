@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { formatSnapName } from '../../../src/format/snap/file.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';

@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Disk, realDisk } from '../../../src/bytes/disk/disk.ts';
+import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { ZeroFill } from '../../../src/server/raft-log/zero-fill.ts';
 import { needsLinux } from '../../support/needs.ts';

@@ -4,7 +4,7 @@ import { request as httpRequest } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { SLICE_COST } from '../../../src/bytes/work/steps.ts';
+import { SLICE_COST } from '../../../src/base/work/steps.ts';
 import { rangeResponse } from '../../../src/format/proto/kvpb.ts';
 import { rangeRequest, txnRequest } from '../../../src/format/proto/rpcpb.ts';
 import { jsonOf } from '../../../src/format/proto/to-json.ts';

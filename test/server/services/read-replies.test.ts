@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Meter, Steps, Work } from '../../../src/bytes/work/steps.ts';
+import type { Meter, Steps, Work } from '../../../src/base/work/steps.ts';
 import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { rangeResponse, txnResponse } from '../../../src/format/proto/kvpb.ts';
 import {

@@ -11,9 +11,9 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
-import { lockExclusive } from '../../../src/bytes/disk/lock.ts';
-import { temporaryPath } from '../../../src/bytes/disk/temporary-name.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
+import { lockExclusive } from '../../../src/base/fs/lock.ts';
+import { temporaryPath } from '../../../src/base/fs/temporary-name.ts';
 import { verify } from '../../../src/check/verify.ts';
 import { CorruptError, ToolError } from '../../../src/errors.ts';
 import { listSegments } from '../../../src/format/wal/reader.ts';

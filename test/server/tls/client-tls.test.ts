@@ -6,7 +6,7 @@ import { get, type RequestOptions } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
 import type { RunningServer, ServerConfig } from '../../../src/server/config.ts';
 import { type ClientTlsOptions, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
 import type { ChannelTls } from '../../../src/client/endpoint.ts';
 import { type ClientTls, openClientTls } from '../../../src/server/tls/client-tls.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';

@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
 import { keptSelfSigned, makeSelfSigned } from '../../../src/server/tls/self-signed.ts';
 import { rememberingLog } from '../../support/opened-member.ts';
 import { scratch } from '../../support/scratch.ts';

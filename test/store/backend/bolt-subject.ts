@@ -1,7 +1,7 @@
 /** A bbolt backend in a scratch directory, and a disk on which a test can pause commits. */
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { Disk } from '../../../src/bytes/disk/disk.ts';
+import type { Disk } from '../../../src/base/fs/disk.ts';
 import { BoltBackend, type BoltOptions } from '../../../src/server/backend/bolt.ts';
 import { latin1 } from '../../support/bolt-spec.ts';
 import { contentOfFile } from '../../support/database-content.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { MemorySource } from '../../../src/bytes/disk/source.ts';
+import { MemorySource } from '../../../src/base/fs/source.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import type { ScanRange } from '../../../src/store/backend/backend.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
-import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
+import { crc32c } from '../../../src/base/hash/crc32c.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import { CorruptError, labelWhere, ToolError, UsageError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';

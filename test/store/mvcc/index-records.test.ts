@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import type { BackendView } from '../../../src/store/backend/backend.ts';
 import { indexNothing, indexRecords } from '../../../src/store/mvcc/index-records.ts';

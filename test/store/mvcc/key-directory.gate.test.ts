@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { realDisk } from '../../../src/bytes/disk/disk.ts';
-import { crc32c } from '../../../src/bytes/hash/crc32c.ts';
-import { Pacer } from '../../../src/bytes/work/pacer.ts';
+import { realDisk } from '../../../src/base/fs/disk.ts';
+import { crc32c } from '../../../src/base/hash/crc32c.ts';
+import { Pacer } from '../../../src/base/work/pacer.ts';
 import type { BackendView, Pair } from '../../../src/store/backend/backend.ts';
 import { KeyDirectory, type KeyEntry } from '../../../src/store/mvcc/key-directory.ts';
 import { Random } from '../../support/mutate.ts';

@@ -1,5 +1,5 @@
 /** An in-memory store for watch tests that also records its full history. */
-import { latin1 } from '../../../src/bytes/memory/order.ts';
+import { latin1 } from '../../../src/base/bytes/order.ts';
 import type { Backend, Pair, ScanRange } from '../../../src/store/backend/backend.ts';
 import { MvccStore } from '../../../src/store/mvcc/store.ts';
 

@@ -1,10 +1,10 @@
 /** Reads the member directories near the data directory. They can hold this member's current data, or name its former peers. */
 import { basename, dirname, join } from 'node:path';
-import { isDirectory, isReadDenied, listNames } from '../../../bytes/disk/directory.ts';
-import { identityIfVisible, isSameFile } from '../../../bytes/disk/open-file-holders.ts';
+import { isDirectory, isReadDenied, listNames } from '../../../base/fs/directory.ts';
+import { identityIfVisible, isSameFile } from '../../../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
-import { memberDatabaseOf } from '../../../member/paths.ts';
-import { type MemberSummary, readMemberSummary } from '../../../member/summary.ts';
+import { memberDatabaseOf } from '../../../datadir/paths.ts';
+import { type MemberSummary, readMemberSummary } from '../../../datadir/summary.ts';
 import { dataDirOf, type Host } from '../../host.ts';
 
 /** The directories in which kubeadm and the packages of etcd put the data directory. */

@@ -6,7 +6,7 @@ import {
   type MemberSummary,
   readMemberSummary,
   withRaftMembers,
-} from '../../../member/summary.ts';
+} from '../../../datadir/summary.ts';
 import { type MinorVersion, parseVersion } from '../../../store/versions.ts';
 import { dialUrlOf, dialUrlsOf, type PairFile, readPairFiles } from '../../certificates.ts';
 import { dataDirOf, type Host, hostWalDirOf } from '../../host.ts';

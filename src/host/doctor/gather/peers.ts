@@ -3,7 +3,7 @@ import { createLookup } from '../../../client/lookup.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Member } from '../../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../../format/urls.ts';
-import type { MemberSummary } from '../../../member/summary.ts';
+import type { MemberSummary } from '../../../datadir/summary.ts';
 import { clientPairsOf, dialUrlOf, type PairFile, serverTrustOf } from '../../certificates.ts';
 import type { EtcdSettings } from '../../settings/launch.ts';
 import type { ListedMember, PeerFacts } from '../facts.ts';

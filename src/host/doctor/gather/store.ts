@@ -1,10 +1,10 @@
 /** Derives the facts about this member's data: its identity and position, a better copy, and damage. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { identityIfVisible } from '../../../bytes/disk/open-file-holders.ts';
-import { openFile } from '../../../bytes/disk/source.ts';
-import { plural } from '../../../bytes/text/humanize.ts';
-import { Pacer } from '../../../bytes/work/pacer.ts';
+import { identityIfVisible } from '../../../base/fs/open-file-holders.ts';
+import { openFile } from '../../../base/fs/source.ts';
+import { plural } from '../../../base/text/humanize.ts';
+import { Pacer } from '../../../base/work/pacer.ts';
 import { countsAsDamage } from '../../../check/outcome.ts';
 import type { VerifyReport } from '../../../check/report.ts';
 import { verifyWal } from '../../../check/verify-wal.ts';
@@ -13,9 +13,9 @@ import { affectedBy, type ErrorCode, type Finding, ToolError } from '../../../er
 import { guessPageSize } from '../../../format/bolt/page-scan.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { formatId } from '../../../format/ids.ts';
-import type { Context } from '../../../input/context.ts';
-import { memberDatabaseOf } from '../../../member/paths.ts';
-import { scanLastPosition } from '../../../state/last-position.ts';
+import type { Context } from '../../../context.ts';
+import { memberDatabaseOf } from '../../../datadir/paths.ts';
+import { scanLastPosition } from '../../../replay/last-position.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { formatMinor, knownVersion, TRAITS } from '../../../store/versions.ts';
 import { dataDirOf, hostWalDirOf, settingPath } from '../../host.ts';

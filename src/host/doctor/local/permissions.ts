@@ -1,8 +1,8 @@
 /** Checks the owners and the modes of etcd's files against its user. Files that this process cannot see are skipped. */
 import { lstatSync, type Stats, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isDirectory, isReadDenied, listNames } from '../../../bytes/disk/directory.ts';
-import { identityIfVisible } from '../../../bytes/disk/open-file-holders.ts';
+import { isDirectory, isReadDenied, listNames } from '../../../base/fs/directory.ts';
+import { identityIfVisible } from '../../../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../../format/datadir.ts';
 import {
   hasSettingsOfRoot,

@@ -1,6 +1,6 @@
 /** Checks of the manifest, the settings and the version. */
 import { basename } from 'node:path';
-import { isNewer } from '../../../member/upgrade.ts';
+import { isNewer } from '../../../datadir/upgrade.ts';
 import { formatMinor, isSupportedVersion, knownVersion, TRAITS } from '../../../store/versions.ts';
 import { dataDirOf, lacksSettings, mountOf, unmountedPaths } from '../../host.ts';
 import { freePathFor, POD_MANIFEST_NAME } from '../../readers/static-pod.ts';

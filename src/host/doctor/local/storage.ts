@@ -1,13 +1,13 @@
 /** Checks of the place of the data, and of its disk. */
 import { type StatsFs, statfsSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { isDirectory, nearestExisting } from '../../../bytes/disk/directory.ts';
-import { identityIfVisible, isSameFile } from '../../../bytes/disk/open-file-holders.ts';
-import { humanizeBytes, plural } from '../../../bytes/text/humanize.ts';
+import { isDirectory, nearestExisting } from '../../../base/fs/directory.ts';
+import { identityIfVisible, isSameFile } from '../../../base/fs/open-file-holders.ts';
+import { humanizeBytes, plural } from '../../../base/text/humanize.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
-import { findStrayEntry, memberDatabaseOf } from '../../../member/paths.ts';
-import { readMemberSummary } from '../../../member/summary.ts';
+import { findStrayEntry, memberDatabaseOf } from '../../../datadir/paths.ts';
+import { readMemberSummary } from '../../../datadir/summary.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, type Host, hostWalDirOf, unmountedPaths } from '../../host.ts';
 import { readRunningHost } from '../../machine.ts';

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { isFile, isReadDenied } from '../../../bytes/disk/directory.ts';
+import { isFile, isReadDenied } from '../../../base/fs/directory.ts';
 import { isForHost } from '../../../format/tls/names.ts';
 import { chainTo, isForClients, isForServers, isValidAt, type PairFile } from '../../certificates.ts';
 import { type Host, settingPath } from '../../host.ts';

@@ -1,0 +1,84 @@
+/** Replaces temporary paths with the paths that the user gave (display names) in results, errors and log lines. */
+import { argument } from './shell.ts';
+import type { Context } from '../../context.ts';
+import { childOf } from '../../input/folder-entry.ts';
+
+export class DisplayNames {
+  readonly #names = new Map<string, string>();
+
+  /**
+   * Registers `name` as the display name of `path`, including the paths below it. If `path` contains a space, it is
+   * always quoted in a shell command, and the quotes mark the places where `name` may need quoting too.
+   */
+  add(path: string, name: string): void {
+    this.#names.set(path, this.#text(name));
+  }
+
+  /**
+   * Returns `value` with temporary paths replaced by display names. Strings, arrays and plain objects are copied, and
+   * errors are modified in place. For a promise, this applies to its result or error; for a callback, to its argument.
+   */
+  withDisplayPaths<T>(value: T): T {
+    if (this.#names.size === 0) return value;
+    const replace = (one: unknown): unknown => this.#copy(one, new Map());
+    if (value instanceof Promise) return value.then(replace, (error) => Promise.reject(replace(error))) as T;
+    if (typeof value === 'function') return ((argument: unknown) => value(replace(argument))) as T;
+    return replace(value) as T;
+  }
+
+  /** Returns a context whose log, progress labels and notes use display names. */
+  contextFor(context: Context): Context {
+    const { log, progress, notice } = context;
+    const at = (level: keyof Context['log']) => (fields: object, message: string) =>
+      log[level](this.withDisplayPaths(fields), this.#text(message));
+    return {
+      ...context,
+      log: { debug: at('debug'), info: at('info'), warn: at('warn') },
+      ...(progress && { progress: (label, options) => progress(this.#text(label), options) }),
+      ...(notice && { notice: (line) => notice(this.#text(line)) }),
+    };
+  }
+
+  /**
+   * Copies `value` recursively and replaces the paths in it. `copies` records the objects already copied, so that an
+   * object referenced twice is copied only once.
+   */
+  #copy(value: unknown, copies: Map<object, unknown>): unknown {
+    if (typeof value === 'string') return this.#text(value);
+    if (typeof value !== 'object' || value === null) return value;
+    if (copies.has(value)) return copies.get(value);
+    const isError = value instanceof Error;
+    if (!isError && !Array.isArray(value) && Object.getPrototypeOf(value) !== Object.prototype) return value;
+    const copy = (isError ? value : Array.isArray(value) ? [...value] : { ...value }) as Record<
+      string,
+      unknown
+    >;
+    copies.set(value, copy);
+    if (isError) value.message = this.#text(value.message);
+    for (const [key, field] of Object.entries(value)) copy[key] = this.#copy(field, copies);
+    return copy;
+  }
+
+  #text(text: string): string {
+    for (const [path, name] of this.#names) {
+      const quoted = argument(path);
+      if (!text.includes(path) && !text.includes(quoted.slice(0, -1))) continue;
+      // `childOf` normalizes the name, as it does for the files of a plain directory.
+      const directory = childOf(name, 'x').slice(0, -1);
+      if (quoted === path) {
+        text = text.replaceAll(`${path}/`, () => directory).replaceAll(path, () => name);
+        continue;
+      }
+      const [before = '', ...below] = text.split(`${quoted.slice(0, -1)}/`);
+      const requoted = below.map((rest) =>
+        rest.replace(/^([^']*)'/, (_, inner: string) => argument(directory + inner)),
+      );
+      text = [before, ...requoted]
+        .join('')
+        .replaceAll(quoted, () => argument(name))
+        .replaceAll(`${path}/`, () => directory)
+        .replaceAll(path, () => name);
+    }
+    return text;
+  }
+}

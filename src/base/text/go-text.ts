@@ -1,0 +1,152 @@
+/** Formats bytes like Go's `fmt` and `strconv`, which bbolt and etcd's tools use to print keys and values. */
+import { isUtf8 } from 'node:buffer';
+import { latin1 } from '../bytes/order.ts';
+
+const PLAIN = /^[\x20-\x7e]*$/;
+/** Characters that `unicode.IsPrint` rejects: all except letters, marks, numbers, punctuation, symbols and space. */
+const UNPRINTABLE = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu;
+const SPECIAL: Readonly<Record<number, string>> = {
+  0x07: '\\a',
+  0x08: '\\b',
+  0x09: '\\t',
+  0x0a: '\\n',
+  0x0b: '\\v',
+  0x0c: '\\f',
+  0x0d: '\\r',
+  0x22: '\\"',
+  0x5c: '\\\\',
+};
+/** Escaped form of each byte that is not part of a multi-byte character. */
+const ALONE = Array.from({ length: 0x100 }, (_, byte) => {
+  const character = String.fromCharCode(byte);
+  return SPECIAL[byte] ?? (PLAIN.test(character) ? character : `\\x${hex(byte, 2)}`);
+});
+/** Chunk size in bytes for converting long values to text. */
+const PIECE_SIZE = 64 << 10;
+
+const utf8 = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
+
+/** Returns a prefix of at most `size` bytes that does not end inside a character. */
+export function startOfText(bytes: Uint8Array, size: number): Uint8Array {
+  if (bytes.length <= size) return bytes;
+  let end = size;
+  for (let back = 0; back < 3 && (bytes[end]! & 0xc0) === 0x80; back++) end--;
+  return bytes.subarray(0, end);
+}
+
+/** Splits `bytes` into chunks at character boundaries. */
+export function* pieces(bytes: Uint8Array): Generator<Uint8Array> {
+  for (let rest = bytes; rest.length > 0;) {
+    const piece = startOfText(rest, PIECE_SIZE);
+    yield piece;
+    rest = rest.subarray(piece.length);
+  }
+}
+
+/** Returns whether `bytes` is valid UTF-8 and all characters are printable. */
+export function isPrintable(bytes: Uint8Array): boolean {
+  if (!isUtf8(bytes)) return false;
+  for (const piece of pieces(bytes)) if (utf8(piece).search(UNPRINTABLE) >= 0) return false;
+  return true;
+}
+
+/** Returns `bytes` as text if it is printable, otherwise as hex. */
+export function readable(bytes: Uint8Array): string {
+  return isPrintable(bytes) ? utf8(bytes) : Buffer.from(bytes).toString('hex');
+}
+
+/** Quotes `bytes` like Go's `%q`. */
+export function quote(bytes: Uint8Array): string {
+  return `"${escapeText(bytes)}"`;
+}
+
+/** Like {@link quote}, but without the enclosing quotes. */
+export function escapeText(bytes: Uint8Array): string {
+  const plain = latin1(bytes);
+  if (PLAIN.test(plain)) return plain.replaceAll(/["\\]/g, '\\$&');
+  let text = '';
+  for (let at = 0; at < bytes.length;) {
+    let end = at;
+    for (let size = sizeOf(bytes, end); size > 0; size = sizeOf(bytes, end)) end += size;
+    if (end === at) text += ALONE[bytes[at++]!]!;
+    else {
+      text += utf8(bytes.subarray(at, end)).replaceAll(UNPRINTABLE, escapeCharacter);
+      at = end;
+    }
+  }
+  return text;
+}
+
+/** Escapes control characters as JSON does, so that text from a file or its name cannot control a terminal. */
+export function escapeControls(line: string): string {
+  return line.replaceAll(/\p{Cc}/gu, (character) => `\\u${hex(character.charCodeAt(0), 4)}`);
+}
+
+/** Like {@link escapeControls}, but keeps line breaks and tabs. */
+export function escapeControlsInLines(text: string): string {
+  return text.replaceAll(/[^\P{Cc}\n\t]/gu, escapeControls);
+}
+
+/**
+ * Base for preserving invalid UTF-8 in a string. An invalid byte 0xNN is stored as the lone surrogate U+DCNN, as in
+ * Python's `surrogateescape`.
+ */
+const RAW_BYTE_BASE = 0xdc00;
+const RAW_BYTE = /[\udc80-\udcff]/u;
+
+/** Decodes a Go string, which may contain invalid UTF-8. {@link encodeString} restores the original bytes. */
+export function decodeString(bytes: Uint8Array): string {
+  if (isUtf8(bytes)) return utf8(bytes);
+  const units = Buffer.allocUnsafe(2 * bytes.length);
+  let length = 0;
+  for (let at = 0; at < bytes.length;) {
+    const byte = bytes[at]!;
+    const size = sizeOf(bytes, at);
+    if (size > 0) length += units.write(utf8(bytes.subarray(at, at + size)), length, 'utf16le');
+    else length = units.writeUInt16LE(byte < 0x80 ? byte : RAW_BYTE_BASE + byte, length);
+    at += size || 1;
+  }
+  return units.toString('utf16le', 0, length);
+}
+
+/** Encodes text as UTF-8 and restores the raw bytes that {@link decodeString} preserved. */
+export function encodeString(text: string): Uint8Array {
+  if (!hasRawBytes(text)) return Buffer.from(text);
+  const bytes = Buffer.alloc(Buffer.byteLength(text));
+  let length = 0;
+  for (const character of text) {
+    if (hasRawBytes(character)) bytes[length++] = character.charCodeAt(0) - RAW_BYTE_BASE;
+    else length += bytes.write(character, length);
+  }
+  return bytes.subarray(0, length);
+}
+
+/** Returns whether the text was decoded from bytes that are not UTF-8. */
+export function hasRawBytes(text: string): boolean {
+  return RAW_BYTE.test(text);
+}
+
+/** Escapes a non-ASCII character. */
+function escapeCharacter(character: string): string {
+  const code = character.codePointAt(0)!;
+  return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`;
+}
+
+/** Returns the size in bytes of the multi-byte character at `at`, or 0 if there is none. */
+function sizeOf(bytes: Uint8Array, at: number): number {
+  const first = bytes[at] ?? 0;
+  if (first < 0xc2 || first > 0xf4) return 0;
+  const size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  // Rejects overlong encodings, surrogates and code points above U+10FFFF.
+  const low = first === 0xe0 ? 0xa0 : first === 0xf0 ? 0x90 : 0x80;
+  const high = first === 0xed ? 0x9f : first === 0xf4 ? 0x8f : 0xbf;
+  const second = bytes[at + 1] ?? 0;
+  if (second < low || second > high) return 0;
+  for (let i = 2; i < size; i++) if (((bytes[at + i] ?? 0) & 0xc0) !== 0x80) return 0;
+  return size;
+}
+
+function hex(value: number, width: number): string {
+  return value.toString(16).padStart(width, '0');
+}

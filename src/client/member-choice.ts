@@ -1,0 +1,128 @@
+/**
+ * Chooses among the given endpoints. It asks no other member, and never for a hash: for that etcd reads every page, and
+ * exits at a damaged one.
+ */
+import type { Client } from './client.ts';
+import { type EndpointOptions, withClient } from './with-client.ts';
+import { type ErrorCode, ToolError } from '../errors.ts';
+import { formatId } from '../format/ids.ts';
+import { ALARM_TYPE } from '../format/proto/rpcpb.ts';
+import type { Context } from '../context.ts';
+
+/** A healthy member answers at once. The next one should not have to wait for the default of a minute. */
+const ANSWER_TIMEOUT_MS = 10_000;
+
+export interface HealthyMember {
+  endpoint: string;
+  clusterId: bigint;
+  /** Revision of the cluster. A later backup of this member has at least this revision. */
+  revision: number;
+  /** The alarms that etcd reports, in its words. */
+  alarms: string[];
+  /** Whether the alarm CORRUPT names this member. */
+  isCorrupt: boolean;
+}
+
+/**
+ * Returns the facts of a voting member that has a leader and has applied all committed writes. An alarm is no
+ * obstacle: a full cluster needs its backup most, and the check of the backup finds CORRUPT. Throws `rpc.status` or
+ * `backup.unhealthy`.
+ */
+function probeMember(server: EndpointOptions, signal: AbortSignal | undefined): Promise<HealthyMember> {
+  const options = { timeoutMs: ANSWER_TIMEOUT_MS };
+  return withClient({ ...server, fallbacks: [] }, signal, async (client) => {
+    const { leader, isLearner, errors } = await client.call('Status', {}, options);
+    if (leader === 0n || isLearner)
+      throw new ToolError(
+        'backup.unhealthy',
+        `${server.endpoint} ${isLearner ? 'is a learner' : 'has no leader'}`,
+        {
+          hint: 'to save that member as it is, run etcdkit snapshot save backup.db with the same connection flags',
+        },
+      );
+    // A linearizable read waits until the member has caught up with the leader. It is repeated after an election.
+    const { header } = await client.call(
+      'Range',
+      { key: Uint8Array.of(0), countOnly: true },
+      { ...options, failsFast: false },
+    );
+    const { clusterId = 0n, memberId = 0n, revision = 0 } = header ?? {};
+    // A user may lack the permission for this.
+    const active =
+      errors.length > 0 ? await client.call('Alarm', {}, options).catch(failureOfMember) : undefined;
+    const alarms = !active || active instanceof ToolError ? [] : active.alarms;
+    return {
+      isCorrupt: alarms.some((one) => one.alarm === ALARM_TYPE.corrupt && one.memberId === memberId),
+      endpoint: server.endpoint,
+      clusterId,
+      revision,
+      alarms: errors.map((text) => text.trim()),
+    };
+  });
+}
+
+/** Warns that a backup may be old, if its member reports that it has no leader. */
+export async function warnWithoutLeader(server: EndpointOptions, { signal, notice }: Context): Promise<void> {
+  const status = await withClient({ ...server, fallbacks: [] }, signal, (client) =>
+    client.call('Status', {}, { timeoutMs: ANSWER_TIMEOUT_MS }),
+  ).catch(failureOfMember);
+  if ('leader' in status && status.leader === 0n)
+    notice?.(`${server.endpoint} has no leader, so the backup may lack the last writes of its cluster`);
+}
+
+/** Passes `use` a new connection. Throws `backup.unhealthy` if a load balancer has sent it to another cluster. */
+export function withMember<T>(
+  server: EndpointOptions,
+  { endpoint, clusterId }: HealthyMember,
+  signal: AbortSignal | undefined,
+  use: (client: Client) => Promise<T>,
+): Promise<T> {
+  return withClient({ ...server, endpoint, fallbacks: [] }, signal, async (client) => {
+    const { header } = await client.call('Status', {}, { timeoutMs: ANSWER_TIMEOUT_MS });
+    if (header?.clusterId === clusterId) return await use(client);
+    const ids = `${formatId(clusterId)} and ${formatId(header?.clusterId ?? 0n)}`;
+    throw new ToolError('backup.unhealthy', `${endpoint} leads to two clusters, ${ids}`, {
+      hint: 'pass the endpoint of each member',
+    });
+  });
+}
+
+/** The errors after which another member may succeed. */
+const MEMBER_FAILURES: readonly ErrorCode[] = [
+  'rpc.status',
+  'backup.unhealthy',
+  'backup.short',
+  'backup.digest',
+  'backup.digest-missing',
+];
+
+/** Returns an error that concerns only one member, and rethrows any other. */
+export function failureOfMember(error: unknown): ToolError {
+  if (error instanceof ToolError && MEMBER_FAILURES.includes(error.code)) return error;
+  throw error;
+}
+
+interface MemberChoice {
+  /** The healthy members of one cluster: the highest revision first, and a corrupt one last. */
+  members: HealthyMember[];
+  /** One error for each member that was passed over. */
+  errors: ToolError[];
+}
+
+/** Asks all given endpoints. If they are of several clusters, that of the first choice counts. */
+export async function chooseMembers(server: EndpointOptions, { signal }: Context): Promise<MemberChoice> {
+  const endpoints = [server.endpoint, ...(server.fallbacks ?? [])];
+  const answers = await Promise.all(
+    endpoints.map((endpoint) => probeMember({ ...server, endpoint }, signal).catch(failureOfMember)),
+  );
+  const errors = answers.filter((answer) => answer instanceof ToolError);
+  const healthy = answers
+    .flatMap((answer) => (answer instanceof ToolError ? [] : answer))
+    .sort((a, b) => Number(a.isCorrupt) - Number(b.isCorrupt) || b.revision - a.revision);
+  const members = healthy.filter(({ clusterId }) => clusterId === healthy[0]!.clusterId);
+  for (const { endpoint, clusterId } of healthy.filter((one) => !members.includes(one)))
+    errors.push(
+      new ToolError('backup.unhealthy', `${endpoint} is of another cluster, ${formatId(clusterId)}`),
+    );
+  return { members, errors };
+}

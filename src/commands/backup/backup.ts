@@ -1,0 +1,254 @@
+/**
+ * `backup`: saves a backup from a healthy member to a directory or an S3 prefix, and then prunes older ones.
+ *
+ * Two jobs at once need no lock. A job lists the destination before it asks the cluster for anything, and compares with
+ * and prunes only the files of that list. They are older than its own backup, which it has read back by then. So a job
+ * never removes a newer backup, and two jobs cannot remove each other's.
+ */
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onDispose } from '../../base/closing.ts';
+import { ScratchFile } from '../../base/fs/scratch-file.ts';
+import { MORE_ROOM_HINT } from '../../base/fs/temporary-directory.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { assertAccessible, countsAsDamage } from '../../check/outcome.ts';
+import { leavesUnchecked } from '../../check/report.ts';
+import { verify } from '../../check/verify.ts';
+import type { EndpointOptions } from '../../client/with-client.ts';
+import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from '../../errors.ts';
+import { startEncryption } from '../../format/archive/age.ts';
+import { exceedsRatio } from '../../format/archive/archive.ts';
+import { formatId } from '../../format/ids.ts';
+import { type BackupName, describeFall, formatBackupName, parseBackupName } from '../../input/backup-name.ts';
+import type { Context } from '../../context.ts';
+import { childOf } from '../../input/folder-entry.ts';
+import { readFolder } from '../../input/folder.ts';
+import { isS3Url } from '../../input/s3/url.ts';
+import { ScratchDirectory } from '../../input/scratch-directory.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { createFile, outputTo } from '../../store/new-file.ts';
+import { type BackupDestination, openDestination } from './destination.ts';
+import {
+  chooseMembers,
+  failureOfMember,
+  type HealthyMember,
+  withMember,
+} from '../../client/member-choice.ts';
+import { packBackup } from './packing.ts';
+import { planRetention } from './retention.ts';
+import { streamBackup } from '../save/fetch.ts';
+
+/** No job runs this long, so an older temporary file belongs to a killed job. */
+const LEFTOVER_AGE_MS = 24 * 3_600_000;
+
+export interface BackupOptions extends EndpointOptions {
+  /** A directory, which is created if it is missing, or `s3://bucket/prefix`. */
+  destination: string;
+  /** Number of this cluster's backups to keep, including the new one. By default nothing is removed. */
+  keep?: number | undefined;
+  /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
+  recipients?: readonly string[] | undefined;
+}
+
+/** The result of `backup`. Sizes are in bytes, and times are in milliseconds. */
+export interface BackupReport {
+  /** Path or URL of the new backup. */
+  path: string;
+  endpoint: string;
+  clusterId: bigint;
+  revision: number;
+  keyCount: number;
+  /** Size of the stored file in bytes. */
+  sizeBytes: number;
+  /** Paths of the backups that were removed. */
+  pruned: string[];
+  /** Number of this cluster's good backups that remain, including the new one. */
+  keptCount: number;
+  /** Members that were passed over, alarms, and the backups that are kept for earlier falls. */
+  warnings: string[];
+  /** Set if the backup is stored, but the job has failed after that: `backup.regressed` or an error of pruning. */
+  failure: ToolError | undefined;
+  tookMs: number;
+}
+
+interface Fetched extends BackupName {
+  path: string;
+  endpoint: string;
+  sizeBytes: number;
+  /** The first finding of the check, if it is not a note. */
+  damage: Finding | undefined;
+}
+
+/**
+ * Takes, verifies, stores and reads back a backup, and then prunes. Throws if no good backup was stored, and then has
+ * removed no good one. A backup that fails its check is still stored, with the suffix `.damaged` or `.unchecked`.
+ */
+export async function takeBackup(options: BackupOptions, context: Context): Promise<BackupReport> {
+  const began = performance.now();
+  context.expectPhases?.(isS3Url(options.destination) ? 4 : 3);
+  const { destination: folder, recipients = [] } = options;
+  if (options.keep !== undefined && !(Number.isInteger(options.keep) && options.keep >= 1))
+    throw new UsageError('usage', 'the number of backups to keep must be at least 1');
+  const encryption = recipients.length > 0 ? await startEncryption(recipients) : undefined;
+  const destination = await openDestination(folder, context);
+  const { entries, isMember } = await readFolder(folder, context);
+  if (isMember)
+    throw new RefusedError('restore.target-exists', `${folder} holds the files of a member`, {
+      hint: 'keep the backups in a directory of their own, on another disk',
+    });
+
+  const scratch = new ScratchDirectory(folder);
+  using _ = onDispose(() => scratch.remove());
+  const warnings: string[] = [];
+  const fetched = await fetchFromAny(options, { directory: scratch.path, warnings }, context);
+  const { endpoint, clusterId, revision, keyCount, damage } = fetched;
+  const packed = new ScratchFile(context.disk);
+  using __ = onDispose(() => packed.discard());
+  const checkOf = await packBackup(fetched.path, { packed, encryption }, context);
+  const isUnchecked = damage !== undefined && leavesUnchecked(damage);
+  const suffix = damage ? (isUnchecked ? '.unchecked' : '.damaged') : '';
+  const name = formatBackupName(fetched, encryption !== undefined) + suffix;
+  const path = childOf(folder, name);
+  await destination.store(name, packed, checkOf(path));
+
+  const { expired, falls, good } = planRetention(entries, name, options.keep);
+  const pruning = await prune(destination, expired, context);
+  if (!pruning.failure) await removeLeftovers(destination, clusterId, context);
+  if (damage) {
+    const message = `the backup of ${endpoint} fails its check: ${damage.message}; it is kept as ${path}`;
+    throw new (isUnchecked ? ToolError : CorruptError)(damage.code, message, {
+      hint: sh`etcdkit verify ${argument(path)}`,
+    });
+  }
+  if (exceedsRatio({ unpackedBytes: fetched.sizeBytes, packedBytes: packed.size }))
+    warnings.push('the backup exceeds the limit on the compression ratio: unpack it with gunzip to use it');
+  if (good.length === 1 && entries.some((entry) => isOfOtherCluster(entry.name, clusterId)))
+    warnings.push(
+      `the other backups in ${folder} are not of cluster ${formatId(clusterId)}: it may be new or wiped`,
+    );
+  if (good.at(-1)!.name !== name)
+    warnings.push(`${good.at(-1)!.name} has a later time than the new backup: check the clock`);
+
+  let { failure } = pruning;
+  for (const fall of falls) {
+    const paths = [fall.before, fall.after].map((one) => childOf(folder, one.name));
+    const message = `${describeFall(fall)}, so ${paths.join(' and ')} are kept until you delete them`;
+    if (fall.after.name === name)
+      failure = new CorruptError('backup.regressed', message, {
+        hint: 'if the cluster has lost data, restore the first of the two',
+      });
+    else warnings.push(message);
+  }
+  if (pruning.failure && pruning.failure !== failure) warnings.push(pruning.failure.message);
+  const pruned = pruning.removed.map((one) => childOf(folder, one));
+  const keptCount = good.filter((one) => !pruning.removed.includes(one.name)).length;
+  const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
+  return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
+}
+
+const isOfOtherCluster = (name: string, clusterId: bigint): boolean =>
+  (parseBackupName(name)?.clusterId ?? clusterId) !== clusterId;
+
+/** Tries the healthy members in order. Returns a damaged backup only if none has a good one. */
+async function fetchFromAny(
+  options: EndpointOptions,
+  { directory, warnings }: { directory: string; warnings: string[] },
+  context: Context,
+): Promise<Fetched> {
+  const { members, errors } = await chooseMembers(options, context);
+  let damaged: Fetched | undefined;
+  for (const [index, member] of members.entries()) {
+    const { endpoint, alarms } = member;
+    const path = join(directory, `backup ${index}`);
+    const fetched = await fetchFrom(options, { member, path }, context).catch(failureOfMember);
+    if (fetched instanceof ToolError) errors.push(fetched);
+    else if (fetched.damage) {
+      damaged ??= fetched;
+      warnings.push(`the backup of ${endpoint} fails its check: ${fetched.damage.message}`);
+    } else {
+      warnings.push(...errors.map(({ message }) => `a member was passed over: ${message}`));
+      warnings.push(...alarms.map((alarm) => `${endpoint} reports ${alarm}`));
+      return fetched;
+    }
+    if (damaged?.path !== path) rmSync(path, { force: true });
+  }
+  if (damaged) return damaged;
+  const [{ code, hint }] = errors as [ToolError];
+  const message = `cannot take a backup: ${errors.map((error) => error.message).join('; ')}`;
+  throw new ToolError(code, message, { ...(hint && { hint }), cause: errors[0] });
+}
+
+async function fetchFrom(
+  server: EndpointOptions,
+  { member, path }: { member: HealthyMember; path: string },
+  { disk, signal, progress }: Context,
+): Promise<Fetched> {
+  const { endpoint, clusterId } = member;
+  let timeMs = 0;
+  const pacer = new Pacer({ signal, progress: progress?.('fetching') });
+  const { sizeBytes } = await createFile(disk, path, (file) =>
+    withMember(server, member, signal, (client) => {
+      // The names of overlapping jobs keep the order of their revisions only if the time is that of this request.
+      timeMs = Date.now();
+      return streamBackup(client, outputTo(file), pacer);
+    }),
+  ).catch((error: unknown) => {
+    if (!(error instanceof ToolError) || error.code !== 'io.no-space') throw error;
+    throw new ToolError(error.code, `no space is left in ${tmpdir()} for the backup`, {
+      hint: MORE_ROOM_HINT,
+    });
+  });
+  const report = await verify(path, { isStrict: true, signal, progress: progress?.('verifying') });
+  assertAccessible(report);
+  const damage = report.findings.find(countsAsDamage);
+  const { revision = member.revision, keys: keyCount = 0 } = report.facts;
+  // A gRPC proxy can send each request of one connection to another member.
+  if (!damage && revision < member.revision && member.revision > EMPTY_STORE_REVISION) {
+    const message = `${endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
+    throw new ToolError('backup.unhealthy', message);
+  }
+  return { path, endpoint, timeMs, clusterId, revision, keyCount, sizeBytes, damage };
+}
+
+/** Removes files until one removal fails. */
+async function prune(
+  destination: BackupDestination,
+  names: readonly string[],
+  { signal }: Context,
+): Promise<{ removed: string[]; failure?: ToolError }> {
+  const removed: string[] = [];
+  try {
+    for (const name of names) {
+      new Pacer({ signal }).check();
+      await destination.remove(name);
+      removed.push(name);
+    }
+    return { removed };
+  } catch (error) {
+    if (!(error instanceof ToolError)) throw error;
+    const isInterrupted = error.code === 'interrupted';
+    return {
+      removed,
+      failure: isInterrupted ? new ToolError('interrupted', 'interrupted while pruning') : error,
+    };
+  }
+}
+
+async function removeLeftovers(
+  destination: BackupDestination,
+  clusterId: bigint,
+  context: Context,
+): Promise<void> {
+  try {
+    for (const leftover of await destination.leftovers()) {
+      const name = parseBackupName(leftover.name);
+      if (name?.clusterId === clusterId && name.timeMs < Date.now() - LEFTOVER_AGE_MS)
+        await leftover.remove();
+    }
+  } catch (error) {
+    // The job needs no permission for this, and not every server lists its uploads.
+    context.log.info({ error }, 'cannot remove the leftovers of killed jobs');
+  }
+}

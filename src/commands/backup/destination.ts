@@ -1,0 +1,134 @@
+/** The directory or S3 prefix in which `backup` keeps its files. */
+import { dirname, resolve } from 'node:path';
+import { type Extent, extentChunks } from '../../base/fs/chunks.ts';
+import { isDirectory, listNames } from '../../base/fs/directory.ts';
+import { openFile } from '../../base/fs/source.ts';
+import { stageFile } from '../../base/fs/staging.ts';
+import { isTemporaryName, withFinalNames } from '../../base/fs/temporary-name.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { type ErrorCode, ToolError, UsageError } from '../../errors.ts';
+import type { Context } from '../../context.ts';
+import { childOf } from '../../input/folder-entry.ts';
+import { isS3Url } from '../../input/s3/url.ts';
+import { assertOutputName } from '../../output/name.ts';
+import { NAME_START } from '../../input/backup-name.ts';
+
+const FILE_MODE = 0o600;
+const DIRECTORY_MODE = 0o700;
+const UNREAD_CODES: readonly ErrorCode[] = ['s3.failed', 'io.permission'];
+
+/** Reads a stored file, and throws unless it is the one that was sent. */
+export type StoredCheck = (chunks: AsyncIterable<Uint8Array>) => Promise<void>;
+
+/** A part of a file that a killed job has left. */
+export interface Leftover {
+  /** The name that the file would have had. */
+  name: string;
+  remove(): Promise<void>;
+}
+
+export interface BackupDestination {
+  /** Stores and checks a file. It appears under its name only as a whole, and does not stay if it differs. */
+  store(name: string, content: Extent, check: StoredCheck): Promise<void>;
+  /** Removes a file. A missing one is not an error, because another job may have removed it. */
+  remove(name: string): Promise<void>;
+  leftovers(): Promise<Leftover[]>;
+}
+
+/** Throws `usage` for a URL of another scheme, and for a name that stands for a stream or an archive. */
+export async function openDestination(path: string, context: Context): Promise<BackupDestination> {
+  if (isS3Url(path)) return await inS3(path, context);
+  if (path === '') throw new UsageError('usage', 'the destination is empty');
+  assertOutputName(path, 'plain', 'backup');
+  return inDirectory(path, context);
+}
+
+function inDirectory(directory: string, { disk, signal }: Context): BackupDestination {
+  const unless = (code: 'io.not-found' | 'io.exists', run: () => void): void => {
+    try {
+      run();
+    } catch (error) {
+      if (!(error instanceof ToolError) || error.code !== code) throw error;
+    }
+  };
+  const create = (path: string): void => {
+    if (isDirectory(path)) return;
+    create(dirname(path));
+    unless('io.exists', () => disk.makeDirectory(path, DIRECTORY_MODE));
+    disk.syncDirectory(dirname(path));
+  };
+  const remove = async (name: string): Promise<void> =>
+    unless('io.not-found', () => disk.remove(childOf(directory, name)));
+  return {
+    async store(name, content, check) {
+      create(resolve(directory));
+      using staged = stageFile(disk, childOf(directory, name), { mode: FILE_MODE });
+      let size = 0;
+      for await (const chunk of extentChunks(content, { signal })) {
+        staged.write(chunk, size);
+        size += chunk.length;
+      }
+      staged.seal();
+      using stored = openFile(staged.temporary);
+      await check(extentChunks(stored, { signal }));
+      staged.commitNew();
+    },
+    remove,
+    leftovers: async () =>
+      listNames(directory)
+        .filter(isTemporaryName)
+        .map((name) => ({ name: withFinalNames(name), remove: () => remove(name) })),
+  };
+}
+
+async function inS3(prefix: string, context: Context): Promise<BackupDestination> {
+  const { readObject, statObject } = await import('../../input/s3/read.ts');
+  const { abortUpload, listUploads, removeObject, writeObject } = await import('../../input/s3/write.ts');
+  /** Returns whether the object is gone. Asked to remove a missing one, rclone can remove an object at its prefix. */
+  async function discard(url: string): Promise<boolean> {
+    const { signal: _, ...uninterrupted } = context;
+    const mayExist = await statObject(url, uninterrupted).then(Boolean, () => true);
+    return (
+      !mayExist ||
+      (await removeObject(url, context).then(
+        () => true,
+        () => false,
+      ))
+    );
+  }
+  return {
+    async store(name, content, check) {
+      const url = childOf(prefix, name);
+      let isStored = false;
+      try {
+        await writeObject(url, content, context);
+        isStored = true;
+        await check(readObject(url, context, content.size)).catch((error: unknown) => {
+          if (!(error instanceof ToolError) || error.code !== 'io.not-found') throw error;
+          throw new ToolError('s3.changed', `${url} was removed before it could be read back`, {
+            hint: 'if another job has pruned it, that job has stored a newer backup',
+          });
+        });
+      } catch (error) {
+        // A failed download says nothing about the object, which may be the only new backup.
+        if (isStored && error instanceof ToolError && UNREAD_CODES.includes(error.code))
+          throw new ToolError(error.code, `the backup is stored, but was not read back: ${error.message}`, {
+            hint: sh`etcdkit verify ${argument(url)}`,
+            cause: error,
+          });
+        // The name is this job's own. A failed request can still have created the object.
+        if ((await discard(url)) || !(error instanceof ToolError)) throw error;
+        const message = `${error.message}; ${url} may be left behind unchecked, because it cannot be removed`;
+        throw new ToolError(error.code, message, { hint: 'delete that object if it exists', cause: error });
+      }
+    },
+    remove: (name) => removeObject(childOf(prefix, name), context),
+    async leftovers() {
+      const start = childOf(prefix, NAME_START);
+      return (await listUploads(start, context)).map((upload) => ({
+        name: upload.url.slice(start.length - NAME_START.length),
+        remove: () => abortUpload(upload, context),
+      }));
+    },
+  };
+}

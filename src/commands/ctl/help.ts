@@ -1,0 +1,56 @@
+/** Help and shell completion of `ctl`. */
+import type { CompletionRequest } from '../../cli/argv.ts';
+import { flagCandidates, printWords } from '../../cli/completions.ts';
+import { describeCommand, describeFlags, exampleText, helpParser } from '../../cli/help.ts';
+import { type Flags, flagText } from '../../ui/flags.ts';
+import { writeOut } from '../../ui/output.ts';
+import { CTL_FLAGS } from './global-flags.ts';
+import { commandsUnder, type CtlLine, findCtlCommand, wordsAfter } from './line.ts';
+import { CTL_COMMANDS, CTL_GROUPS } from './table.ts';
+
+/** Returns the words that can follow `path`, each with its summary. */
+function listCtlWords(path: readonly string[]): [word: string, summary: string][] {
+  return wordsAfter(path, CTL_COMMANDS).map((word) => {
+    const name = [...path, word].join(' ');
+    return [word, CTL_COMMANDS.find((command) => command.name === name)?.summary ?? CTL_GROUPS[name]!];
+  });
+}
+
+/** Returns the help text of a command, a group or `ctl` itself. */
+export async function ctlHelpText({ command, path }: CtlLine, program: string): Promise<string> {
+  const words = [program, ...path].join(' ');
+  const help = helpParser().scriptName(words);
+  let footer;
+  if (command) footer = describeCommand(help, command, program);
+  else {
+    help.usage(`${words} <command> [flags]\n\n${CTL_GROUPS[path.join(' ')]!}`);
+    for (const [word, summary] of listCtlWords(path)) help.command(word, summary);
+    const examples = exampleText(commandsUnder(path, CTL_COMMANDS).slice(0, 3), program);
+    footer = `${examples}\nRun ${words} <command> ${flagText('help')} for details on a command.\n`;
+  }
+  describeFlags(help, CTL_FLAGS, 'Global flags (also as variables, such as ETCDCTL_DIAL_TIMEOUT):');
+  return `${await help.getHelp()}\n\n${footer}`;
+}
+
+/** Prints the candidates for the current word, in the format of `completion/candidates.ts`. */
+export function printCtlCompletions({ words, current }: CompletionRequest): void {
+  if (words.includes('--')) return writeOut('files\n');
+  const inlineFlag = /^(--[^=]+)=/.exec(current)?.[1];
+  const { command, path, pendingFlag } = findCtlCommand(
+    inlineFlag ? [...words, inlineFlag] : words,
+    CTL_COMMANDS,
+    '',
+  );
+  const flags: Flags = { ...CTL_FLAGS, ...command?.flags };
+  if (pendingFlag !== undefined) {
+    const values = flags[pendingFlag]?.words?.map((value): [string] => [
+      inlineFlag ? `${inlineFlag}=${value}` : value,
+    ]);
+    return values ? printWords(values, current) : writeOut('files\n');
+  }
+  if (current.startsWith('-')) return printWords(flagCandidates(flags), current);
+  return printWords(
+    command ? (command.operands.words ?? []).map((word) => [word]) : listCtlWords(path),
+    current,
+  );
+}

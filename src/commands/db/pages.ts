@@ -1,0 +1,50 @@
+/** `db pages`: lists every page with its header fields and its actual use. */
+import type { FindingSink } from '../../errors.ts';
+import { pageTypeName } from '../../format/bolt/layout.ts';
+import { RawPages } from '../../format/bolt/raw-pages.ts';
+import type { Context } from '../../context.ts';
+import { readDatabase, type Sink } from './reading.ts';
+import { type PageKind, type PageSurvey, surveyPages } from './survey.ts';
+
+export interface ListedPage {
+  id: number;
+  /** Page type from the header. A free page still has the type from its last use. */
+  type: string;
+  kind: PageKind;
+  count: number;
+  overflow: number;
+}
+
+/** Calls `onPage` for each page in file order, skipping overflow pages. */
+export async function listPages(
+  path: string,
+  { report, onPage }: { report: FindingSink; onPage: Sink<ListedPage> },
+  context: Context,
+): Promise<void> {
+  await readDatabase(path, { report }, context, async (reading) => {
+    const { source, bolt } = reading.database;
+    const survey = await surveyPages(reading);
+    const pages = new RawPages(source, bolt.live);
+    const end = Math.min(survey.pageCount, pages.pagesInFile);
+    for (let id = 0; id < end;) {
+      const { flags, count, overflow } = pages.header(id);
+      const kind = survey.kindOf(id);
+      if (!onPage({ id, type: pageTypeName(flags), kind, count, overflow })) return;
+      id = kind === 'free' ? id + 1 : nextPage(survey, id, overflow);
+      if (reading.pacer.isDue()) await reading.pacer.yieldIfDue(id, end);
+    }
+  });
+}
+
+/**
+ * Returns the id of the first page after page `id` and its overflow pages. The `overflow` count from the header may be
+ * wrong, so a following page is skipped only if the survey confirms it as an overflow page. If page `id` is unused, a
+ * following page is instead skipped only if the survey gives it the same kind.
+ */
+export function nextPage(survey: PageSurvey, id: number, overflow: number): number {
+  const kind = survey.kindOf(id);
+  const expected = kind === 'free' || kind === 'lost' || kind === 'unreached' ? kind : 'overflow';
+  let next = id + 1;
+  while (next <= id + overflow && survey.kindOf(next) === expected) next++;
+  return next;
+}

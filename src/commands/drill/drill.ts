@@ -1,0 +1,187 @@
+/**
+ * `drill`: shows that a backup comes up. It restores the backup as one member on loopback, starts a server on it, and
+ * compares the keys that the server returns with the stored ones. The member has a new cluster id and no peers.
+ */
+import { statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { onDispose } from '../../base/closing.ts';
+import { removeTree } from '../../base/fs/staging.ts';
+import { plural } from '../../base/text/humanize.ts';
+import { ownCommand } from '../../base/work/program.ts';
+import { withClient } from '../../client/with-client.ts';
+import { ToolError } from '../../errors.ts';
+import { alarmName } from '../../format/proto/rpcpb.ts';
+import {
+  type ListedBackup,
+  EXCLUDED,
+  listBackups,
+  type ListOptions,
+  newestBackupOf,
+  noBackupError,
+  postdatedBackupOf,
+} from '../../input/backup-list.ts';
+import type { Context } from '../../context.ts';
+import { isNamedAsText } from '../../input/layouts.ts';
+import { ScratchDirectory } from '../../input/scratch-directory.ts';
+import { memberDatabaseOf } from '../../datadir/paths.ts';
+import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
+import { freeUrls, startDrillServer } from './server.ts';
+import { assertAbsent, assertOutside } from '../../output/path.ts';
+import { type RestoreOptions, restoreSnapshot } from '../restore/restore.ts';
+
+const DIGEST_NOTES: Partial<Record<string, string>> = {
+  absent: 'no SHA-256 has confirmed its values',
+  skipped: 'its SHA-256 was not checked, so its values may be damaged',
+};
+const MEMBER_NAME = 'drill';
+const START_TIMEOUT_MS = 600_000;
+/** etcd's default. A larger database gets a larger quota, as it had in its cluster. */
+const QUOTA_BYTES_MIN = 2 * 2 ** 30;
+
+export interface DrillOptions
+  extends
+    Pick<ListOptions, 'exclude'>,
+    Pick<RestoreOptions, 'until' | 'keepsTail' | 'acceptsLoss' | 'isHashCheckSkipped' | 'targetVersion'> {
+  /** Path of an etcd program. Defaults to the bundled server. */
+  etcd?: string | undefined;
+  /** Keeps the restored data directory at this path, which must not exist. Its authentication is off. */
+  output?: string | undefined;
+  /** Time for the server to answer, in milliseconds, or 0 for no limit. Defaults to ten minutes. */
+  startTimeoutMs?: number | undefined;
+}
+
+/** The result of `drill`. Times are in milliseconds. */
+export interface DrillReport {
+  /** The backup that was restored. For a folder of backups, it is the newest. */
+  path: string;
+  /** The server and its version, such as `etcd 3.6.5`. */
+  server: string;
+  revision: number;
+  keyCount: number;
+  /** SHA-256 of the keys in hex, which is equal for the database and the server. */
+  hash: string;
+  /** Names of the alarms that are active in the restored cluster. */
+  alarms: string[];
+  /** Whether `acceptsLoss` was needed, or the input is itself a partial recovery. */
+  isLossy: boolean;
+  /** How the input was derived, and what it lacks. */
+  notes: string[];
+  output: string | undefined;
+  /** Time to fetch, check and restore the input. With `startMs`, it is the time of a recovery. */
+  restoreMs: number;
+  /** Time until the server answered. */
+  startMs: number;
+  readMs: number;
+}
+
+/** Runs the drill. Throws the errors of `restoreSnapshot`, and `drill.failed`. The input is not changed. */
+export async function drill(operand: string, options: DrillOptions, context: Context): Promise<DrillReport> {
+  const { output, etcd, startTimeoutMs = START_TIMEOUT_MS } = options;
+  const { signal } = context;
+  context.expectPhases?.(2);
+  if (output !== undefined) {
+    assertAbsent(output);
+    assertOutside(output, operand);
+  }
+  const { path } = await chooseBackup(operand, options, context);
+  const scratch = output === undefined ? new ScratchDirectory(path) : undefined;
+  using _ = onDispose(() => scratch?.remove());
+  const dataDir = output ?? join(scratch!.path, MEMBER_NAME);
+  const { clientUrl, peerUrl } = await freeUrls();
+  const initialCluster = `${MEMBER_NAME}=${peerUrl}`;
+
+  const target = { name: MEMBER_NAME, dataDir, peerUrls: peerUrl };
+  const restoring = { ...options, target, initialCluster, bump: 0, disablesAuth: true };
+  const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
+  using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
+  const database = memberDatabaseOf(join(dataDir, 'member'));
+  const stored = await hashStoredKeys(database, context);
+
+  const flags = {
+    name: MEMBER_NAME,
+    'data-dir': dataDir,
+    'listen-client-urls': clientUrl,
+    'advertise-client-urls': clientUrl,
+    'listen-peer-urls': peerUrl,
+    'initial-advertise-peer-urls': peerUrl,
+    'initial-cluster': initialCluster,
+    'quota-backend-bytes': Math.max(QUOTA_BYTES_MIN, 2 * statSync(database).size),
+  };
+  // No other process knows the temporary directory, so a host without locks can run a drill too.
+  const program = etcd === undefined ? [...ownCommand(), 'serve', '--no-lock'] : [etcd];
+  const command = [...program, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
+  const label = etcd ?? 'the bundled server';
+  const starting = {
+    command,
+    label,
+    clientUrl,
+    clusterId: restored.clusterId,
+    timeoutMs: startTimeoutMs,
+    signal,
+  };
+  const [started, startMs] = await timed(() => startDrillServer(starting));
+  await using server = started;
+
+  const read = withClient({ endpoint: clientUrl }, signal, async (client) => ({
+    ...(await hashServedKeys(client, stored, context)),
+    alarms: (await client.call('Alarm', {})).alarms.map(({ alarm }) => alarmName(alarm)),
+  }));
+  const [served, readMs] = await timed(() => read).catch((error: unknown) => {
+    if (!(error instanceof ToolError) || error.code !== 'rpc.status') throw error;
+    throw server.explain(`failed while its keys were read (${error.message})`);
+  });
+  if (served.hash !== stored.hash) {
+    const counts = `${plural(served.keyCount, 'key')}, and the backup has ${stored.keyCount}`;
+    throw new ToolError(
+      'drill.failed',
+      `${label} serves other data than ${path}: the hashes differ; it has ${counts}`,
+    );
+  }
+  const { origin, verdict } = restored;
+  const recoveryNote =
+    verdict && !options.until
+      ? `rebuilt by a recovery (${verdict}), so the input itself may be damaged`
+      : undefined;
+  const digestNote = DIGEST_NOTES[restored.digest];
+  return {
+    ...served,
+    path,
+    server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,
+    alarms: [...new Set(served.alarms)],
+    isLossy: verdict === 'PARTIAL' || origin?.isLossy === true,
+    notes: [recoveryNote, ...(origin?.changes ?? []), digestNote].filter((note) => note !== undefined),
+    output,
+    restoreMs,
+    startMs,
+    readMs,
+  };
+}
+
+async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: number]> {
+  const began = performance.now();
+  return [await run(), performance.now() - began];
+}
+
+/** Returns the newest backup of a folder, because a recovery would use that one. */
+async function chooseBackup(operand: string, options: ListOptions, context: Context): Promise<ListedBackup> {
+  const list = await listBackups(operand, options, context);
+  if (list.error) throw list.error;
+  const postdated = postdatedBackupOf(list);
+  if (postdated)
+    throw new ToolError(
+      'kind.several',
+      `cannot tell the newest backup: ${postdated.path} has a time in the future`,
+      {
+        hint: 'name one backup, and check the clock of the host that wrote this one',
+      },
+    );
+  const newest = list.isFolder ? (newestBackupOf(list) ?? list.backups.at(-1)) : undefined;
+  if (newest && list.backups.length > 1)
+    context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
+  if (list.isFolder && !newest) throw noBackupError(list);
+  for (const { path, reason, isKnown } of list.skipped)
+    if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))
+      context.notice?.(`${path} is skipped: ${reason}`);
+  if (list.doubt) context.notice?.(`Warning: ${list.doubt}`);
+  return newest ?? { path: operand };
+}

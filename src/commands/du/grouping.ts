@@ -1,0 +1,62 @@
+/** Assigns keys to named groups for counting. */
+import { parseRegistryKey, type RegistryKey } from '../../format/kube/registry.ts';
+import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
+
+export interface GroupingOptions {
+  by: 'prefix' | 'kind' | 'namespace' | 'revisions';
+  /** Number of path segments in a prefix group, or 0 for all. */
+  depth: number;
+  /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
+  registryPrefix: string | undefined;
+}
+
+/** A function that returns the name of a key's group. */
+type GroupOf = (entry: KeyEntry, options: GroupingOptions) => string;
+
+/** Placeholder group names. Real names never contain parentheses. */
+export const CLUSTER_WIDE = '(cluster-wide)';
+export const NO_OBJECT = '(no Kubernetes object)';
+
+const GROUPINGS: Record<GroupingOptions['by'], GroupOf> = {
+  prefix: ({ key }, { depth }) => folderOf(key, depth || Infinity),
+  kind: ({ key }, { registryPrefix }) => kindGroupOf(parseRegistryKey(key, registryPrefix)),
+  namespace: ({ key }, { registryPrefix }) => namespaceGroupOf(parseRegistryKey(key, registryPrefix)),
+  revisions: ({ putCount, tombstoneCount }) => magnitudeOf(putCount + tombstoneCount),
+};
+
+/** Returns a function that maps a key to its group name. */
+export function groupingOf(options: GroupingOptions): (entry: KeyEntry) => string {
+  const groupOf = GROUPINGS[options.by];
+  return (entry) => groupOf(entry, options);
+}
+
+/** Returns the name of an object's group by kind. A resource that is not built in is named as in its key. */
+export function kindGroupOf(object: RegistryKey | undefined): string {
+  if (!object) return NO_OBJECT;
+  const { kind, resource, group } = object;
+  return kind ?? (group ? `${resource}.${group}` : resource);
+}
+
+export function namespaceGroupOf(object: RegistryKey | undefined): string {
+  return object ? (object.namespace ?? CLUSTER_WIDE) : NO_OBJECT;
+}
+
+/** Returns the first `depth` directories of a key, with the trailing slash. A leading slash does not count. */
+function folderOf(key: string, depth: number): string {
+  let end = 0;
+  for (let level = 0; level < depth;) {
+    const slash = key.indexOf('/', end);
+    if (slash < 0) break;
+    if (slash > end) level++;
+    end = slash + 1;
+  }
+  return key.slice(0, end);
+}
+
+/** Returns the power-of-ten range of a count: `1`, `2-10`, `11-100` and so on. */
+function magnitudeOf(count: number): string {
+  if (count === 1) return '1';
+  let last = 10;
+  while (last < count) last *= 10;
+  return `${last === 10 ? 2 : last / 10 + 1}-${last}`;
+}

@@ -1,0 +1,334 @@
+/**
+ * `edit`: writes a changed backup of a backup or a stopped member. The input is never changed.
+ *
+ * Raft does not know of the changes, so the result starts a new history: every member must be restored from it. Its
+ * origin record keeps the WAL of the old history from being applied to it.
+ */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Source } from '../../base/fs/source.ts';
+import { sh, type ShellText } from '../../base/text/shell.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { recoverCommand, restoreCommand } from '../../check/advice.ts';
+import { checkSize } from '../../check/database.ts';
+import { CorruptError, type ErrorCode, RefusedError, throwDamage, UsageError } from '../../errors.ts';
+import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
+import { SNAP_DIRECTORY } from '../../format/datadir.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Context } from '../../context.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
+import { isLocalDirectory } from '../../input/operand.ts';
+import { runningMember } from '../../datadir/assert-stopped.ts';
+import { unsupportedVersionOf } from '../../datadir/data-version.ts';
+import { memberAround } from '../../datadir/locate.ts';
+import { describePeers } from '../../datadir/membership.ts';
+import { readFinalCluster } from '../../datadir/reader.ts';
+import { schemaOfView } from '../../datadir/schema-reader.ts';
+import { describeV2Keys } from '../../datadir/v2-data.ts';
+import { auditResult } from '../../recovery/audit/audit.ts';
+import { claimedSource } from '../../recovery/claim.ts';
+import { InputFacts } from '../../recovery/facts.ts';
+import { type Base, openBase } from '../../replay/base.ts';
+import { groupByUncertainty } from '../../replay/losses.ts';
+import {
+  describeDisputed,
+  describeReplay,
+  DISPUTED_REMEDY,
+  replayMember,
+} from '../../replay/member-replay.ts';
+import { Applier } from '../../store/apply/applier.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
+import { Overlay } from '../../store/backend/overlay.ts';
+import { assertUnchanged, openDatabase } from '../../store/database.ts';
+import { hashKv } from '../../store/mvcc/hash.ts';
+import { MvccStore } from '../../store/mvcc/store.ts';
+import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
+import { BUCKETS } from '../../store/schema/buckets.ts';
+import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import { OutputFile } from '../../output/file.ts';
+import { formOf } from '../../output/name.ts';
+import { describeLosses } from '../../recovery/recover-summary.ts';
+import { assertSchema } from '../restore/source.ts';
+import { writeBackup } from '../../output/write-backup.ts';
+import { type EditChanges, makeChanges } from './changes.ts';
+import { checkedSource } from '../../output/rewrite/checked-copy.ts';
+
+export interface OfflineEditOptions {
+  changes: EditChanges;
+  /** Path of the backup to create. It must not exist. `-` is stdout, and `.gz` is gzip. A dry run needs none. */
+  output?: string | undefined;
+  /** WAL directory of the input, if it is outside its data directory. */
+  walDir?: string | undefined;
+  /** Reports the result without writing it. */
+  isDryRun?: boolean | undefined;
+  /**
+   * Edits a member even if the result may lack writes: its v2 keys, disputed transactions, or those after its removal.
+   */
+  acceptsLoss?: boolean | undefined;
+}
+
+/** The result of `edit`. Sizes are in bytes, and times are in milliseconds. */
+export interface EditReport {
+  path: string;
+  output: string | undefined;
+  isDryRun: boolean;
+  /** One line for each change. */
+  changes: string[];
+  /** The first few keys that were deleted, as `latin1` strings, and the number of all. */
+  deletedKeys: string[];
+  deletedCount: number;
+  notes: string[];
+  /** Index of the last WAL entry that the result includes. */
+  appliedIndex: number;
+  revision: number;
+  sizeBeforeBytes: number;
+  sizeBytes: number;
+  /** Hash of the keys, as printed by `hashkv`. */
+  hashKv: number;
+  /** The command that restores all members from the result. Undefined for a dry run. */
+  next: ShellText | undefined;
+  tookMs: number;
+}
+
+/** The state that the changes are made to. */
+interface Original extends Disposable {
+  rows: Overlay;
+  /** The database under `rows`. */
+  source: Source;
+  /** Path of the file that was written last. */
+  newestPath: string;
+  /** One sentence for each loss that the operator has accepted. */
+  losses: string[];
+  notes: string[];
+  assertUnchanged(): void;
+}
+
+const DELETED_KEYS_SHOWN = 10;
+const HISTORY_NOTE =
+  'deleted values stay in the history and use space; --compact without a revision drops them';
+
+/**
+ * Writes a backup of the input with the changes, and returns after it is verified and committed. Throws `edit.rejected`
+ * if a change is not possible, `edit.in-place` for a member without `output`, `v2store.custom-content` for a member
+ * with v2 keys, `recover.loss` if writes may be lost, `lock.held` for a running member, and `CorruptError` if the input
+ * is damaged.
+ */
+export async function editDatabase(
+  path: string,
+  options: OfflineEditOptions,
+  context: Context,
+): Promise<EditReport> {
+  context.expectPhases?.(3);
+  const file = editOutputOf(path, options, context);
+  using input = await openInput(path, options, context);
+  input.assertSound();
+  return await input.withDisplayPaths(editOpened(input, options, file));
+}
+
+async function editOpened(
+  input: OpenedInput,
+  options: OfflineEditOptions,
+  file: OutputFile | undefined,
+): Promise<EditReport> {
+  const began = performance.now();
+  const { name: path, files, context } = input;
+  const { output, isDryRun = false } = options;
+  const isMember = files.memberDir !== undefined;
+  if (input.isLocked()) throw runningMember(files.database);
+  const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
+  using original = await (isMember ? openMember(input, options, pacer) : openBackup(input, pacer));
+  if (!options.acceptsLoss)
+    assertNoLoss(
+      'recover.loss',
+      original.losses[0],
+      `edit ${memberAround(input.path) ?? 'its data directory'}`,
+    );
+  const changed = await change(original, options.changes, {
+    ageSeconds: ageOf(input, original.newestPath),
+    pacer,
+  });
+
+  const sizeBeforeBytes = original.source.size;
+  const source = viewSource(original.rows, sizeBeforeBytes);
+  const sizeBytes = (await rewrite(source, undefined, BOLT_DRY_RUN, pacer)).sizeBytes + TRAILER_SIZE;
+  const leaves = new GatheredLeaves(original.rows, { name: 'the edited database', buckets: BUCKETS });
+  const { hash } = await hashKv(leaves, { revision: 0, pacer });
+  original.assertUnchanged();
+  let next: ShellText | undefined;
+  if (file && !isDryRun) {
+    await file.write(async (staged) => {
+      await writeBackup({ open: () => source, inputBytes: sizeBytes }, staged, context);
+      original.assertUnchanged();
+    });
+    next = restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []);
+  }
+  const tookMs = performance.now() - began;
+  return { ...changed, path, output, isDryRun, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
+}
+
+/** Returns the output, which a dry run may lack. Creates nothing, and throws if `editDatabase` would not accept it. */
+export function editOutputOf(
+  path: string,
+  { output, walDir, isDryRun }: Omit<OfflineEditOptions, 'changes'>,
+  context: Context,
+): OutputFile | undefined {
+  if (output !== undefined) return new OutputFile(output, { inputs: [path, walDir ?? path] }, context);
+  if (isDryRun) return undefined;
+  if (isLocalDirectory(path)) throw inPlaceError(path);
+  throw new UsageError('usage.arguments', 'edit needs --output, or --dry-run');
+}
+
+function inPlaceError(dataDir: string): RefusedError {
+  const steps = [
+    {
+      text: 'stop etcd on all members, copy their data directories to one host, and find the newest',
+      command: sh`etcdkit compare DIR...`,
+    },
+    {
+      text: 'edit the newest, with the changes of this command',
+      command: sh`etcdkit edit NEWEST -o edited.db CHANGES`,
+    },
+    { text: 'restore all members from the result', command: restoreCommand('edited.db', ['NEWEST']) },
+  ];
+  return new RefusedError(
+    'edit.in-place',
+    `cannot edit ${dataDir} in place: raft would not know of the edit`,
+    { steps },
+  );
+}
+
+async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<Original> {
+  const database = openDatabase(files.database);
+  try {
+    checkSize(database, throwDamage);
+    await assertSchema(database, pacer);
+    await rewrite(checkedSource(database), undefined, BOLT_DRY_RUN, pacer);
+  } catch (error) {
+    database.close();
+    throw error;
+  }
+  const isBackup = database.trailer !== undefined && !level;
+  return {
+    rows: new Overlay(new BoltView(database.source)),
+    source: database.source,
+    newestPath: files.database,
+    losses: isBackup ? [] : ['a database without its WAL can lack the last writes'],
+    notes: [],
+    assertUnchanged: () => assertUnchanged(database),
+    [Symbol.dispose]: () => database.close(),
+  };
+}
+
+async function openMember(
+  input: OpenedInput,
+  { acceptsLoss }: OfflineEditOptions,
+  pacer: Pacer,
+): Promise<Original> {
+  const base = await openBase(input.files, { pacer });
+  try {
+    assertEditable(base, input);
+    const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });
+    const claim = { rows, source: claimedSource(base.kind, base.database.source.name), keepsTail: true };
+    using facts = new InputFacts(pacer);
+    const audit = await auditResult(claim, [input], { facts, disk: input.context.disk });
+    const unproven = describeLosses({ ...audit, affected: groupByUncertainty(audit.keys) });
+    const members = (await readFinalCluster(base.schema, input.files, pacer))?.members ?? base.schema.members;
+    const former = base.schema.members.filter(({ id }) => members.every((member) => member.id !== id));
+    for (const { id } of former) rows.delete('members', Buffer.from(formatId(id)));
+    const v2 = describeV2Keys(
+      { name: input.name, snapDir: join(input.files.memberDir!, SNAP_DIRECTORY), wal: base.wal },
+      input.context.log,
+    );
+    const isRemoved = members.every(({ id }) => id !== base.wal.reader.metadata?.nodeId);
+    const removal = `${input.name} is not a member of its cluster, so it lacks the later writes`;
+    const version = unsupportedVersionOf(base.schema, base.wal);
+    const unknownRules = version && `etcd ${version} wrote the WAL, and its rules are unknown`;
+    if (!acceptsLoss) {
+      assertNoLoss('recover.loss', unknownRules, 'upgrade the cluster');
+      assertNoLoss('v2store.custom-content', v2, 'move the keys to the v3 API');
+      assertNoLoss('recover.loss', describeDisputed(replay), DISPUTED_REMEDY);
+      assertNoLoss('recover.loss', isRemoved ? removal : undefined, 'edit a current member');
+      assertNoLoss('recover.loss', unproven[0], 'recover all members with --keep-tail, and edit the result');
+    }
+    const losses = [...unproven, ...(isRemoved ? [removal] : [])];
+    return {
+      rows,
+      source: base.database.source,
+      newestPath: base.wal.segments.at(-1)!.path,
+      losses,
+      notes: [...describeReplay(replay), ...describePeers(members.length)],
+      assertUnchanged: () => base.assertUnchanged(),
+      [Symbol.dispose]: () => base.close(),
+    };
+  } catch (error) {
+    base.close();
+    throw error;
+  }
+}
+
+function assertEditable({ kind, loss, warnings, damage }: Base, { name, walDir }: OpenedInput): void {
+  // A member that was stopped while it installed the leader's database is not damaged.
+  if ((kind === 'database' || kind === 'received database') && loss === undefined) return;
+  throw new CorruptError(damage?.code ?? 'log.start', damage?.message ?? loss ?? warnings[0]!, {
+    where: damage?.where ?? { file: name },
+    hint: `recover it, and edit the result: ${sh`${recoverCommand(name, walDir)} --keep-tail -o rescued.db`}`,
+  });
+}
+
+function assertNoLoss(code: ErrorCode, loss: string | undefined, remedy: string): void {
+  if (loss !== undefined) throw new RefusedError(code, loss, { hint: `${remedy}, or pass --accept-loss` });
+}
+
+/** No etcd 3 has written a file before this time. Reproducible archives, such as bundles, give their files an earlier one. */
+const FIRST_RELEASE_MS = Date.UTC(2016, 0);
+
+/** Returns the seconds since the last write to the input, or undefined if its time is unknown. */
+function ageOf({ manifest, isUnpacked, archivePath }: OpenedInput, newestPath: string): number | undefined {
+  const isStream = isUnpacked && archivePath === undefined;
+  const timeMs = manifest ? Date.parse(manifest.takenAt) : isStream ? 0 : statSync(newestPath).mtimeMs;
+  return timeMs > FIRST_RELEASE_MS ? (Date.now() - timeMs) / 1000 : undefined;
+}
+
+/** Makes the changes in memory, and adds the origin record. */
+async function change(
+  { rows, source, losses, notes }: Original,
+  wanted: EditChanges,
+  { ageSeconds, pacer }: { ageSeconds: number | undefined; pacer: Pacer },
+): Promise<
+  Pick<EditReport, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'appliedIndex' | 'revision'>
+> {
+  const schema = schemaOfView(rows, source.name);
+  const keys = await MvccStore.open(rows, pacer);
+  keys.pending?.finish();
+  const applier = new Applier(rows, keys, { hasTerm: schema.term !== undefined });
+  const revisionBefore = keys.revision;
+  const deletedKeys: string[] = [];
+  let deletedCount = 0;
+  keys.onRevision = (_, deletions) => {
+    deletedCount += deletions.length;
+    deletedKeys.push(...deletions.slice(0, DELETED_KEYS_SHOWN - deletedKeys.length).map(({ key }) => key));
+  };
+  const changes = makeChanges(wanted, { applier, rows, ageSeconds });
+
+  const { revision } = keys;
+  const earlier = originOf(schema, revisionBefore);
+  const origin = encodeOrigin(
+    {
+      command: 'edit',
+      changes: [...(earlier?.changes ?? []), ...losses, ...changes],
+      isLossy: earlier?.isLossy || losses.length > 0,
+    },
+    { ...schema, revision },
+  );
+  rows.put('meta', Buffer.from(ORIGIN_KEY), origin);
+  const keepsDeleted = revision > Math.max(revisionBefore, keys.compactRevision);
+  return {
+    changes,
+    deletedKeys,
+    deletedCount,
+    notes: [...losses, ...notes, ...(keepsDeleted ? [HISTORY_NOTE] : [])],
+    appliedIndex: applier.consistentIndex,
+    revision,
+  };
+}

@@ -1,0 +1,35 @@
+/** Converts a stored object to the form that the API server serves. */
+import { servedDefinition } from '../../format/kube/definition.ts';
+import { itemsOf, membersOf } from '../../format/kube/members.ts';
+import type { JsonObject } from '../../format/proto/json-ids.ts';
+
+interface Serving {
+  /** Revision of the key's last change. It becomes the object's `resourceVersion`, which the stored value omits. */
+  modRevision: number;
+  /** Whether to include `managedFields`, which kubectl also hides by default. */
+  showsManagedFields?: boolean;
+}
+
+export function servedObject(
+  object: JsonObject,
+  { modRevision, showsManagedFields = false }: Serving,
+): JsonObject {
+  const { managedFields, ...metadata } = membersOf(object['metadata']);
+  return {
+    ...withTypedTemplates(servedDefinition(object)),
+    metadata: {
+      ...metadata,
+      ...(showsManagedFields && managedFields !== undefined ? { managedFields } : {}),
+      resourceVersion: String(modRevision),
+    },
+  };
+}
+
+/** Adds `apiVersion` and `kind` to the claim templates of a StatefulSet, which are stored without them. */
+function withTypedTemplates(object: JsonObject): JsonObject {
+  const spec = membersOf(object['spec']);
+  if (object['kind'] !== 'StatefulSet' || spec['volumeClaimTemplates'] === undefined) return object;
+  const type = { apiVersion: 'v1', kind: 'PersistentVolumeClaim' };
+  const volumeClaimTemplates = itemsOf(spec['volumeClaimTemplates']).map((claim) => ({ ...type, ...claim }));
+  return { ...object, spec: { ...spec, volumeClaimTemplates } };
+}

@@ -1,0 +1,70 @@
+/** Exchanges the data of a member by renames within its file system. The old data is kept. */
+import { lstatSync, readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { isDirectory, isThere, listNames } from '../../base/fs/directory.ts';
+import type { Disk } from '../../base/fs/disk.ts';
+import { removeTree, syncTree } from '../../base/fs/staging.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { type DataPlace, listMemberPaths } from '../../host/host.ts';
+import type { Context } from '../../context.ts';
+import { copyFile } from '../restore/database.ts';
+
+/** The end of the name of a copy until it is put in place. A second run replaces it. */
+const COPY_SUFFIX = '.etcdkit-new';
+/** The unit of `st_blocks`. */
+const BLOCK_BYTES = 512;
+
+/** Returns the directories of a member. A WAL is first, because a directory with a database looks complete. */
+const directoriesOf = ({ dataDir, walDir }: DataPlace): string[] => [
+  ...(walDir === undefined ? [] : [walDir]),
+  join(dataDir, MEMBER_DIRECTORY),
+];
+
+/** Copies a member directory beside the data, and syncs the copy. */
+export async function copyBeside(
+  memberDir: string,
+  place: DataPlace,
+  { disk, signal }: Pick<Context, 'disk' | 'signal'>,
+): Promise<void> {
+  const pacer = new Pacer({ signal });
+  const separateWal = place.walDir === undefined ? undefined : join(memberDir, WAL_DIRECTORY);
+  const copyTree = async (from: string, to: string): Promise<void> => {
+    if (!isDirectory(from)) return await copyFile(disk, from, to, pacer);
+    disk.makeDirectory(to, 0o700);
+    for (const name of listNames(from))
+      if (join(from, name) !== separateWal) await copyTree(join(from, name), join(to, name));
+  };
+  for (const path of directoriesOf(place)) {
+    removeTree(disk, path + COPY_SUFFIX);
+    await copyTree(path === place.walDir ? separateWal! : memberDir, path + COPY_SUFFIX);
+    syncTree(disk, path + COPY_SUFFIX);
+  }
+}
+
+/** Returns the bytes that {@link copyBeside} frees by replacing the copy of an interrupted run. */
+export function sizeOfEarlierCopy({ dataDir }: DataPlace): number {
+  const copy = join(dataDir, MEMBER_DIRECTORY + COPY_SUFFIX);
+  const names = isDirectory(copy) ? readdirSync(copy, { recursive: true, encoding: 'utf8' }) : [];
+  return names.reduce((sum, name) => sum + lstatSync(join(copy, name)).blocks * BLOCK_BYTES, 0);
+}
+
+/** Renames all files of the member to `NAME.old-TIME`, and returns these paths. etcd ignores such names. */
+export function moveDataAside(place: DataPlace, time: string, disk: Disk): string[] {
+  return listMemberPaths(place)
+    .filter(isThere)
+    .map((path) => {
+      const kept = `${path}.old-${time}`;
+      disk.rename(path, kept);
+      disk.syncDirectory(dirname(path));
+      return kept;
+    });
+}
+
+/** Renames the result of {@link copyBeside} to the place of the data. */
+export function putInPlace(place: DataPlace, disk: Disk): void {
+  for (const path of directoriesOf(place)) {
+    disk.rename(path + COPY_SUFFIX, path);
+    disk.syncDirectory(dirname(path));
+  }
+}

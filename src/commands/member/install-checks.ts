@@ -1,0 +1,272 @@
+/** The conditions of `member install`: the restored directory, this host, the old revision, and the peers. */
+import { readdirSync, statfsSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { isDirectory, isFile, listNames, realPathOf } from '../../base/fs/directory.ts';
+import { isWithin } from '../../base/fs/staging.ts';
+import { humanizeBytes } from '../../base/text/humanize.ts';
+import { worstOutcome } from '../../check/outcome.ts';
+import { verify } from '../../check/verify.ts';
+import { RefusedError } from '../../errors.ts';
+import { MEMBER_DIRECTORY, RANDOM_TOKEN_NAME, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
+import { CAUSES } from '../../host/doctor/causes.ts';
+import type { DoctorFacts, PeerFacts } from '../../host/doctor/facts.ts';
+import { isUnusedRestore, KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import { REFUSED_CONNECTION } from '../../host/doctor/gather/probes.ts';
+import { entryOfPeer, haveCommonUrl } from '../../host/doctor/model.ts';
+import type { DataPlace, Host } from '../../host/host.ts';
+import { findMountPoint } from '../../host/mounts.ts';
+import { Root } from '../../host/root.ts';
+import type { Context } from '../../context.ts';
+import { findMemberDir, memberDatabaseOf } from '../../datadir/paths.ts';
+import { DEFAULT_QUOTA } from '../../datadir/start.ts';
+import { hasMemberData, type MemberSummary, readMemberSummary } from '../../datadir/summary.ts';
+import { CLOCK_REVISION_MIN } from '../restore/bump.ts';
+import { readRevisionBound } from '../restore/old-revision.ts';
+import { mayHaveName } from '../restore/cluster.ts';
+import { snapshotStatus } from '../status/status.ts';
+import { sizeOfEarlierCopy } from './exchange.ts';
+import { refusal } from './local-member.ts';
+
+const RESTORE_AGAIN = 'Restore again with --all-members, and without --initial-cluster-token.';
+const ASK_DOCTOR = 'Correct that first. etcdkit doctor shows how.';
+/** The faults that a restore ends, because they lie in the old data. */
+const FAULTS_OF_DATA = ['permissions', 'wal-misplaced', 'binary-too-old', 'data-incompatible'];
+
+/** A member's directory from `restore`. Ids are in hex. */
+export interface RestoredDirectory {
+  memberDir: string;
+  clusterId: string;
+  memberId: string;
+  own: Member;
+  others: Member[];
+  revision: number;
+  /** The revision of the users and roles. etcd sets it to 1 at its first start. */
+  authRevision: number;
+  sizeBytes: number;
+  /** The reason why a version of etcd cannot start from it, by that version. */
+  obstacles: Map<string, string | undefined>;
+}
+
+const refuse = (reason: string, hint: string): RefusedError => refusal('install', reason, hint);
+
+/** Checks every byte of the directory. Throws `member.refused` unless it is a sound restore with a random token. */
+export async function readRestoredDirectory(path: string, context: Context): Promise<RestoredDirectory> {
+  const memberDir = findMemberDir(path);
+  if (memberDir === undefined)
+    throw refuse(`${path} has no directory member`, 'Name the directory NAME.etcd that restore has written.');
+  // Root would follow a link, and give its target to the user of etcd.
+  const odd = readdirSync(memberDir, { recursive: true, withFileTypes: true }).find(
+    (one) => !one.isFile() && !one.isDirectory(),
+  );
+  if (odd)
+    throw refuse(`${join(odd.parentPath, odd.name)} is not a regular file`, 'Copy or restore it again.');
+  const report = await verify(path, { signal: context.signal, progress: context.progress?.('verifying') });
+  if (worstOutcome([report]) !== 'good')
+    throw refuse(
+      `${path} is ${report.verdict}`,
+      'Copy or restore it again. etcdkit verify shows the findings.',
+    );
+  const summary = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
+  const { clusterId, memberId, schema, revision = 0, sizeBytes = 0 } = summary;
+  const own = schema?.members.find(({ id }) => id === memberId);
+  if (!isUnusedRestore(summary) || !own) throw refuse(`${path} is not an unused restore`, RESTORE_AGAIN);
+  // With a chosen token, the directories of two different backups would form one cluster.
+  const marker = join(memberDir, RANDOM_TOKEN_NAME);
+  if (!isFile(marker)) throw refuse(`${path} may share its token with another restore`, RESTORE_AGAIN);
+  // etcd has no checksum that covers the values.
+  const { notice: _, ...quiet } = context;
+  const { hash } = await snapshotStatus(memberDatabaseOf(memberDir), quiet);
+  if (!['', String(hash)].includes(new Root().read(resolve(marker))!))
+    throw refuse(`the database in ${path} has changed since the restore`, 'Copy or restore it again.');
+  return {
+    memberDir,
+    clusterId: formatId(clusterId!),
+    memberId: formatId(own.id),
+    own,
+    others: schema!.members.filter((one) => one !== own),
+    revision,
+    authRevision: schema!.authRevision || 1,
+    sizeBytes,
+    obstacles: new Map(report.starts.map(({ version, obstacle }) => [version, obstacle])),
+  };
+}
+
+function readSummaryAt({ dataDir, walDir }: DataPlace): MemberSummary {
+  const memberDir = join(dataDir, MEMBER_DIRECTORY);
+  return readMemberSummary({ memberDir, walDir: walDir ?? join(memberDir, WAL_DIRECTORY) });
+}
+
+/** Returns whether the data in that place began as the directory. */
+export function isInstalled(place: DataPlace, restored: RestoredDirectory): boolean {
+  const { clusterId, memberId, schema } = readSummaryAt(place);
+  const { id } = restored.own;
+  const isListed = schema?.members.some((one) => one.id === id) === true;
+  return isListed && memberId === id && formatId(clusterId!) === restored.clusterId;
+}
+
+/** Returns the refusal of a directory that an earlier command has installed. */
+export const nothingRestored = (reason: string): RefusedError =>
+  new RefusedError(
+    'member.refused',
+    `nothing was restored: this directory was installed before, and ${reason}`,
+    {
+      hint: 'To return to a backup, run etcdkit restore again, and install its new directories. To keep the data as it is, start etcd, as with etcdkit member start.',
+    },
+  );
+
+/** Throws if the installed data, or a member at `peerRevision`, has writes that the directory lacks. */
+export function assertUnwritten(place: DataPlace, restored: RestoredDirectory, peerRevision = 0): void {
+  const { hasKeyWrites, revision = 0, schema } = readSummaryAt(place);
+  const hasChangedUsers = (schema?.authRevision ?? 0) > restored.authRevision;
+  if (hasKeyWrites || hasChangedUsers || Math.max(revision, peerRevision) > restored.revision)
+    throw nothingRestored('its cluster has taken writes since');
+}
+
+/** Throws if the data in that place has run in the restored cluster, as after a replacement of this member. */
+export function assertNotOfSameCluster(place: DataPlace, restored: RestoredDirectory): void {
+  const { wal, clusterId } = readSummaryAt(place);
+  if (wal === 'used' && formatId(clusterId!) === restored.clusterId)
+    throw nothingRestored(`${place.dataDir} has later data of its cluster`);
+}
+
+/** Throws if the old data is that of another member of the restored cluster, as after a mix-up of two volumes. */
+export function assertNotOfOtherMember(place: DataPlace, { own, others }: RestoredDirectory): void {
+  const old = findOldData(place);
+  const { memberId, schema } = old ? readMemberSummary(old) : {};
+  const name = schema?.members.find(({ id }) => id === memberId)?.name;
+  if (others.some((one) => one.name === name))
+    throw refuse(
+      `the directory is for ${own.name}, but ${place.dataDir} has the data of ${name}`,
+      `Install ${name}.etcd here.`,
+    );
+}
+
+/** Throws unless the next start of this host would run that member. */
+export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: RestoredDirectory): void {
+  const { settings, local } = facts;
+  const fault = local.find(
+    ({ id, level }) => (level === 'cause' || level === 'latent') && !FAULTS_OF_DATA.includes(id),
+  );
+  if (fault) throw refuse(CAUSES[fault.id].summary, ASK_DOCTOR);
+  if (settings.isForced) throw refuse(CAUSES['force-new-cluster'].summary, ASK_DOCTOR);
+  const isReachable = others.length === 0 || haveCommonUrl(own.peerUrls, settings.peerUrls);
+  if (!mayHaveName(own, settings.name) || !isReachable)
+    throw refuse(
+      `the directory is for ${own.name} at ${own.peerUrls[0]}, but this host is ${settings.name} at ${settings.peerUrls[0]}`,
+      'Install the directory of this host, or restore again with --initial-cluster.',
+    );
+  const version = `3.${settings.minor}`;
+  const obstacle = obstacles.get(version);
+  if (obstacle !== undefined) throw refuse(obstacle, `Restore again with --target-version ${version}.`);
+}
+
+function freeBytesIn(path: string): number {
+  const { bavail, bsize } = statfsSync(path);
+  return bavail * bsize;
+}
+
+/** Throws unless the directory can take the place of the data. */
+export function assertRoom(
+  place: DataPlace,
+  { memberDir, sizeBytes }: RestoredDirectory,
+  freeBytes = freeBytesIn(place.dataDir),
+): void {
+  const { dataDir } = place;
+  const oldDir = realPathOf(join(dataDir, MEMBER_DIRECTORY));
+  if (isWithin(realPathOf(memberDir), oldDir))
+    throw refuse(`the directory lies inside ${oldDir}`, 'Move it elsewhere.');
+  const mountPoint = findMountPoint(place);
+  if (mountPoint !== undefined)
+    throw refuse(
+      `${mountPoint} is on a file system of its own, and cannot be renamed`,
+      'Exchange the data by hand, as in "etcdkit runbook all-members-gone".',
+    );
+  const neededBytes = sizeBytes + 3 * SEGMENT_SIZE;
+  const usableBytes = freeBytes + sizeOfEarlierCopy(place);
+  if (usableBytes < neededBytes)
+    throw refuse(
+      `it needs ${humanizeBytes(neededBytes)} beside the old data, but ${humanizeBytes(usableBytes)} are free`,
+      'Free space outside of the data directory, or enlarge the volume.',
+    );
+}
+
+/** Throws if etcd would reject writes to the restored database. */
+export function assertQuota(host: Host, { sizeBytes }: RestoredDirectory): void {
+  const quotaBytes = Number(host.settings.values.get('quota-backend-bytes')?.text) || DEFAULT_QUOTA;
+  if (quotaBytes > 0 && sizeBytes >= quotaBytes)
+    throw refuse(
+      `its database has ${humanizeBytes(sizeBytes)}, so etcd would reject writes`,
+      'Raise quota-backend-bytes on every host.',
+    );
+}
+
+/** Returns the paths of the old data. After an interruption, that is the data which was set aside last. */
+function findOldData({ dataDir, walDir }: DataPlace): { memberDir: string; walDir: string } | undefined {
+  const latestIn = (directory: string, prefix: string): string[] =>
+    (isDirectory(directory) ? listNames(directory) : [])
+      .map((name) => join(directory, name))
+      .filter((path) => path.startsWith(prefix))
+      .sort()
+      .slice(-1);
+  const walDirs = walDir === undefined ? [] : [walDir, ...latestIn(dirname(walDir), `${walDir}.old-`)];
+  return [join(dataDir, MEMBER_DIRECTORY), ...latestIn(dataDir, join(dataDir, KEPT_PREFIX))]
+    .filter(isDirectory)
+    .map((memberDir) => ({ memberDir, walDir: walDirs.find(isDirectory) ?? join(memberDir, WAL_DIRECTORY) }))
+    .find((paths) => hasMemberData(readMemberSummary(paths)));
+}
+
+/** The old data of a place, and the highest revision that it can have reached, if that is known. */
+export interface OldData {
+  memberDir: string;
+  revision: number | undefined;
+}
+
+export async function readOldData(place: DataPlace, context: Context): Promise<OldData | undefined> {
+  const old = findOldData(place);
+  return old && { memberDir: old.memberDir, revision: await readRevisionBound(old, context) };
+}
+
+/** Throws if clients could see the revision fall. An equal one is accepted, so that mixed runs can be repaired. */
+export function assertRevisionHolds(old: OldData | undefined, { revision }: RestoredDirectory): void {
+  if (!old || revision >= (old.revision ?? CLOCK_REVISION_MIN)) return;
+  throw refuse(
+    `its revision ${revision} ${old.revision ? `is below the ${old.revision}` : 'may be below that'} of ${old.memberDir}`,
+    'Restore again on this host, or with a copy of that directory as --old-data-dir, and install that restore on all hosts. If you restart all clients, --allow-lower-revision goes on.',
+  );
+}
+
+/** Throws unless each old and new peer is stopped, runs the restored cluster, or is named as gone. */
+export function assertPeersReady(
+  facts: DoctorFacts,
+  restored: RestoredDirectory,
+  gone: readonly string[],
+): void {
+  const known = [...restored.others, ...facts.store.members];
+  const nameOf = (peer: PeerFacts): string =>
+    entryOfPeer(peer)?.name || known.find(({ peerUrls }) => peerUrls.includes(peer.url))?.name || peer.url;
+  for (const peer of facts.peers) {
+    const { url, reach, clusterId, members, problem } = peer;
+    const name = nameOf(peer);
+    if (clusterId !== undefined && clusterId !== restored.clusterId)
+      throw refuse(
+        `${name} runs the old cluster, or one of another restore`,
+        'Run etcdkit member stop on its host. All hosts must install the directories of one restore.',
+      );
+    // Raft panics if a member has lost entries that it has acknowledged.
+    const isAwaited = members.some(({ id, hasStarted }) => id === restored.memberId && !hasStarted);
+    if (members.length > 0 && !isAwaited)
+      throw refuse(
+        `the restored cluster no longer waits for it, according to ${name}`,
+        'Run etcdkit member replace.',
+      );
+    const isKnown = reach === 'answers' || problem === REFUSED_CONNECTION;
+    if (!isKnown && !gone.includes(name) && !gone.includes(url))
+      throw refuse(
+        `${name} may still run the old cluster: ${problem}`,
+        'Run etcdkit member stop on its host. If that host is gone for good, name it with --gone.',
+      );
+  }
+}

@@ -1,0 +1,116 @@
+/** `member install --data-dir`: exchanges the data in a volume whose etcd is stopped. It knows no service and no settings. */
+import { dirname, join } from 'node:path';
+import { isDirectory, isFile, listNames, realPathOf } from '../../base/fs/directory.ts';
+import { type Lock, lockExclusive, type LockOptions } from '../../base/fs/lock.ts';
+import { ownedDisk, ownerOf } from '../../base/fs/ownership.ts';
+import { worstOutcome } from '../../check/outcome.ts';
+import { verify } from '../../check/verify.ts';
+import type { RefusedError } from '../../errors.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
+import { compactTime } from '../../host/doctor/gather/nearby.ts';
+import type { Context } from '../../context.ts';
+import { memberDatabaseOf } from '../../datadir/paths.ts';
+import type { ControlReport } from './control.ts';
+import { copyBeside, moveDataAside, putInPlace } from './exchange.ts';
+import {
+  assertNotOfOtherMember,
+  assertNotOfSameCluster,
+  assertRevisionHolds,
+  assertRoom,
+  assertUnwritten,
+  isInstalled,
+  readOldData,
+  type RestoredDirectory,
+} from './install-checks.ts';
+import { ALREADY_INSTALLED, exchangeStepsOf, type InstallOptions } from './install-plan.ts';
+import { carryOut, LOCK_DIRECTORY, lockOutOthers, refusal } from './local-member.ts';
+
+const NOT_CHECKED = [
+  'not checked: whether all old members are stopped, and whether the others get this same restore',
+  'not checked: the name, the peer URL, the version, the user and any wal-dir of the etcd that will start',
+];
+
+/** Throws `member.refused`, `lock.held` and `io.` errors. */
+export async function installInDirectory(
+  restored: RestoredDirectory,
+  dataDir: string,
+  options: InstallOptions,
+  context: Context,
+): Promise<ControlReport> {
+  const place = { dataDir };
+  assertDataDirectory(dataDir, restored);
+  // A damaged database is read with recover, which refuses a locked one.
+  const old = await readOldData(place, context);
+  using _ = await lockDatabase(dataDir, { noLock: options.noLock, signal: context.signal });
+  const isDone = isInstalled(place, restored);
+  const { copy, moveAside, putInPlace: put } = exchangeStepsOf(place, restored);
+  const report: ControlReport = {
+    name: restored.own.name,
+    steps: isDone ? [] : [copy, moveAside, put],
+    state: 'installed',
+    absent: [],
+    revision: isDone ? undefined : restored.revision,
+    keptPaths: [],
+    notes: isDone ? [ALREADY_INSTALLED] : NOT_CHECKED,
+  };
+  const plan = async (): Promise<ControlReport> => {
+    if (isDone) {
+      await assertStillGood(dataDir, context);
+      assertUnwritten(place, restored);
+      return report;
+    }
+    assertNotOfOtherMember(place, restored);
+    assertNotOfSameCluster(place, restored);
+    assertRoom(place, restored);
+    if (!options.allowsLowerRevision) assertRevisionHolds(old, restored);
+    return report;
+  };
+  const run = async (): Promise<ControlReport> => {
+    options.onStep(copy);
+    const disk = ownedDisk(context.disk, ownerOf(old?.memberDir ?? dataDir));
+    await copyBeside(restored.memberDir, place, { ...context, disk });
+    options.onStep(moveAside);
+    const keptPaths = moveDataAside(place, compactTime(Date.now()), context.disk);
+    options.onStep(put);
+    putInPlace(place, context.disk);
+    return { ...report, keptPaths };
+  };
+  // In a pod, there is no host to lock.
+  const isOnHost = process.getuid?.() === 0 && isDirectory(LOCK_DIRECTORY);
+  const lock = (): Promise<Disposable> => lockOutOthers(isOnHost ? LOCK_DIRECTORY : dataDir);
+  return await carryOut({ lock, plan, run }, options, context);
+}
+
+/** A mistyped path would put the data on no volume, and one of another level would leave etcd on its old data. */
+function assertDataDirectory(dataDir: string, restored: RestoredDirectory): void {
+  const refuse = (reason: string, hint: string): RefusedError =>
+    refusal('install', `${dataDir} ${reason}`, hint);
+  if (!isDirectory(dataDir)) throw refuse('is not a directory', "Pass etcd's data directory, or create it.");
+  if (isDirectory(join(dataDir, MEMBER_DIRECTORY))) return;
+  const hasData = (memberDir: string): boolean =>
+    isDirectory(join(memberDir, SNAP_DIRECTORY)) && realPathOf(memberDir) !== realPathOf(restored.memberDir);
+  const found = [dataDir, ...listNames(dataDir).map((name) => join(dataDir, name, MEMBER_DIRECTORY))].find(
+    hasData,
+  );
+  if (found !== undefined)
+    throw refuse('is not the data directory of etcd', `Pass --data-dir ${dirname(found)}.`);
+}
+
+async function assertStillGood(dataDir: string, { signal }: Context): Promise<void> {
+  const report = await verify(dataDir, { signal });
+  if (worstOutcome([report]) !== 'good')
+    throw refusal(
+      'install',
+      `it is already installed, but ${dataDir} is ${report.verdict}`,
+      'etcdkit verify shows the findings.',
+    );
+}
+
+/** Takes the lock, because the table of locks hides an etcd in another container. */
+async function lockDatabase(
+  dataDir: string,
+  options: Omit<LockOptions, 'timeoutMs'>,
+): Promise<Lock | undefined> {
+  const database = memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY));
+  return isFile(database) ? await lockExclusive(database, { ...options, timeoutMs: 1 }) : undefined;
+}

@@ -1,0 +1,198 @@
+/**
+ * `member install`: puts a restored directory into service on this host. etcd cannot start while the data is exchanged,
+ * not even after a reboot, so it founds no empty cluster. The old data is kept. A second run only finishes an unfinished one.
+ */
+import { resolve } from 'node:path';
+import { isDirectory, isFile } from '../../base/fs/directory.ts';
+import { ownedDisk, ownerOf } from '../../base/fs/ownership.ts';
+import { ToolError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
+import { isExpectedData, statusesOf } from '../../host/doctor/model.ts';
+import { dataPlaceOf } from '../../host/host.ts';
+import type { Context } from '../../context.ts';
+import { openInput } from '../../input/input.ts';
+import { findMemberDir } from '../../datadir/paths.ts';
+import {
+  assertControllable,
+  type ControlReport,
+  controlReportOf,
+  isStarted,
+  START_STEP,
+  startAndWait,
+  stopStepOf,
+} from './control.ts';
+import { copyBeside, putInPlace } from './exchange.ts';
+import {
+  assertHostFits,
+  assertNotOfSameCluster,
+  assertPeersReady,
+  assertQuota,
+  assertRevisionHolds,
+  assertRoom,
+  assertUnwritten,
+  isInstalled,
+  nothingRestored,
+  readOldData,
+  readRestoredDirectory,
+  type RestoredDirectory,
+} from './install-checks.ts';
+import { installInDirectory } from './install-directory.ts';
+import { ALREADY_INSTALLED, exchangeStepsOf, type InstallOptions } from './install-plan.ts';
+import { carryOut, LocalMember, type MemberStep } from './local-member.ts';
+
+type InstallStepId = 'copy' | 'stop' | 'move-aside' | 'put-in-place' | 'start';
+
+/**
+ * Installs the restored data directory at `path`, which can also be an archive or a stream. Throws `member.refused`,
+ * `member.deadline`, and `host.`, `lock.` and `io.` errors.
+ */
+export async function installMember(
+  path: string,
+  options: InstallOptions,
+  context: Context,
+): Promise<ControlReport> {
+  const { dataDir } = options;
+  const member = dataDir === undefined ? new LocalMember(options, context) : undefined;
+  if (member) assertControllable(member, 'install');
+  using input = await openInput(path, { isInPlace: true }, context);
+  input.assertSound();
+  const checked = await input.withDisplayPaths(readRestoredDirectory(input.path, input.context));
+  // The copy needs the real path of an unpacked directory.
+  const restored = { ...checked, memberDir: findMemberDir(input.path)! };
+  return member
+    ? await carryOut(new Installation(member, restored, { ...options, path }, context), options, context)
+    : await installInDirectory(restored, dataDir!, options, context);
+}
+
+class Installation {
+  readonly #member: LocalMember;
+  readonly #restored: RestoredDirectory;
+  readonly #options: InstallOptions & { path: string };
+  readonly #context: Context;
+  #steps: Array<MemberStep<InstallStepId>> = [];
+
+  constructor(
+    member: LocalMember,
+    restored: RestoredDirectory,
+    options: InstallOptions & { path: string },
+    context: Context,
+  ) {
+    this.#member = member;
+    this.#restored = restored;
+    this.#options = options;
+    this.#context = context;
+  }
+
+  lock(): Promise<Disposable | undefined> {
+    return this.#member.lock();
+  }
+
+  async plan(): Promise<ControlReport> {
+    const [member, restored] = [this.#member, this.#restored];
+    const { facts } = await this.#look();
+    const place = dataPlaceOf(member.host);
+    if (isInstalled(place, restored)) return await this.#planSecondRun();
+    member.assertAllowed('install');
+    assertHostFits(facts, restored);
+    assertRoom(place, restored, facts.host.freeBytes);
+    assertQuota(member.host, restored);
+    await this.#assertReplaceable();
+    const { copy, moveAside, putInPlace: put } = exchangeStepsOf(place, restored);
+    this.#steps = [copy, stopStepOf(member), moveAside, put, START_STEP];
+    return controlReportOf(member, this.#steps);
+  }
+
+  /** Plans for data that is already in place. Only an unfinished run may start it. */
+  async #planSecondRun(): Promise<ControlReport> {
+    const [member, restored] = [this.#member, this.#restored];
+    const { facts } = await this.#look({ isQuick: false });
+    // A restore that has never had a leader is unfinished too, unless a member command has stopped it.
+    if (!facts.isRunning && facts.store.wal === 'unused' && !facts.host.stop)
+      member.assumeRecord({ purpose: 'install', clusterId: restored.clusterId });
+    const { model } = member;
+    const isUnfinished = isExpectedData(facts) && facts.host.stop!.purpose === 'install';
+    // The others can have begun to serve while this host was unfinished.
+    const revisions =
+      isUnfinished || model.data !== 'own' ? [] : statusesOf(model).map(({ revision }) => revision);
+    assertUnwritten(facts.host, restored, Math.max(0, ...revisions));
+    if (!isUnfinished && !facts.isRunning) throw nothingRestored('has been stopped since');
+    this.#steps = (await isStarted(member)) ? [] : [START_STEP];
+    if (!facts.isRunning) assertPeersReady(facts, restored, this.#options.gone);
+    if (this.#steps.length > 0) {
+      assertHostFits(facts, restored);
+      member.assertAllowed('start');
+    }
+    return controlReportOf(member, this.#steps, [ALREADY_INSTALLED]);
+  }
+
+  async run(): Promise<ControlReport> {
+    const member = this.#member;
+    const actions: Record<InstallStepId, () => Promise<void> | void> = {
+      copy: () => this.#copy(),
+      stop: () => this.#stop(),
+      'move-aside': () => member.moveAside(),
+      'put-in-place': () => putInPlace(member.trustedPlace(), this.#context.disk),
+      start: () => this.#start(),
+    };
+    member.setDeadline(this.#options.deadlineMs);
+    // A member that runs is recorded only at its stop, so that an abandoned copy leaves no record.
+    if (!member.model.facts.isRunning) this.#record();
+    for (const step of this.#steps) {
+      this.#options.onStep(step);
+      await actions[step.id]();
+    }
+    const report = controlReportOf(member, this.#steps);
+    // A restored etcd knows the others only by their ids until they have started.
+    const names = new Map(this.#restored.others.map(({ id, name }) => [formatId(id), name]));
+    return { ...report, absent: report.absent.map((one) => names.get(one) ?? one) };
+  }
+
+  /** Records the restore, so that `doctor` can print the command that finishes it. */
+  #record(): void {
+    const { path, gone, allowsLowerRevision } = this.#options;
+    const isLocal = isDirectory(path) || isFile(path);
+    const install = isLocal ? { path: resolve(path), gone: [...gone], allowsLowerRevision } : undefined;
+    this.#member.record({ purpose: 'install', clusterId: this.#restored.clusterId, install });
+  }
+
+  #look({ isQuick = true } = {}): ReturnType<LocalMember['look']> {
+    return this.#member.look({
+      isQuick,
+      further: this.#restored.others.flatMap(({ peerUrls }) => peerUrls),
+    });
+  }
+
+  async #assertReplaceable(): Promise<void> {
+    const { facts } = this.#member.model;
+    const place = dataPlaceOf(this.#member.host);
+    assertNotOfSameCluster(place, this.#restored);
+    assertPeersReady(facts, this.#restored, this.#options.gone);
+    if (!this.#options.allowsLowerRevision)
+      assertRevisionHolds(await readOldData(place, this.#context), this.#restored);
+  }
+
+  async #copy(): Promise<void> {
+    const member = this.#member;
+    member.makeDataDirectory();
+    // Without a known user, the owner of the data directory is the best guess.
+    const place = member.trustedPlace();
+    const disk = ownedDisk(this.#context.disk, member.owner ?? ownerOf(place.dataDir));
+    await copyBeside(this.#restored.memberDir, place, { ...this.#context, disk });
+  }
+
+  /** Until its stop, the member can take further writes, and a peer can return. */
+  async #stop(): Promise<void> {
+    this.#record();
+    await this.#member.stop('install');
+    await this.#look();
+    await this.#assertReplaceable();
+  }
+
+  async #start(): Promise<void> {
+    await startAndWait(this.#member);
+    if (!isInstalled(this.#member.model.facts.host, this.#restored))
+      throw new ToolError('host.service', 'etcd runs, but its start has replaced the installed data', {
+        hint: 'look for a script that runs before etcd, and for a volume that is mounted over the data',
+      });
+  }
+}

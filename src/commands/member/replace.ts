@@ -1,0 +1,327 @@
+/**
+ * `member replace`: makes this host a new member, with the data of the others. It asks the gate before it stops etcd,
+ * and again afterwards. Until the old member is removed, a failure starts it again if it was serving. It deletes no data.
+ */
+import { join } from 'node:path';
+import type { Client } from '../../client/client.ts';
+import type { UserLogin } from '../../client/login.ts';
+import { withClient } from '../../client/with-client.ts';
+import { ToolError } from '../../errors.ts';
+import { parseId } from '../../format/ids.ts';
+import { restartApiServer } from '../../host/api-server.ts';
+import { hostConnectionOf, readPairFiles } from '../../host/certificates.ts';
+import { describeUncompared } from '../../host/doctor/diagnosis.ts';
+import { type NeedName, NEEDS } from '../../host/doctor/gate.ts';
+import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import { joinSettingsOf } from '../../host/doctor/join.ts';
+import {
+  type ClusterModel,
+  entryOfPeer,
+  hasLeader,
+  haveCommonUrl,
+  isAwaited,
+  nameOfPeer,
+  statusesOf,
+} from '../../host/doctor/model.ts';
+import { editSettings } from '../../host/edit.ts';
+import type { Context } from '../../context.ts';
+import { readForEdit, writeFiles } from './host-files.ts';
+import {
+  carryOut,
+  gateRefusal,
+  LocalMember,
+  type MemberStep,
+  type MemberCommandOptions,
+} from './local-member.ts';
+import {
+  findRefusal,
+  isSound,
+  joinsAsLearner,
+  planReplacement,
+  type ReplaceChoices,
+  type ReplaceStepId,
+} from './replace-plan.ts';
+
+/** Longest time for which the cluster runs without a member that could still return. An election takes a few seconds. */
+const UNDO_AFTER_MS = 30_000;
+/** The needs that are unmet for a moment after a stop, until the others have noticed it and have elected a leader. */
+const TRANSIENT_NEEDS: readonly NeedName[] = ['observed', 'onlyCopy', 'othersServe', 'othersAgree'];
+/** If one of these steps fails, the old member can start again. */
+const REVERSIBLE_STEPS: readonly ReplaceStepId[] = ['set-join', 'remove'];
+
+interface ApiMember {
+  id: bigint;
+  peerUrls: string[];
+  isLearner: boolean;
+}
+
+/** The plan, and after the run also the result, of `member replace`. */
+export interface ReplaceReport {
+  name: string;
+  /** It is empty if the member is sound. */
+  steps: MemberStep[];
+  /** The names of the voters whose data it gets. */
+  sources: string[];
+  /** The evidence of writes that only this member may have, and that `copyFrom` gives up. */
+  loss: string | undefined;
+  /** The id in hex, and the revision. After a run, they are those of the new member. */
+  memberId: string | undefined;
+  revision: number | undefined;
+  /** The paths under which the old data is kept. */
+  keptPaths: string[];
+  notChecked: string[];
+  /** The active alarms in lower case. */
+  alarms: string[];
+}
+
+export interface ReplaceOptions extends MemberCommandOptions<ReplaceReport>, ReplaceChoices {
+  user: UserLogin | undefined;
+}
+
+/** Throws `member.refused` if the gate forbids it, `member.deadline`, and `host.`, `io.` and `rpc.` errors. */
+export function replaceMember(options: ReplaceOptions, context: Context): Promise<ReplaceReport> {
+  return carryOut(new Replacement(options, context), options, context);
+}
+
+const STEP_TEXTS: Record<ReplaceStepId, (model: ClusterModel) => string> = {
+  stop: () => 'stop etcd, and check the cluster again',
+  'set-join': ({ facts }) => `set etcd to join the cluster, in ${facts.host.settingsPlace}`,
+  remove: ({ entry }) => `remove the old member ${entry!.id} from the cluster`,
+  'move-aside': ({ facts }) => `keep any old data as ${join(facts.host.dataDir, KEPT_PREFIX)}TIME`,
+  add: (model) => `add this host as a ${joinsAsLearner(model) ? 'learner' : 'voter'}`,
+  'move-leader': () => 'make the member of --copy-from the leader',
+  start: () => 'start etcd, which copies the data of the leader',
+  'restart-api': () => 'restart the API server of this host, whose cache can hold the old data',
+  promote: () => 'give it a vote once it has reached the revision of the others',
+};
+
+class Replacement {
+  readonly #options: ReplaceOptions;
+  readonly #context: Context;
+  readonly #member: LocalMember;
+
+  constructor(options: ReplaceOptions, context: Context) {
+    this.#member = new LocalMember(options, context);
+    this.#options = options;
+    this.#context = context;
+  }
+
+  lock(): Promise<Disposable | undefined> {
+    return this.#member.lock();
+  }
+
+  async plan(): Promise<ReplaceReport> {
+    const model = await this.#member.look();
+    const ids = planReplacement(model, this.#options);
+    // A member that seems sound may only not have been compared, so the others must be fit in any case.
+    const unmet = findRefusal(model, this.#options);
+    if (unmet) throw gateRefusal('replace', unmet);
+    // Only the full look of a plan can show damage to the data that a second run starts.
+    if (ids[0] === 'start') this.#member.assertAllowed('start');
+    if (ids.length > 0) await this.#assertRights();
+    return this.#report(ids);
+  }
+
+  async #assertRights(): Promise<void> {
+    this.#member.assertRoot();
+    if (this.#member.model.serving.length === 0) return;
+    try {
+      // Only the role root may list the users, and change the members.
+      await this.#call((client) => client.call('UserList', {}));
+    } catch (error) {
+      throw new ToolError('rpc.status', `cannot change the members: ${statusMessageOf(error)}`, {
+        hint: 'if the cluster has users, export ETCDCTL_USER=root and ETCDCTL_PASSWORD',
+      });
+    }
+  }
+
+  async run(): Promise<ReplaceReport> {
+    this.#member.setDeadline(this.#options.deadlineMs);
+    const before = this.#member.model;
+    let ids = planReplacement(before, this.#options);
+    const { steps } = this.#report(ids);
+    try {
+      if (ids.includes('stop')) ids = await this.#stopAndPlan();
+      await this.#runSteps(ids.filter((id) => REVERSIBLE_STEPS.includes(id)));
+    } catch (error) {
+      const wasServing = before.data === 'own' && hasLeader(before.facts);
+      if (wasServing && !this.#context.signal?.aborted) await this.#startAgain();
+      throw error;
+    }
+    await this.#runSteps(ids.filter((id) => !REVERSIBLE_STEPS.includes(id)));
+    await this.#member.waitFor(() => this.#describeUnfinished());
+    await this.#member.waitForApi();
+    return { ...this.#report([]), steps, notChecked: describeUncompared(before) };
+  }
+
+  async #runSteps(ids: readonly ReplaceStepId[]): Promise<void> {
+    const actions: Record<ReplaceStepId, () => Promise<void> | void> = {
+      stop: () => this.#member.stop('replace'),
+      'set-join': () => this.#setJoin(),
+      remove: () => this.#remove(),
+      'move-aside': () => this.#member.moveAside(),
+      add: () => this.#add(),
+      'move-leader': () => this.#moveLeader(),
+      start: () => this.#start(),
+      'restart-api': () => restartApiServer(),
+      promote: () => this.#promote(),
+    };
+    for (const id of ids) {
+      this.#options.onStep({ id, text: STEP_TEXTS[id](this.#member.model) });
+      await actions[id]();
+    }
+  }
+
+  #report(ids: readonly ReplaceStepId[]): ReplaceReport {
+    const model = this.#member.model;
+    const { facts, serving, entry } = model;
+    const alarms = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type));
+    return {
+      name: facts.settings.name,
+      steps: ids.map((id) => ({ id, text: STEP_TEXTS[id](model) })),
+      sources: serving.map(nameOfPeer),
+      loss: (ids.includes('stop') && NEEDS.nothingLost(model)) || undefined,
+      memberId: entry?.id,
+      revision: facts.status?.revision,
+      keptPaths: this.#member.keptPaths,
+      notChecked: describeUncompared(model),
+      alarms: [...new Set(alarms)],
+    };
+  }
+
+  /** Calls the other voters. The leader is first, because etcd 3.4 forwards a promotion without its user. */
+  async #call<T>(use: (client: Client) => Promise<T>): Promise<T> {
+    const ranked = this.#member.model.serving.toSorted(
+      (a, b) => Number(b.status.role === 'leader') - Number(a.status.role === 'leader'),
+    );
+    const [endpoint = '', ...fallbacks] = ranked.map(({ status }) => status.clientUrl);
+    const { user, timeoutMs: dialTimeoutMs } = this.#options;
+    const { host } = this.#member;
+    return withClient(
+      { ...hostConnectionOf(host, await readPairFiles(host)), endpoint, fallbacks, user, dialTimeoutMs },
+      this.#context.signal,
+      use,
+    );
+  }
+
+  /** Sends a change until the list of members shows it. etcd rejects changes for 5 s after a member has connected. */
+  #changeMembers(
+    isDone: (members: ApiMember[]) => boolean,
+    send: (client: Client) => Promise<unknown>,
+    limitMs = Infinity,
+  ): Promise<void> {
+    const attempt = async (client: Client): Promise<undefined> => {
+      if (!isDone((await client.call('MemberList', {})).members)) await send(client);
+    };
+    return this.#member.waitFor(() => this.#call(attempt).catch(statusMessageOf), { limitMs });
+  }
+
+  /** Returns the steps after the stop. This member can have taken further writes, and another one can have failed. */
+  async #stopAndPlan(): Promise<ReplaceStepId[]> {
+    await this.#runSteps(['stop']);
+    const endMs = Date.now() + UNDO_AFTER_MS;
+    await this.#member.waitFor(async () => {
+      const model = await this.#member.look();
+      if (model.facts.isRunning) return 'etcd still runs';
+      const unmet = findRefusal(model, this.#options);
+      if (!unmet) return undefined;
+      // No election brings back a member that is down, and the cluster may have no quorum meanwhile.
+      const mayPass = TRANSIENT_NEEDS.includes(unmet.need) && model.absent.length === 0 && Date.now() < endMs;
+      if (mayPass) return unmet.reason;
+      throw gateRefusal('replace', unmet);
+    });
+    return planReplacement(this.#member.model, this.#options).filter((id) => id !== 'stop');
+  }
+
+  async #startAgain(): Promise<void> {
+    const { notice } = this.#context;
+    notice?.('starting etcd again, with its old data');
+    this.#member.setDeadline(UNDO_AFTER_MS);
+    // The error that has led here matters more.
+    await this.#member.start(() => undefined).catch((error: Error) => notice?.(error.message));
+  }
+
+  #setJoin(): void {
+    const changes = joinSettingsOf(this.#member.model);
+    this.#member.assertTrustedPaths();
+    const texts = editSettings(this.#member.host, changes, readForEdit);
+    const oldTexts = new Map([...(texts?.keys() ?? [])].map((path) => [path, readForEdit(path)]));
+    if (texts) writeFiles(this.#context.disk, texts);
+    const { values, errors } = this.#member.reload().settings;
+    if (errors.length === 0 && [...changes].every(([name, value]) => values.get(name)?.text === value))
+      return;
+    writeFiles(this.#context.disk, oldTexts);
+    const reason = `the settings in ${this.#member.model.facts.host.settingsPlace} cannot be edited with certainty`;
+    throw gateRefusal('replace', { need: 'supported', reason });
+  }
+
+  #remove(): Promise<void> {
+    const id = parseId(this.#member.model.entry!.id)!;
+    const isGone = (members: ApiMember[]): boolean => members.every((one) => one.id !== id);
+    return this.#changeMembers(isGone, (client) => client.call('MemberRemove', { id }), UNDO_AFTER_MS);
+  }
+
+  async #add(): Promise<void> {
+    const { peerUrls } = this.#member.model.facts.settings;
+    const request = { peerUrls, isLearner: joinsAsLearner(this.#member.model) };
+    const isListed = (members: Array<{ peerUrls: string[] }>): boolean =>
+      members.some((one) => haveCommonUrl(one.peerUrls, peerUrls));
+    await this.#changeMembers(isListed, (client) => client.call('MemberAdd', request));
+    // etcd exits at its first start if the member that it asks lacks the new entry.
+    await this.#member.waitFor(async () => {
+      const model = await this.#member.look({ isQuick: true });
+      const isKnown = isAwaited(model) && model.peers.every(({ members }) => isListed(members));
+      return isKnown ? undefined : 'not all members list this host yet';
+    });
+  }
+
+  /** A new member gets its data from the leader. */
+  #moveLeader(): Promise<void> {
+    return this.#member.waitFor(async () => {
+      const { serving } = await this.#member.look({ isQuick: true });
+      const source = serving.find((peer) => nameOfPeer(peer) === this.#options.copyFrom);
+      if (source?.status.role === 'leader') return undefined;
+      const reason = `${this.#options.copyFrom} is not the leader yet`;
+      if (!source) return reason;
+      const targetId = parseId(entryOfPeer(source)!.id)!;
+      return await this.#call((client) => client.call('MoveLeader', { targetId })).then(
+        () => undefined,
+        statusMessageOf,
+      );
+    });
+  }
+
+  #start(): Promise<void> {
+    return this.#member.start(({ facts, entry }) =>
+      entry?.hasStarted && facts.status ? undefined : 'etcd receives the data of the leader',
+    );
+  }
+
+  /** etcd itself waits only for the entries of the leader, which lack the older keys if its WAL was ever deleted. */
+  async #promote(): Promise<void> {
+    await this.#member.waitFor(async () => {
+      // Under load, the others are always a little ahead. So their revision is that of the earlier look.
+      const wanted = this.#member.model.latest?.revision ?? Infinity;
+      const { facts, doubts } = await this.#member.look({ isQuick: true });
+      const hasReached = (facts.status?.revision ?? 0) >= wanted && this.#member.model.serving.length > 0;
+      return (
+        [...doubts.self, ...doubts.others][0] ??
+        (hasReached ? undefined : 'it is below the revision of the others')
+      );
+    });
+    const id = parseId(this.#member.model.entry!.id)!;
+    const isVoter = (members: ApiMember[]): boolean => members.some((one) => one.id === id && !one.isLearner);
+    await this.#changeMembers(isVoter, (client) => client.call('MemberPromote', { id }));
+  }
+
+  async #describeUnfinished(): Promise<string | undefined> {
+    const model = await this.#member.look({ isQuick: true });
+    return isSound(model, this.#options) ? undefined : 'the new member serves no read yet';
+  }
+}
+
+/** Returns the message with which etcd has rejected a call. Throws any other error. */
+function statusMessageOf(error: unknown): string {
+  if (error instanceof ToolError && error.code === 'rpc.status') return error.message;
+  throw error;
+}

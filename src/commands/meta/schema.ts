@@ -1,0 +1,32 @@
+/** Reads the metadata buckets: members, users, alarms and other fields stored alongside the keys. */
+import type { FindingSink } from '../../errors.ts';
+import type { Context } from '../../context.ts';
+import { readState } from '../../replay/state.ts';
+import { schemaRows } from '../../store/backend/stored-rows.ts';
+import { type Row } from '../../store/schema/rows.ts';
+import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
+
+export interface SchemaOptions {
+  walDir: string | undefined;
+  report: FindingSink;
+}
+
+export interface StoredSchema {
+  state: SchemaState;
+  /** Raw rows by bucket. */
+  rows: ReadonlyMap<string, Row[]>;
+  /** Whether damage was found, so that a missing row may be an unreadable one. */
+  isDamaged: boolean;
+}
+
+export async function readSchema(
+  path: string,
+  { walDir, report }: SchemaOptions,
+  context: Context,
+): Promise<StoredSchema> {
+  return await readState(path, { walDir, report }, context, async (state) => {
+    const rows = schemaRows(state.rows);
+    const decoded = decodeSchema(rows, { file: state.databaseName, report: state.report });
+    return { rows, state: decoded, isDamaged: state.firstDamage() !== undefined };
+  });
+}

@@ -1,0 +1,194 @@
+/** Writes and verifies the changes of a migration: in place, or as staged files. */
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Disk } from '../../base/fs/disk.ts';
+import { fileAttributesOf } from '../../base/fs/ownership.ts';
+import { openFile, readAt, type Source } from '../../base/fs/source.ts';
+import { type StagedFile, stageFile } from '../../base/fs/staging.ts';
+import { compareBytes } from '../../base/bytes/order.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
+import { ignoreDamage } from '../../errors.ts';
+import { encodeSnapFile, formatSnapName } from '../../format/snap/file.ts';
+import { encodeV2Store } from '../../format/snap/v2store.ts';
+import { SegmentWriter } from '../../format/wal/writer.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { readSegments } from '../../datadir/reader.ts';
+import { committedRecords } from '../../datadir/start.ts';
+import type { Fix } from '../../datadir/upgrade-fix.ts';
+import { engineAt } from '../../store/backend/engine-name.ts';
+import { assertUnchanged, openDatabase } from '../../store/database.ts';
+import {
+  editFile,
+  fillWithCopy,
+  readBackMismatch,
+  verifyWritten,
+  verifyWrittenEdits,
+} from '../../store/new-file.ts';
+import { boltSource, NO_TARGET, type Edits, rewrite } from '../../store/rewrite.ts';
+import { type MinorVersion, traitsOf } from '../../store/versions.ts';
+import { replacementOptions } from '../../output/rewrite/replacement.ts';
+
+const SNAP_MODE = 0o644;
+
+/**
+ * Returns whether pages can be appended to the database. A second hard link is probably a backup, which must not change.
+ * A file that is cut off, or that ends in a SHA-256, needs the checks of a copy.
+ */
+export function canEditInPlace(path: string): boolean {
+  if (engineAt(path) === 'level' || statSync(path).nlink > 1) return false;
+  using database = openDatabase(path);
+  const { source, bolt } = database;
+  return source.size >= bolt.sizeBytes && source.size % bolt.live.pageSize === 0;
+}
+
+/**
+ * Commits the edits as one transaction, and reads them back. The caller must hold the lock. The transaction appends its
+ * pages and then writes the older meta page, so a crash leaves the old or the new state. An etcd that waits for the lock
+ * has this same file open. Throws `migrate.failed` if the change does not read back, after rolling it back.
+ */
+export async function editInPlace(disk: Disk, path: string, edits: Edits, pacer: Pacer): Promise<void> {
+  const olderMeta = readOlderMeta(path);
+  const writes: Written[] = [];
+  const write: Disk['write'] = (fd, bytes, position) => {
+    writes.push({ bytes: Uint8Array.from(bytes), position });
+    disk.write(fd, bytes, position);
+  };
+  await editFile({ disk: { ...disk, write }, path }, edits, { pacer });
+  if (readsBack(path, writes, edits)) return;
+  const fd = disk.openForUpdate(path);
+  try {
+    disk.write(fd, olderMeta.bytes, olderMeta.position);
+    disk.sync(fd);
+  } finally {
+    disk.close(fd);
+  }
+  throw readBackMismatch(path, 'migrate.failed');
+}
+
+interface Written {
+  bytes: Uint8Array;
+  position: number;
+}
+
+/** Returns the meta page that the next commit overwrites. */
+function readOlderMeta(path: string): Written {
+  using database = openDatabase(path);
+  const { page, pageSize } = database.bolt.live;
+  const position = (1 - page) * pageSize;
+  return { bytes: readAt(database.source, position, pageSize), position };
+}
+
+function readsBack(path: string, writes: readonly Written[], edits: Edits): boolean {
+  using source = openFile(path);
+  try {
+    verifyWrittenEdits({ path }, edits);
+    return writes.every(
+      ({ bytes, position }) => compareBytes(readAt(source, position, bytes.length), bytes) === 0,
+    );
+  } catch (error) {
+    return ignoreDamage(error) ?? false;
+  }
+}
+
+/** Stages a copy of the database with the edits applied. All other pages keep their positions. */
+export async function stageDatabase(
+  disk: Disk,
+  path: string,
+  edits: Edits,
+  pacer: Pacer,
+): Promise<StagedFile> {
+  using database = openDatabase(path);
+  let staged: StagedFile | undefined;
+  try {
+    staged = stageFile(disk, path, replacementOptions(disk, path));
+    // A dry run checks the old file and computes the hash that the edited copy must have.
+    const expected = await rewrite(boltSource(database.bolt), edits, NO_TARGET, pacer);
+    const { file } = staged;
+    await fillWithCopy(file, database.source, database.bolt.sizeBytes, pacer);
+    await editFile(file, edits, { pacer });
+    await verifyWritten(file, expected, pacer);
+    staged.seal();
+    assertUnchanged(database);
+    return staged;
+  } catch (error) {
+    staged?.discard();
+    throw error;
+  }
+}
+
+/** Stages a raft snapshot of the membership, with the owner of the database. */
+export function stageSnap(
+  disk: Disk,
+  { database, snapDir }: { database: string; snapDir: string },
+  fix: Fix,
+  target: MinorVersion,
+): StagedFile {
+  const { store, point, voters, learners } = fix;
+  const style = traitsOf(target).usesV2Store ? 'live' : 'rebuilt';
+  const bytes = encodeSnapFile(
+    { data: encodeV2Store(store, { style }), metadata: { ...point, confState: { voters, learners } } },
+    { zeros: traitsOf(target).zeros },
+  );
+  const path = join(snapDir, formatSnapName(point));
+  const { mode } = existsSync(path) ? fileAttributesOf(path) : { mode: SNAP_MODE };
+  const staged = stageFile(
+    disk,
+    path,
+    replacementOptions(disk, path, { mode, owner: fileAttributesOf(database).owner }),
+  );
+  try {
+    staged.write(bytes, 0);
+    staged.seal();
+    using copy = openFile(staged.temporary);
+    if (compareBytes(readAt(copy, 0, copy.size), bytes) !== 0)
+      throw readBackMismatch(copy.name, 'migrate.failed');
+    return staged;
+  } catch (error) {
+    staged.discard();
+    throw error;
+  }
+}
+
+/** Stages a copy of the last segment, with the records of a fix after its last intact record. Reads the WAL back. */
+export async function stageSegment(
+  disk: Disk,
+  log: EffectiveWal,
+  fix: Fix,
+  target: MinorVersion,
+  pacer: Pacer,
+): Promise<StagedFile> {
+  const { segments } = log;
+  const end = log.reader.end!;
+  const { zeros } = traitsOf(target);
+  const last = segments.at(-1)!;
+  using source = openFile(last.path);
+  let staged: StagedFile | undefined;
+  try {
+    staged = stageFile(disk, last.path, replacementOptions(disk, last.path));
+    await fillWithCopy(staged.file, source, end.offset, pacer);
+    if (end.verdict === 'preallocated') disk.truncate(staged.fd, source.size);
+    staged.seal();
+    const { temporary } = staged;
+    const verdict = end.verdict === 'torn' ? 'end' : end.verdict;
+    const writer = SegmentWriter.append(disk, temporary, { ...end, verdict, zeros });
+    try {
+      if (fix.commit !== undefined) writer.state({ ...log.reader.state!, commit: fix.commit });
+      if (fix.needsRecord)
+        writer.snapshot({ ...fix.point, confState: { voters: fix.voters, learners: fix.learners } });
+    } catch (error) {
+      writer.abandon();
+      throw error;
+    }
+    writer.close();
+    const copy = { ...last, path: temporary, open: (): Source => openFile(temporary) };
+    const read = await readSegments([...segments.slice(0, -1), copy], pacer);
+    const record = committedRecords(read).at(-1);
+    const hasRecord = record?.index === fix.point.index && record.term === fix.point.term;
+    if (!hasRecord || read.lastIndex !== log.lastIndex || read.reader.end!.verdict === 'torn')
+      throw readBackMismatch(temporary, 'migrate.failed');
+    return staged;
+  } catch (error) {
+    staged?.discard();
+    throw error;
+  }
+}

@@ -1,0 +1,334 @@
+/**
+ * `migrate`: adapts the files of a stopped member to another etcd version. etcdutl changes one field of the database
+ * and often leaves files that crash the target server. This command either produces files that the server starts from,
+ * or changes nothing and reports why.
+ *
+ * Without a fix, the change is one transaction on the locked database, and the records are not read. A fix makes etcd
+ * trust the database instead of the entries, so it verifies both and replaces the files. `rewrite/replacement.ts`
+ * explains the order of the renames.
+ */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { closing } from '../../base/closing.ts';
+import { isLockedByOther, isSegmentLocked, type Lock } from '../../base/fs/lock.ts';
+import { identityOf } from '../../base/fs/open-file-holders.ts';
+import { commit, stagedList, type StagedFile } from '../../base/fs/staging.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { restoreCommand, verifyCommand } from '../../check/advice.ts';
+import { checkAgreement, checkPlacement } from '../../check/agreement.ts';
+import { CorruptError, type FindingSink, RefusedError, throwDamage, ToolError } from '../../errors.ts';
+import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import { assertMetas } from '../../format/bolt/meta.ts';
+import { checkLastCommit } from '../../format/bolt/last-commit.ts';
+import { listSegments } from '../../format/wal/reader.ts';
+import { type Context, plainContext } from '../../context.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
+import { inPlacePathOf } from '../../input/operand.ts';
+import type { EffectiveWal } from '../../datadir/effective-wal.ts';
+import { memberStateOf } from '../../datadir/member-state.ts';
+import { type MigrationPaths, readMember, readWal } from '../../datadir/reader.ts';
+import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
+import { readUsableSnaps } from '../../datadir/snap-reader.ts';
+import { obstaclesTo } from '../../datadir/upgrade.ts';
+import { readUsableWal } from '../../datadir/wal-reading.ts';
+import { ignoreDataError } from '../../replay/base.ts';
+import { engineAt } from '../../store/backend/engine-name.ts';
+import { openStoredRows } from '../../store/backend/stored-rows.ts';
+import { checkBucketsExist, openDatabase } from '../../store/database.ts';
+import { BOLT_DRY_RUN, rewrite } from '../../store/rewrite.ts';
+import { detectSchema } from '../../store/schema/migrate.ts';
+import type { SchemaState } from '../../store/schema/state.ts';
+import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
+import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
+import { type MigrationPlan, planAll } from './plan.ts';
+import { engineOf } from '../../output/rewrite/engines.ts';
+import {
+  assertDatabase,
+  assertNoWriter,
+  lockDatabase,
+  assertNothingReceived,
+} from '../../output/rewrite/exclusive.ts';
+import { removeLeftovers } from '../../output/rewrite/replacement.ts';
+
+export interface MigrateOptions {
+  dataDir: string;
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
+  /** The etcd version to migrate to, as returned by `parseTarget`. */
+  target: MinorVersion;
+  /** Continues if the plan fails or the target server would not start. */
+  force?: boolean;
+  /** Reports the plan without writing. */
+  isDryRun?: boolean;
+  /** Changes the cluster version, downgrade state, members and WAL as far as the target server requires. */
+  fixClusterVersion?: boolean;
+  /** Timeout for the database lock. 0 waits forever. */
+  timeoutMs: number;
+  /** Continues if this host does not support locking. */
+  noLock?: boolean;
+}
+
+/** The result of `migrate`. Times are in milliseconds. */
+export interface MigrateReport {
+  path: string;
+  /** Minor version, such as `3.6`. */
+  from: string;
+  to: string;
+  /** Storage version after each step, such as `3.5.0`. Empty if it was already correct. */
+  steps: string[];
+  /** Obstacles that prevented the target server from starting. */
+  found: string[];
+  /** Changes that removed obstacles. */
+  fixes: string[];
+  /** Obstacles that a forced migration left. */
+  remaining: string[];
+  notes: string[];
+  isForced: boolean;
+  isDryRun: boolean;
+  tookMs: number;
+}
+
+/** Migrates a stopped member. After a failure, it has either the old or the new version. */
+export async function migrate(options: MigrateOptions, context: Context): Promise<MigrateReport> {
+  const { dataDir, isDryRun = false } = options;
+  const path = isDryRun ? dataDir : inPlacePathOf(dataDir, 'migrate');
+  using input = await openInput(
+    path,
+    { walDir: options.walDir, skipsLevelCopy: true, isInPlace: true },
+    context,
+  );
+  input.assertSound();
+  if (input.isFile) throw notMigratable(input, options.target);
+  return await input.withDisplayPaths(migrateOpened(input, options));
+}
+
+function notMigratable({ name, kind }: OpenedInput, target: MinorVersion): ToolError {
+  const restore = sh`${restoreCommand(name)} --to ${argument(formatMinor(target))}`;
+  return new ToolError('io.not-a-directory', `${name} is a file, but migrate changes a data directory`, {
+    where: { file: name },
+    hint:
+      kind === 'backup'
+        ? `if it is intact, restore it for that version: ${restore}`
+        : 'pass the directory that contains member/',
+    upstream: `stat ${join(name, MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME)}: no such file or directory`,
+  });
+}
+
+async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promise<MigrateReport> {
+  const began = performance.now();
+  const { context } = input;
+  const memberDir = join(input.path, MEMBER_DIRECTORY);
+  const snapDir = join(memberDir, SNAP_DIRECTORY);
+  const paths = {
+    database: input.databaseCopy ?? join(snapDir, DATABASE_NAME),
+    snapDir,
+    walDir: input.walDir ?? join(memberDir, WAL_DIRECTORY),
+  };
+  const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('migrating') });
+  assertDatabase(paths.database);
+  using _lock = await lockMember(paths, options, context);
+  const schema = readDatabaseSchema(paths.database);
+  const from = detectSchema(schema, paths.database);
+  assertLastCommitIntact(paths.database);
+  if (!options.force) assertNothingReceived(snapDir, schema.consistentIndex);
+  const isUpToDate = compareMinor(from, options.target) === 0;
+  if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
+  const report: MigrateReport = {
+    path: paths.database,
+    from: formatMinor(from),
+    to: formatMinor(options.target),
+    steps: [],
+    found: [],
+    fixes: [],
+    remaining: [],
+    notes: [],
+    isForced: false,
+    isDryRun: options.isDryRun ?? false,
+    tookMs: 0,
+  };
+  if (isUpToDate && !existsSync(paths.walDir))
+    report.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
+  else await migrateMember({ paths, schema, from, report, pacer }, options, context);
+  return { ...report, tookMs: performance.now() - began };
+}
+
+/**
+ * Throws unless both meta pages are valid, all buckets exist, and the pages of the last commit are intact. A damaged meta page
+ * may have led to a later commit. The next commit overwrites the older one, from which `recover` can rebuild the last commit.
+ */
+function assertLastCommitIntact(path: string): void {
+  if (engineAt(path) === 'level') return;
+  using database = openDatabase(path);
+  assertMetas(database.source, database.bolt.metas);
+  checkBucketsExist(database.bolt, throwDamage);
+  checkLastCommit(database.bolt);
+}
+
+interface Job {
+  paths: MigrationPaths;
+  schema: SchemaState;
+  from: MinorVersion;
+  report: MigrateReport;
+  pacer: Pacer;
+}
+
+async function migrateMember(job: Job, options: MigrateOptions, context: Context): Promise<void> {
+  const { paths, schema, report, pacer, from } = job;
+  const { target, fixClusterVersion: isFixing = false, force: isForced = false, dataDir, walDir } = options;
+  const { wal, isComplete } = await scanOnce(paths.walDir, pacer);
+  const state = memberStateOf(schema, wal, readUsableSnaps(paths.snapDir, context.log));
+  const mayEditInPlace = !options.isDryRun && canEditInPlace(paths.database);
+  await assertMemberAgrees(job, wal, { isForced, comparesRecords: isFixing || !mayEditInPlace });
+  const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
+  if (!isForced && !isComplete) await assertWalComplete(paths.walDir, pacer);
+  report.steps = plan.steps;
+  report.found = plan.found.map(({ message }) => message);
+  report.fixes = plan.fix?.changes ?? [];
+  report.remaining = plan.remaining.map(({ message }) => message);
+  report.notes.push(...plan.notes);
+  report.isForced = plan.failure !== undefined || plan.remaining.length > 0;
+  if (plan.failure)
+    context.log.info({ error: plan.failure.message }, 'normal migrate failed, trying with force');
+  for (const obstacle of report.remaining)
+    context.log.warn({ obstacle }, `etcd ${formatMinor(target)} will not start from the result`);
+  const isInPlace = mayEditInPlace && !plan.fix;
+  if (isInPlace)
+    report.notes.push(
+      `the rest of the database was not verified; to do that: ${verifyCommand(dataDir, walDir)}`,
+    );
+  else if (options.isDryRun || plan.edits.size === 0) await assertCopyable(paths.database, pacer);
+  if (options.isDryRun) return;
+  pacer.check();
+  removeLeftovers(context.disk, paths);
+  if (plan.edits.size === 0 && !plan.fix) return;
+  if (isInPlace) {
+    // With `--no-lock`, etcd can have started during the scan.
+    assertNoWriter(paths.database, identityOf(paths.database));
+    await editInPlace(context.disk, paths.database, plan.edits, pacer);
+  } else await write(plan, job, wal, options, context);
+  logDone(plan, options.target, context);
+}
+
+/** Reads an intact WAL once. Any other is read again as a server would, which throws the damage that stops a server. */
+async function scanOnce(walDir: string, pacer: Pacer): Promise<{ wal: EffectiveWal; isComplete: boolean }> {
+  const usable = await readUsableWal(walDir, pacer).catch(ignoreDataError);
+  if (usable && !usable.olderDamage && usable.loss === undefined && usable.wal.reader.end!.intactAfter === 0)
+    return { wal: usable.wal, isComplete: true };
+  return { wal: await readWal(walDir, pacer), isComplete: false };
+}
+
+/** Throws if the WAL has lost entries at its end. etcd would start without them, and a fix would hide the loss. */
+async function assertWalComplete(walDir: string, pacer: Pacer): Promise<void> {
+  const { loss } = await readUsableWal(walDir, pacer);
+  if (loss !== undefined) throw new CorruptError('log.tail', loss, { where: { file: walDir } });
+}
+
+/** Throws the damage that a copy of the database would find. */
+async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
+  using database = closing(engineOf(path).open(path));
+  await rewrite(database.source, undefined, BOLT_DRY_RUN, pacer);
+}
+
+/** Throws if database and WAL disagree. With `isForced` the disagreement becomes a note. */
+async function assertMemberAgrees(
+  { paths, schema, report, pacer }: Job,
+  wal: EffectiveWal,
+  { isForced, comparesRecords }: { isForced: boolean; comparesRecords: boolean },
+): Promise<void> {
+  using stored = openStoredRows(paths.database);
+  const sink: FindingSink = isForced ? ({ message }) => report.notes.push(message) : throwDamage;
+  const subject = { file: paths.database, rows: stored.view, schema, wal, sink, pacer };
+  if (comparesRecords) await checkAgreement(subject);
+  else checkPlacement(subject);
+}
+
+/**
+ * Locks the member. A dry run takes no lock, so that it works on read-only storage; it only checks that no other
+ * process holds one.
+ */
+async function lockMember(
+  paths: MigrationPaths,
+  options: MigrateOptions,
+  context: Context,
+): Promise<Lock | undefined> {
+  const { timeoutMs, noLock, isDryRun } = options;
+  if (isDryRun) {
+    if (isLockedByOther(paths.database)) throw lockedError(paths.database);
+    assertNoWriter(paths.database, identityOf(paths.database));
+  }
+  const lock = isDryRun ? undefined : await lockDatabase(paths.database, { timeoutMs, noLock }, context);
+  try {
+    if (existsSync(paths.walDir))
+      for (const { path } of listSegments(paths.walDir).segments)
+        if (isSegmentLocked(path)) throw lockedError(path);
+    return lock;
+  } catch (error) {
+    lock?.release();
+    throw error;
+  }
+}
+
+function lockedError(path: string): RefusedError {
+  return new RefusedError('lock.held', `${path} is locked by another process: a running etcd?`, {
+    where: { file: path },
+    hint: 'stop that etcd first',
+  });
+}
+
+/** Stages and commits the new files. The old ones are kept until the new ones are verified. */
+async function write(
+  plan: MigrationPlan,
+  job: Job,
+  log: EffectiveWal,
+  options: MigrateOptions,
+  context: Context,
+): Promise<void> {
+  const { disk } = context;
+  const { paths, pacer } = job;
+  const { fix, edits } = plan;
+  const { target, noLock, timeoutMs } = options;
+  using staged = stagedList<StagedFile>();
+  const old = identityOf(paths.database);
+  if (fix) staged.push(stageSnap(disk, paths, fix, target));
+  if (fix && (fix.needsRecord || fix.commit !== undefined))
+    staged.push(await stageSegment(disk, log, fix, target, pacer));
+  if (edits.size > 0) {
+    const lock = { timeoutMs, signal: context.signal, noLock };
+    staged.push(await engineOf(paths.database).stageEdited(disk, paths.database, { edits, pacer, lock }));
+  }
+  pacer.check();
+  await commit(staged, {
+    log: context.log,
+    async verify() {
+      assertNoWriter(paths.database, edits.size > 0 ? old : undefined);
+      await verifyMigrated(plan, job, options);
+    },
+  });
+}
+
+/** Reads the member again, and throws if the version is wrong or there is an unexpected obstacle. */
+async function verifyMigrated(plan: MigrationPlan, job: Job, { target }: MigrateOptions): Promise<void> {
+  const { state } = await readMember(job.paths, plainContext().log, new Pacer());
+  const remaining = obstaclesTo(target, state).filter(({ kind }) =>
+    plan.remaining.every((known) => known.kind !== kind),
+  );
+  const version =
+    plan.edits.size === 0 || compareMinor(detectSchema(state.schema, job.paths.database), target) === 0;
+  if (remaining.length === 0 && version) return;
+  throw new CorruptError(
+    'migrate.failed',
+    `the migrated files do not read back as planned: ${remaining.map(({ message }) => message).join('; ')}`,
+    {
+      where: { file: job.paths.database },
+    },
+  );
+}
+
+function logDone({ steps, failure, fix }: MigrationPlan, target: MinorVersion, { log }: Context): void {
+  if (!failure)
+    for (const step of steps) log.info({ 'new-storage-version': step }, 'updated storage version');
+  else if (!traitsOf(target).hasStorageVersion) log.warn({}, 'forcefully cleared storage version');
+  else log.warn({ 'storage-version': formatMinor(target) }, 'forcefully set storage version');
+  for (const change of fix?.changes ?? []) log.info({ change }, 'removed an obstacle');
+}

@@ -1,0 +1,175 @@
+/** Gathers the figures of a report. Every list has a limit, so their size does not depend on the input. */
+import { openFile } from '../../base/fs/source.ts';
+import { startSha256 } from '../../base/hash/sha256.ts';
+import type { WalkFollower } from '../../check/database.ts';
+import { assertAccessible } from '../../check/outcome.ts';
+import type { VerifyReport } from '../../check/report.ts';
+import { type ErrorCode, ToolError } from '../../errors.ts';
+import type { Context } from '../../context.ts';
+import { openInput, sharingInputs, type OpenedInput } from '../../input/input.ts';
+import { readOpenedDatabase } from '../db/reading.ts';
+import { surveyPages } from '../db/survey.ts';
+import { mapOf, type PageMap } from './page-map.ts';
+import type { DiffReport, KeyDifference } from '../diff/diff.ts';
+import { measureOpened, type SpaceReport } from '../du/du.ts';
+import type { GroupingOptions } from '../du/grouping.ts';
+import { verifyOpened, verifySnapshot } from '../verify/verify.ts';
+import { unreadableReport, withRecoverCommand, withRepairAdvice } from '../verify/verdict.ts';
+import { ROWS_SHOWN, type Usage, UsageTally } from './usage.ts';
+
+const CHANGES_SHOWN = 100;
+
+export interface FigureOptions {
+  /** A second input. The report then shows the differences from the first input to this one. */
+  other?: string | undefined;
+  /** Number of path segments in a prefix, or 0 for all. Defaults to 2. */
+  depth?: number | undefined;
+  /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
+  registryPrefix?: string | undefined;
+  /** WAL directory of the first input, if it is outside the member directory. */
+  walDir?: string | undefined;
+}
+
+/** The figures of a section, or the code of the error that prevented them. */
+export type SectionFigures<T extends object> = T | ErrorCode;
+
+export type SpaceFigures = SpaceReport & Usage;
+
+export interface DiffFigures extends DiffReport {
+  by: 'prefix' | 'kind';
+  /** The first changes in key order. */
+  changes: Array<Pick<KeyDifference, 'key' | 'change'>>;
+}
+
+export interface Figures {
+  verified: VerifyReport;
+  space: SectionFigures<SpaceFigures>;
+  pages: SectionFigures<PageMap>;
+  /** The SHA-256 in hex, and the file that it is of. Absent if that file is unreadable, is a LevelDB, or has changed. */
+  digest?: { sha256: string; subject: 'file' | 'database' } | undefined;
+  other?: Pick<Figures, 'verified' | 'digest'> & { diff: SectionFigures<DiffFigures> };
+}
+
+/** Discards the findings of the other walks. The report lists those of `verify`, which checks more. */
+const ignore = (): void => {};
+
+/** Reads the inputs. Throws if one of them is missing or cannot be accessed. */
+export async function gatherFigures(path: string, options: FigureOptions, outer: Context): Promise<Figures> {
+  await using context = sharingInputs(outer);
+  const { other, walDir, depth = 2, registryPrefix } = options;
+  const grouping: GroupingOptions = { by: 'prefix', depth, registryPrefix };
+  const figures = await inspect(path, { grouping, walDir }, context);
+  if (figures.verified.totalBytes === 0) assertAccessible(figures.verified);
+  if (other === undefined) return figures;
+  const verified = await verifySnapshot(other, {}, context);
+  if (verified.totalBytes === 0) assertAccessible(verified);
+  const by = typeof figures.space === 'object' && figures.space.objects ? 'kind' : 'prefix';
+  const diff = await attempt(compare({ path, other, walDir, grouping: { ...grouping, by } }, context));
+  const hashed = await attempt(digestOfPath(other, context));
+  const digest = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' ? hashed : undefined;
+  return { ...figures, other: { verified, digest, diff } };
+}
+
+interface Inspection {
+  grouping: GroupingOptions;
+  walDir: string | undefined;
+}
+
+async function inspect(path: string, options: Inspection, context: Context): Promise<Figures> {
+  try {
+    using input = await openInput(path, options, context);
+    return await inspectOpened(input, options);
+  } catch (error) {
+    const verified = withRecoverCommand(unreadableReport(path, error), options);
+    const { code } = verified.findings[0]!;
+    return { verified, space: code, pages: code };
+  }
+}
+
+async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
+  const hashing = attempt(digestOf(input));
+  let verifying: Promise<VerifyReport> | undefined;
+  const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
+    (verifying ??= input.withDisplayPaths(verifyOpened(input, { follower })));
+  // For a running member, `du` reads a copy, which can be older than the file that `verify` reads.
+  const tally = new UsageTally(grouping.registryPrefix, async (follower) =>
+    input.isLocked() ? undefined : await verify(follower),
+  );
+  const measured = await attempt(
+    measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, report: ignore }, tally),
+  );
+  const space = typeof measured === 'string' ? measured : { ...measured, ...tally.finish() };
+  const verified = await verify();
+  // Damaged pages need another walk, which locates them.
+  const survey =
+    tally.survey ??
+    (await attempt(readOpenedDatabase(input, { report: ignore, label: 'mapping' }, surveyPages)));
+  const pages = typeof survey === 'string' ? survey : mapOf(survey);
+  const hashed = await hashing;
+  const isStable = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' && !input.level;
+  const digest = isStable ? hashed : undefined;
+  return {
+    verified: input.withDisplayPaths(withRepairAdvice(verified, input, walDir)),
+    space,
+    pages,
+    digest,
+  };
+}
+
+/** Hashes the local file that was given, or else the database of the input. */
+async function digestOf(input: OpenedInput): Promise<NonNullable<Figures['digest']>> {
+  const given = input.archivePath ?? (!input.isUnpacked && input.isFile ? input.path : undefined);
+  const path = given ?? input.database;
+  using source = openFile(path);
+  using hashing = startSha256({ path, length: source.size });
+  return {
+    sha256: Buffer.from(await hashing.result).toString('hex'),
+    subject: given === undefined ? 'database' : 'file',
+  };
+}
+
+async function digestOfPath(path: string, context: Context): Promise<NonNullable<Figures['digest']>> {
+  using input = await openInput(path, {}, context);
+  return await digestOf(input);
+}
+
+interface Comparison extends Inspection {
+  path: string;
+  other: string;
+  grouping: GroupingOptions & Pick<DiffFigures, 'by'>;
+}
+
+async function compare(
+  { path, other, walDir, grouping }: Comparison,
+  context: Context,
+): Promise<DiffFigures> {
+  const { diffStates } = await import('../diff/diff.ts');
+  const changes: DiffFigures['changes'] = [];
+  const add = ({ key, change }: KeyDifference): boolean => {
+    if (changes.length < CHANGES_SHOWN) changes.push({ key, change });
+    return true;
+  };
+  const report = await diffStates(
+    {
+      before: { name: path, walDir, report: ignore },
+      after: { name: other, report: ignore },
+      prefix: new Uint8Array(),
+      isLeaseIgnored: false,
+      hasValues: false,
+      grouping,
+      groupsMax: ROWS_SHOWN,
+    },
+    { begin: ignore, add },
+    context,
+  );
+  return { ...report, by: grouping.by, changes };
+}
+
+async function attempt<T extends object>(work: Promise<T>): Promise<SectionFigures<T>> {
+  try {
+    return await work;
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    return error.code;
+  }
+}

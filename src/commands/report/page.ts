@@ -1,0 +1,165 @@
+/** Renders a report as one HTML document. The document has no script and loads nothing. */
+import { createHash } from 'node:crypto';
+import { plural, withCommas } from '../../base/text/humanize.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { formatTime } from '../../base/text/time.ts';
+import { adviceParts } from '../../check/advice.ts';
+import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
+import type { Facts, VerifyReport } from '../../check/report.ts';
+import { describeVerifyVerdict, verdictLimitsOf } from '../../check/verdict-text.ts';
+import { describeCode } from '../../errors.ts';
+import { isDirectoryKind } from '../../datadir/paths.ts';
+import { CHANGES, type ChangeCounts, sumOf } from '../diff/group-counts.ts';
+import { VERSION } from '../../version.ts';
+import { explainSpace } from './explanation.ts';
+import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
+import { collapsed, type Content, countData, htmlTable, Markup, markup, sizeData } from './markup.ts';
+import { pagesSection } from './pages-section.ts';
+import type { Redaction } from './redaction.ts';
+import { busiestSection, spaceSection, writesSection } from './space-sections.ts';
+import { STYLESHEET } from './stylesheet.ts';
+
+const FINDINGS_SHOWN = 50;
+const FINDINGS_EXPANDED = 5;
+
+const FACTS = {
+  revision: 'revision',
+  compactRevision: 'compacted at',
+  keys: 'keys',
+  records: 'records',
+  leases: 'leases',
+  members: 'members',
+  consistentIndex: 'consistent index',
+} satisfies Partial<Record<keyof Facts, string>>;
+
+export function renderPage(
+  { verified, space, pages, other, digest }: Figures,
+  redaction: Redaction,
+  nowMs: number,
+): string {
+  const hash = createHash('sha256').update(STYLESHEET).digest('base64');
+  const policy = `default-src 'none'; style-src 'sha256-${hash}'; base-uri 'none'; form-action 'none'`;
+  const sections: Array<[id: string, title: string, content: Content]> = [
+    ['space', 'Space', ifRead(space, (read) => spaceSection(read, redaction))],
+    ['pages', 'Pages', ifRead(pages, pagesSection)],
+    ['writes', 'Writes', ifRead(space, writesSection)],
+    ['busiest', 'Busiest keys', ifRead(space, (read) => busiestSection(read, redaction))],
+  ];
+  if (other) sections.push(['differences', 'Differences', differences(verified, other, redaction)]);
+  if (verified.findings.length > 0) sections.unshift(['findings', 'Findings', findings(verified, redaction)]);
+  const isFull = verified.facts.alarms?.includes('NOSPACE') ?? false;
+  const firstFindingOf = (report: VerifyReport): Content => {
+    const damage = report.findings.find(countsAsDamage);
+    return damage !== undefined && markup`The first finding: ${redaction.finding(damage).message}.`;
+  };
+  const explanation =
+    firstFindingOf(verified) || (typeof space === 'object' && explainSpace(space, { isFull }, redaction));
+  // A good second input is described in the section on the differences.
+  const isRemarkable = other && other.verified.damageCount + verdictLimitsOf(other.verified).length > 0;
+  const inputs = isRemarkable ? [verified, other.verified] : [verified];
+  const date = formatTime(Math.floor(nowMs / 1000) * 1000);
+  const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
+    <meta http-equiv="Content-Security-Policy" content="${new Markup(policy)}">
+    <meta name="viewport" content="width=device-width, initial-scale=1">
+    <title>${inputs.map((one) => `${describeVerifyVerdict(one)}: ${one.path}`).join('; ')}</title><style>${new Markup(STYLESHEET)}</style></head><body>
+    <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
+    <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
+    ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
+    <main>${inputs.map((one) => verdict(one, one === verified ? explanation : markup`The second input, ${one.path}. ${firstFindingOf(one) || 'Only a report on it alone shows its space.'}`))}${facts(verified)}
+    ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
+    ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
+    </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
+    ${isDirectoryKind(verified.kind) && ' Space, pages, writes and busiest keys describe the database without the WAL.'}
+    </footer></body></html>`;
+  return `${page.text}\n`;
+}
+
+function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: T) => Markup): Markup {
+  if (typeof figures === 'object') return render(figures);
+  return markup`<p class="note">Not available: ${describeCode(figures)} (${figures}).</p>`;
+}
+
+function verdict(report: VerifyReport, explanation?: Content): Markup {
+  const { damageCount, layers, starts } = report;
+  const [word, ...limit] = describeVerifyVerdict(report).split(', ');
+  const tone = verdictLimitsOf(report).length > 0 ? 'failed' : worstOutcome([report]);
+  const next = adviceParts(report.next).map((part) =>
+    typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
+  );
+  const checked = layers
+    .filter(({ status }) => status !== 'skipped')
+    .map(({ layer, status, fatal, lossy }) => {
+      const state =
+        fatal + lossy > 0 ? plural(fatal + lossy, 'finding') : status === 'checked' ? 'ok' : status;
+      return `${layer}: ${state}`;
+    });
+  const versions = starts.map(
+    ({ version, obstacle }) => `etcd ${version} ${obstacle === undefined ? 'can' : 'cannot'} start`,
+  );
+  return markup`<div class="verdict ${tone}">
+    <p><strong>${word}</strong> <span>${[...limit, ...(damageCount > 0 ? [plural(damageCount, 'finding')] : [])].join(', ')}</span></p>
+    <div>${explanation && markup`<p id="explanation">${explanation}</p>`}<p>Next: ${next}</p><p class="note">${[...checked, ...versions].join(' · ')}</p></div></div>`;
+}
+
+function facts({ kind, facts, totalBytes }: VerifyReport): Content {
+  if (totalBytes === 0) return false;
+  const fact = (label: string, value: Content): Markup =>
+    markup`<div><dt>${label}</dt><dd>${value}</dd></div>`;
+  const numbers = Object.entries(FACTS).map(([name, label]) => {
+    const value = facts[name as keyof typeof FACTS];
+    return typeof value === 'number' && fact(label, countData(value));
+  });
+  // A damaged version field can hold other stored bytes.
+  const version = /^\d+\.\d+\.\d+/.exec(String(facts.clusterVersion))?.[0];
+  return markup`<dl id="facts">${fact(kind, sizeData(totalBytes))}${numbers}${version && fact('cluster version', version)}</dl>`;
+}
+
+function findings({ path, findings, layers }: VerifyReport, redaction: Redaction): Markup {
+  const count = layers.reduce((sum, { fatal, lossy, notes }) => sum + fatal + lossy + notes, 0);
+  const items = findings
+    .toSorted((a, b) => Number(a.severity === 'note') - Number(b.severity === 'note'))
+    .slice(0, FINDINGS_SHOWN)
+    .map((finding) => {
+      const { message, place } = redaction.finding(finding);
+      return markup`<li><b class="${finding.severity === 'note' ? 'note' : 'bad'}">${finding.severity}</b>
+        <div><code>${finding.code}</code> ${message}<p class="note">${place}</p></div></li>`;
+    });
+  const list = (shown: Markup[]): Markup => markup`<ul class="findings">${shown}</ul>`;
+  const more = items.splice(FINDINGS_EXPANDED);
+  return markup`${list(items)}${more.length > 0 && collapsed(plural(more.length, 'more finding'), list(more))}
+    <p class="note">${count > FINDINGS_SHOWN && `${withCommas(count - FINDINGS_SHOWN)} more are not listed. `}
+    For the full messages, run <code>${sh`etcdkit verify ${argument(path)} --verbose`}</code></p>`;
+}
+
+function differences(
+  first: VerifyReport,
+  other: NonNullable<Figures['other']>,
+  redaction: Redaction,
+): Markup {
+  const { verified, digest, diff } = other;
+  const isSound = worstOutcome([first, verified]) === 'good';
+  return markup`<p class="note">From ${first.path} to ${verified.path}. The verdict on the second input:</p>
+    ${verdict(verified)}${verified.findings.length > 0 && findings(verified, redaction)}
+    ${digest && markup`<p class="note">SHA-256 of its ${digest.subject}: <code>${digest.sha256}</code></p>`}
+    ${!isSound && markup`<p class="bad">An input is not known to be good, so differences can be false or hidden.</p>`}
+    ${ifRead(diff, (read) => changes(read, redaction))}
+    <p class="note">To compare the values, run <code>${sh`etcdkit diff ${argument(first.path)} ${argument(verified.path)} --values`}</code></p>`;
+}
+
+function changes(diff: DiffFigures, redaction: Redaction): Markup {
+  const { by, groups, changes } = diff;
+  if (sumOf(diff) === 0) return markup`<p>The inputs have the same keys, values and leases.</p>`;
+  const row = (name: string, counts: ChangeCounts): Content[] => [
+    name,
+    ...CHANGES.map((change) => countData(counts[change])),
+  ];
+  const rows = groups.rows.map((group) => row(redaction.name(by, group.name), group));
+  if (groups.others.groupCount > 0)
+    rows.push(row(`(${withCommas(groups.others.groupCount)} more)`, groups.others));
+  rows.push(row('(in all)', diff));
+  const keys = changes.map(({ key, change }) => [redaction.name('key', key), change]);
+  const title =
+    keys.length < sumOf(diff) ? `The first ${keys.length} keys that differ` : 'The keys that differ';
+  return markup`${htmlTable('diff-groups', [by, ...CHANGES], rows)}
+    ${collapsed(title, htmlTable('diff-keys', ['key', 'change'], keys))}`;
+}

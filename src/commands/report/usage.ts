@@ -1,0 +1,171 @@
+/** Collects the Kubernetes groups, the busiest keys and the writes by revision while `du` walks the records. */
+import { knownPrefixOf, parseRegistryKey, registryRoot } from '../../format/kube/registry.ts';
+import type { State } from '../../replay/state.ts';
+import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
+import type { RecordView } from '../../store/mvcc/record.ts';
+import type { PageSurvey } from '../db/survey.ts';
+import type { SpaceObserver } from '../du/du.ts';
+import type { LeadingWalk } from '../du/follow.ts';
+import { kindGroupOf, namespaceGroupOf } from '../du/grouping.ts';
+import {
+  addSums,
+  bytesOf,
+  emptySums,
+  LargestRows,
+  type OtherRows,
+  type SpaceRow,
+  type SpaceSums,
+  sumsOf,
+} from '../du/rows.ts';
+
+/** Number of rows in a table of groups. */
+export const ROWS_SHOWN = 20;
+const KEYS_SHOWN = 10;
+const PAIRS_SHOWN = 200;
+const BINS_MAX = 60;
+const PENDING_MAX = 50_000;
+
+export interface Groups {
+  rows: SpaceRow[];
+  others: OtherRows;
+}
+
+/** The writes of an inclusive range of revisions. */
+export interface WriteBin {
+  from: number;
+  to: number;
+  putCount: number;
+  deleteCount: number;
+  bytes: number;
+}
+
+export interface ObjectGroups {
+  kinds: Groups;
+  namespaces: Groups;
+  /** The largest combinations of kind and namespace. */
+  pairs: Array<{ kind: string; namespace: string; bytes: number }>;
+}
+
+export interface Usage {
+  /** Undefined if no key is of a built-in Kubernetes kind, or if there are too many groups for exact sums. */
+  objects: ObjectGroups | undefined;
+  /** The key whose records take the most bytes. */
+  largest: SpaceRow | undefined;
+  /** The keys with the most stored records. */
+  busiest: SpaceRow[];
+  /** The writes since the last compaction. */
+  writes: WriteBin[];
+}
+
+interface PairSums {
+  kind: string;
+  namespace: string;
+  sums: SpaceSums;
+}
+
+const bySize = (limit: number): LargestRows => new LargestRows({ limit, weigh: bytesOf, isOnce: false });
+
+export class UsageTally implements SpaceObserver {
+  readonly lead: LeadingWalk;
+  /** The pages of the database, if the leading walk found them intact. */
+  survey: PageSurvey | undefined;
+  readonly #registryPrefix: string | undefined;
+  readonly #root: string | undefined;
+  readonly #kinds = bySize(ROWS_SHOWN);
+  readonly #namespaces = bySize(ROWS_SHOWN);
+  /** Rows named `KIND/NAMESPACE`. Neither part contains a slash. */
+  readonly #pairs = bySize(PAIRS_SHOWN);
+  /** Sums that are not yet in the three tables, by the name of their row in `#pairs`. */
+  readonly #pending = new Map<string, PairSums>();
+  /** The pending sums by folder. Parsing every key would take longer than reading the file. */
+  readonly #folders = new Map<string, PairSums>();
+  readonly #busiest: SpaceRow[] = [];
+  readonly #bins: WriteBin[] = [];
+  #largest: SpaceRow | undefined;
+  #first = 0;
+  #binWidth = 1;
+  #isKubernetes = false;
+
+  constructor(registryPrefix: string | undefined, lead: LeadingWalk) {
+    this.lead = lead;
+    this.#registryPrefix = registryPrefix;
+    this.#root = registryPrefix === undefined ? undefined : registryRoot(registryPrefix);
+  }
+
+  readonly begin = ({ revision, compactRevision }: State): void => {
+    this.#bins.length = 0;
+    // The first write to an empty store has revision 2.
+    this.#first = Math.max(compactRevision, 1) + 1;
+    this.#binWidth = Math.max(1, Math.ceil((revision - this.#first + 1) / BINS_MAX));
+    for (let from = this.#first; from <= revision; from += this.#binWidth) {
+      const to = Math.min(from + this.#binWidth - 1, revision);
+      this.#bins.push({ from, to, putCount: 0, deleteCount: 0, bytes: 0 });
+    }
+  };
+
+  readonly record = ({ main, isTombstone }: RecordView, size: number): void => {
+    if (main < this.#first) return;
+    const bin = this.#bins[Math.floor((main - this.#first) / this.#binWidth)];
+    if (!bin) return;
+    bin.bytes += size;
+    if (isTombstone) bin.deleteCount++;
+    else bin.putCount++;
+  };
+
+  readonly key = (entry: KeyEntry): void => {
+    const sums = sumsOf(entry);
+    addSums(this.#pairOf(entry.key).sums, sums);
+    if (!this.#largest || bytesOf(sums) > bytesOf(this.#largest))
+      this.#largest = { name: entry.key, ...sums };
+    const busiest = this.#busiest;
+    if (sums.recordCount <= (busiest[KEYS_SHOWN - 1]?.recordCount ?? 0)) return;
+    busiest.push({ name: entry.key, ...sums });
+    busiest.sort((a, b) => b.recordCount - a.recordCount).splice(KEYS_SHOWN);
+  };
+
+  readonly pages = (survey: PageSurvey): void => {
+    this.survey = survey;
+  };
+
+  finish(): Usage {
+    this.#flush();
+    return { objects: this.#objects(), largest: this.#largest, busiest: this.#busiest, writes: this.#bins };
+  }
+
+  #pairOf(key: string): PairSums {
+    const isInRegistry =
+      this.#root === undefined ? knownPrefixOf(key) !== undefined : key.startsWith(this.#root);
+    const folder = isInRegistry ? key.slice(0, key.lastIndexOf('/') + 1) : '';
+    const known = this.#folders.get(folder);
+    if (known) return known;
+    if (this.#pending.size + this.#folders.size >= PENDING_MAX) this.#flush();
+    const object = parseRegistryKey(key, this.#registryPrefix);
+    if (object?.kind !== undefined) this.#isKubernetes = true;
+    const [kind, namespace] = [kindGroupOf(object), namespaceGroupOf(object)];
+    const name = `${kind}/${namespace}`;
+    const pair = this.#pending.get(name) ?? { kind, namespace, sums: emptySums() };
+    this.#pending.set(name, pair);
+    // Without a namespace, the last segment can decide the group: `services/specs` is not a service.
+    if (folder === '' || object?.namespace !== undefined) this.#folders.set(folder, pair);
+    return pair;
+  }
+
+  #flush(): void {
+    for (const [name, { kind, namespace, sums }] of this.#pending) {
+      this.#kinds.add(kind, sums);
+      this.#namespaces.add(namespace, sums);
+      this.#pairs.add(name, sums);
+    }
+    this.#pending.clear();
+    this.#folders.clear();
+  }
+
+  #objects(): ObjectGroups | undefined {
+    if (!this.#isKubernetes || this.#kinds.isCrowded || this.#namespaces.isCrowded) return undefined;
+    const pairs = (this.#pairs.isCrowded ? [] : this.#pairs.finish().rows).map((row) => {
+      const [kind = '', namespace = ''] = row.name.split('/');
+      return { kind, namespace, bytes: bytesOf(row) };
+    });
+    return { kinds: this.#kinds.finish(), namespaces: this.#namespaces.finish(), pairs };
+  }
+}

@@ -1,0 +1,221 @@
+/**
+ * The new cluster of a restore: its members, its token, and the directories that this run creates.
+ *
+ * A run that makes the whole cluster may choose the token and the revision freely. If each host restores its own
+ * member, all hosts must compute the same ids and the same revision, so only etcdutl's defaults are possible.
+ */
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { isHostName, option, sh, type ShellText } from '../../base/text/shell.ts';
+import { RefusedError, UsageError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import {
+  DEFAULT_CLUSTER,
+  DEFAULT_NAME,
+  DEFAULT_PEER_URLS,
+  DEFAULT_TOKEN,
+  planCluster,
+  type RestoredCluster,
+} from '../../datadir/cluster-plan.ts';
+import type { SchemaState } from '../../store/schema/state.ts';
+import type { OldMembers } from './old-members.ts';
+import type { MemberTarget, RestoreTarget } from './target.ts';
+
+export interface NewClusterOptions {
+  target: RestoreTarget;
+  /**
+   * Members of the new cluster, in the form `name=url,name=url,…`. For `allMembers`, the default is those of the input.
+   */
+  initialCluster?: string | undefined;
+  /** Defaults to a random token if this run makes the whole cluster, and to `etcd-cluster` otherwise. */
+  token?: string | undefined;
+  /** Names of members that do not vote. */
+  learners?: readonly string[];
+  /**
+   * Amount to raise the revision by, or `auto`; 0 keeps the revision. The default is `auto` if `oldDataDirs` are given,
+   * for `allMembers`, and for the only member of a cluster with Kubernetes data.
+   */
+  bump?: number | 'auto' | undefined;
+  /** Data directories or backups of the old cluster, whose revisions `auto` exceeds. */
+  oldDataDirs?: readonly string[] | undefined;
+  /** Keeps etcdutl's defaults for the token and the bump. */
+  isCompatible?: boolean | undefined;
+  /** The command line of this run, for a hint that adds `--initial-cluster` to it. */
+  commandLine?: ShellText | undefined;
+  /** Resolves a host name in a peer URL. Defaults to the system resolver. */
+  resolve?: (host: string) => Promise<string>;
+}
+
+/** A member that this run creates a directory for. */
+export interface Local {
+  member: Member;
+  target: MemberTarget;
+}
+
+export interface NewCluster {
+  cluster: RestoredCluster;
+  token: string;
+  locals: Local[];
+}
+
+const TOKEN_SIZE = 8;
+const UNNAMED_PREFIX = 'unnamed-';
+
+/** Returns whether this run creates the directory of every member. */
+export function isWholeCluster({ target, initialCluster = DEFAULT_CLUSTER }: NewClusterOptions): boolean {
+  const entries = initialCluster.split(',').filter((entry) => entry !== '');
+  return 'allMembers' in target || new Set(entries.map((entry) => entry.split('=')[0])).size <= 1;
+}
+
+/** Returns whether the members are those of the input. */
+export function takesMembers({ target, initialCluster }: NewClusterOptions): boolean {
+  return 'allMembers' in target && initialCluster === undefined;
+}
+
+/** Returns whether a random token and a bump can be the defaults. */
+export function hasOwnDefaults(options: NewClusterOptions): boolean {
+  return !options.isCompatible && isWholeCluster(options);
+}
+
+/** Returns the bump that the options ask for, if any. Throws `restore.bump` if each host would compute another. */
+export function requestedBump(options: NewClusterOptions): NewClusterOptions['bump'] {
+  const { oldDataDirs = [], bump = oldDataDirs.length > 0 ? 'auto' : undefined } = options;
+  if (bump !== 'auto' && bump !== 0 && oldDataDirs.length > 0)
+    throw new UsageError(
+      'usage',
+      '--old-data-dir computes the bump, so --bump-revision must not be a number',
+    );
+  if (bump !== 'auto' || isWholeCluster(options)) return bump;
+  throw new RefusedError(
+    'restore.bump',
+    'cannot compute the bump for one member of several: each host would reach another revision',
+    { hint: 'use --all-members, or pass the same --bump-revision NUMBER --mark-compacted on every host' },
+  );
+}
+
+/** Plans the cluster of `initialCluster`. Throws `restore.membership` if the options are invalid. */
+export async function planNewCluster(options: NewClusterOptions): Promise<NewCluster> {
+  const { target, initialCluster = DEFAULT_CLUSTER, learners = [], resolve } = options;
+  // An unset shell variable must not pass as a new token.
+  if (options.token === '' && !options.isCompatible)
+    throw new UsageError('usage', '--initial-cluster-token needs a value that is not empty');
+  const token =
+    options.token ?? (hasOwnDefaults(options) ? randomBytes(TOKEN_SIZE).toString('hex') : DEFAULT_TOKEN);
+  const local =
+    'allMembers' in target
+      ? undefined
+      : { name: target.name ?? DEFAULT_NAME, peerUrls: target.peerUrls ?? DEFAULT_PEER_URLS };
+  const cluster = await planCluster({ initialCluster, token, local, learners, resolve });
+  return {
+    cluster,
+    token,
+    locals: cluster.locals.map((member) => ({ member, target: targetOf(member, target) })),
+  };
+}
+
+function targetOf({ name }: Member, target: RestoreTarget): MemberTarget {
+  if (!('allMembers' in target))
+    return { dataDir: target.dataDir || `${name}.etcd`, walDir: target.walDir || undefined };
+  if (isDirectoryName(name)) return { dataDir: join(target.allMembers, `${name}.etcd`), walDir: undefined };
+  throw new UsageError(
+    'usage',
+    `member ${JSON.stringify(name)} cannot give its name to a directory: restore each member on its own`,
+  );
+}
+
+function isDirectoryName(name: string): boolean {
+  return !/^\.|[/\\]/.test(name);
+}
+
+/**
+ * Returns the members of a backup in the form of `--initial-cluster`. Throws `restore.membership` if its rows do not
+ * settle the new cluster, or if a directory of the old cluster has other members. etcd 3.5.1 to 3.5.19 probably did
+ * not update the rows when it promoted or removed a member.
+ */
+export function initialClusterOf(
+  { members: rows, confState }: Pick<SchemaState, 'members' | 'confState'>,
+  { learners = [], commandLine = sh`etcdkit restore BACKUP --all-members DIR` }: NewClusterOptions,
+  old: readonly OldMembers[] = [],
+): string {
+  const members = rows.map((row) => (confState?.voters.includes(row.id) ? asVoter(row) : row));
+  const inRaft = [...(confState?.voters ?? []), ...(confState?.learners ?? [])];
+  // After `etcdutl snapshot restore`, the configuration still lists the members of the cluster before.
+  const isRaftKnown = members.some(({ id }) => inRaft.includes(id));
+  const rowless = isRaftKnown ? inRaft.filter((id) => members.every((member) => member.id !== id)) : [];
+  const problems = rowless.map((id) => `member ${formatId(id)} may be missing`);
+  for (const member of members) {
+    const { id, name, peerUrls, isLearner } = member;
+    const isNamed = hasUsableName(member, members);
+    const label = `member ${isNamed ? name : formatId(id)}`;
+    if (!isNamed) problems.push(`${label} has no usable name`);
+    if (peerUrls.length === 0) problems.push(`${label} has no peer URL`);
+    if (peerUrls.some(hasInvalidHost))
+      problems.push(`${label} has a peer URL whose host is not a name or an address`);
+    if (isLearner && !learners.includes(name)) problems.push(`${label} is listed as a learner`);
+    if (isRaftKnown && !inRaft.includes(id)) problems.push(`${label} may have been removed`);
+  }
+  if (members.length === 0) problems.push('it lists no member');
+  const other = old.find((one) => peerUrlsOf(one.members) !== peerUrlsOf(members));
+  if (other) problems.push(`${other.path} has other members`);
+  if (problems.length === 0) return formatCluster(members);
+
+  // A recreated directory knows nothing of the old members, which may still be running.
+  const unknown = members.filter((member) => other && !isKnownTo(other, member));
+  const proposed = [...(other?.members ?? members), ...unknown];
+  const names = unknown.map(({ id, name }) => name || formatId(id)).join(', ');
+  const doubt = names && `; only the backup lists ${names}: leave out only members that are gone for good`;
+  const hasLearner = proposed.some(({ isLearner }) => isLearner);
+  const steps = [
+    {
+      text: `check the members in this command${doubt}${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
+      command: sh`${commandLine} ${option('initial-cluster', formatCluster(proposed) || 'NAME=URL')}`,
+    },
+  ];
+  const message = `cannot take the members from the input: ${problems.join('; ')}`;
+  throw new UsageError('restore.membership', message, { steps });
+}
+
+/** The row of a promoted learner can still be that from before its first start, which has no name. */
+function asVoter(row: Member): Member {
+  return row.isLearner
+    ? { ...row, isLearner: false, name: row.name || UNNAMED_PREFIX + formatId(row.id) }
+    : row;
+}
+
+/** Returns whether a restore has made up the name. etcd replaces it at its start. */
+export const isUnnamed = ({ name }: Pick<Member, 'name'>): boolean => name.startsWith(UNNAMED_PREFIX);
+
+export const mayHaveName = (member: Pick<Member, 'name'>, name: string): boolean =>
+  member.name === name || isUnnamed(member);
+
+function hasInvalidHost(url: string): boolean {
+  const host = URL.parse(url)?.hostname;
+  return url.startsWith('http') && host !== undefined && !isHostName(host);
+}
+
+function isKnownTo({ members, removedMembers }: OldMembers, { id, name, peerUrls }: Member): boolean {
+  const isSame = (one: Member): boolean =>
+    one.id === id || one.name === name || one.peerUrls.some((url) => peerUrls.includes(url));
+  return removedMembers.includes(id) || members.some(isSame);
+}
+
+function hasUsableName({ name, peerUrls }: Member, members: readonly Member[]): boolean {
+  // After a restore with a new token, etcd 3.4 has two rows for each member.
+  const isUnique = members.every((other) => other.name !== name || other.peerUrls.join() === peerUrls.join());
+  return isUnique && isDirectoryName(name) && /^[^,=\p{Cc}]+$/u.test(name);
+}
+
+/** Returns the value of `--initial-cluster`, with placeholders for what is unknown. */
+function formatCluster(members: readonly Member[]): string {
+  const entries = members.flatMap((member) => {
+    const name = hasUsableName(member, members) ? member.name : `NAME-OF-${formatId(member.id)}`;
+    return (member.peerUrls.length > 0 ? member.peerUrls : ['URL']).map((url) => `${name}=${url}`);
+  });
+  return [...new Set(entries)].sort().join(',');
+}
+
+/** Returns a text that is equal for clusters on the same addresses. A member has no name before its first start. */
+function peerUrlsOf(members: readonly Member[]): string {
+  return [...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort().join();
+}

@@ -1,0 +1,195 @@
+/** Adapts a restore to the host on which it runs. */
+import { join } from 'node:path';
+import { isDirectory, realPathOf } from '../../base/fs/directory.ts';
+import { option } from '../../base/text/shell.ts';
+import { RefusedError, ToolError } from '../../errors.ts';
+import {
+  findOtherInstallation,
+  type HostOptions,
+  listServices,
+  matchesInstallation,
+  openRoot,
+} from '../../host/find.ts';
+import {
+  dataDirOf,
+  describeUnmanaged,
+  type Host,
+  hostWalDirOf,
+  selectorOf,
+  settingPath,
+} from '../../host/host.ts';
+import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/listeners.ts';
+import { listInterfaces, readHostVersion } from '../../host/machine.ts';
+import { findUnmounted, describeMissingMount } from '../../host/mounts.ts';
+import {
+  hasRancherUnit,
+  RANCHER_UNITS,
+  type RancherKind,
+  rancherServerDirectory,
+} from '../../host/readers/rancher.ts';
+import type { Root } from '../../host/root.ts';
+import { settingText } from '../../host/settings/launch.ts';
+import type { Context } from '../../context.ts';
+import { formatMinor, knownVersion, type Version } from '../../store/versions.ts';
+import type { HandoverOptions } from './handover.ts';
+import { type RestoreOptions, type RestoreReport, restoreSnapshot } from './restore.ts';
+import type { HostService } from './next-steps.ts';
+
+const TIMEOUT_MS = 2000;
+
+type Options = RestoreOptions & HostOptions & Pick<HandoverOptions, 'environment'>;
+
+/**
+ * Restores with the steps of this host. For k3s and RKE2 it writes a backup instead, unless the target is a data directory
+ * of its own. Throws like `restoreSnapshot`, `restore.token`, and `restore.handover` for a target in their `server/db`.
+ */
+export async function restoreOnHost(
+  path: string,
+  options: Options,
+  context: Context,
+): Promise<RestoreReport> {
+  const prepared = await prepareHost(options, context);
+  if (Array.isArray(prepared))
+    return await restoreSnapshot(path, { ...options, services: prepared }, context);
+  const { handOver } = await import('./handover.ts');
+  return await handOver(path, prepared, context);
+}
+
+/** Returns the installations of the host whose settings are known, or the options for k3s or RKE2. */
+export async function prepareHost(
+  options: Options,
+  context: Context,
+): Promise<HostService[] | HandoverOptions> {
+  const root = openRoot(options.root);
+  const all = ifReadable(() => listServices(root)) ?? [];
+  const selected = all.filter((host) => matchesInstallation(host, options.installation));
+  // One container selects the other members in its network too.
+  const networks = selected
+    .flatMap(({ network }) => network?.names ?? [])
+    .filter((name) => name !== 'bridge');
+  const hosts = all.filter(
+    (host) => selected.includes(host) || host.network?.names.some((name) => networks.includes(name)),
+  );
+  const { target } = options;
+  const isAllMembers = 'allMembers' in target;
+  const directory = isAllMembers ? target.allMembers : target.dataDir;
+  const folder = directory ?? '.';
+  const kinds = Object.keys(RANCHER_UNITS) as RancherKind[];
+  const isTarget = (kind: RancherKind): boolean =>
+    [
+      `/rancher/${kind}/server`,
+      ...hosts.filter((host) => host.kind === kind).map((host) => realPathOf(join(host.source, '../../..'))),
+    ].some((server) => `${realPathOf(folder)}/`.includes(`${server}/db/`));
+  const isInstalled = (kind: RancherKind): boolean =>
+    hosts.length === 0 ? hasServer(root, kind) : hosts.some((host) => host.kind === kind);
+  const owner = kinds.find(isTarget);
+  if (owner !== undefined)
+    throw new RefusedError(
+      'restore.handover',
+      `cannot write to ${realPathOf(folder)}: ${owner} manages server/db itself`,
+      {
+        hint: 'restore with --all-members and a directory elsewhere, and follow the printed steps',
+      },
+    );
+  const kind = isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined;
+  if (kind !== undefined) {
+    const host = hosts.find((one) => one.kind === kind);
+    if (host) assertMounted(host);
+    if (describesMembers(options))
+      context.notice?.(`the flags for members have no effect, because ${kind} creates its members itself`);
+    return { ...options, kind, root, folder, imageVersion: host && (await knownVersionOf(host)) };
+  }
+  if (!isAllMembers) for (const host of hosts) assertWalInPlace(host, target);
+  if (root.isForeign) return [];
+  const other = hosts.length === 0 && ifReadable(() => findOtherInstallation(root));
+  if (other) context.notice?.(`${other.message}, which the printed steps do not fit: ${other.hint}`);
+  const known = hosts.filter(({ unresolved, settings }) => !unresolved && settings.values.size > 0);
+  return await Promise.all(known.map((host) => serviceOf(host, { isSelected: all.length > 1 })));
+}
+
+function describesMembers({ target, initialCluster, token, learners = [], owner }: Options): boolean {
+  const ofTarget = 'allMembers' in target ? [] : Object.values(target);
+  return [...ofTarget, initialCluster, token, ...learners, owner].some(Boolean);
+}
+
+/** The disk can have later data than the backup, and would hide the restored data. */
+function assertMounted(host: Host): void {
+  const missing = findUnmounted(host);
+  if (!missing) return;
+  throw new RefusedError(
+    'restore.handover',
+    `nothing was restored: ${describeMissingMount(missing)}, and may have the current data of ${host.kind}`,
+    { hint: 'run etcdkit doctor first' },
+  );
+}
+
+/** A failing service can start at any time. It would apply another WAL to a database that is restored in place. */
+function assertWalInPlace(
+  host: Host,
+  { dataDir, walDir }: { dataDir?: string | undefined; walDir?: string | undefined },
+): void {
+  if (dataDir === undefined || host.unresolved || realPathOf(dataDir) !== realPathOf(dataDirOf(host))) return;
+  const wanted = hostWalDirOf(host);
+  if (realPathOf(walDir || join(dataDir, 'member/wal')) === realPathOf(wanted)) return;
+  throw new RefusedError(
+    'restore.target-exists',
+    `the etcd of this host would start from ${dataDir} with the WAL in ${wanted}, not with the restored one`,
+    { hint: 'restore with --all-members; the printed steps stop etcd, and then put both in place' },
+  );
+}
+
+function hasServer(root: Root, kind: RancherKind): boolean {
+  try {
+    return (
+      hasRancherUnit(root, kind) || root.list(`${rancherServerDirectory(root, kind)}/..`).includes('server')
+    );
+  } catch (error) {
+    if (error instanceof ToolError) return isDirectory(root.resolve(`/var/lib/rancher/${kind}/server`));
+    throw error;
+  }
+}
+
+/** A restore must also work for a user who may not read the settings. */
+function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof ToolError) return undefined;
+    throw error;
+  }
+}
+
+async function knownVersionOf(host: Host): Promise<Version | undefined> {
+  const version = await readHostVersion(host, TIMEOUT_MS);
+  return version && knownVersion(formatMinor(version));
+}
+
+/** Returns the URLs at which a backup may list this member, or undefined if the settings have none. */
+function peerUrlsOf(host: Host): string[] | undefined {
+  const addresses = listInterfaces().map(({ address }) => address);
+  const listening = { host, machine: { addresses, unboundUrls: [] } };
+  const advertised = advertisedUrlsOf(listening);
+  return advertised.length > 0
+    ? [...advertised, ...movedUrlsOf(listening, peerListenUrlsOf(listening))]
+    : undefined;
+}
+
+async function serviceOf(host: Host, { isSelected }: { isSelected: boolean }): Promise<HostService> {
+  const { kind, root, settings } = host;
+  const dataDir = dataDirOf(host);
+  const selector = selectorOf({ ...host, dataDir });
+  return {
+    selector,
+    flags: [
+      ...(root.path === '/' ? [] : [option('root', root.path)]),
+      ...(isSelected ? [option('installation', selector)] : []),
+    ],
+    isManaged: describeUnmanaged(host) === undefined,
+    isControlPlane: kind === 'kubeadm',
+    name: settingText(settings, 'name'),
+    peerUrls: peerUrlsOf(host),
+    dataDir,
+    walDir: settingPath(host, 'wal-dir'),
+    version: await knownVersionOf(host),
+  };
+}

@@ -1,0 +1,265 @@
+/** The steps that an operator takes after a restore. They name a service of this host only if it runs one of the members. */
+import { isIP } from 'node:net';
+import { basename, resolve } from 'node:path';
+import { joinWithAnd } from '../../base/text/humanize.ts';
+import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import { isLoopbackUrl } from '../../format/urls.ts';
+import { DEFAULT_QUOTA } from '../../datadir/start.ts';
+import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
+import { mayHaveName } from './cluster.ts';
+
+export interface RestoredMember {
+  id: bigint;
+  name: string;
+  peerUrls: string[];
+  isLearner: boolean;
+  /** Data directory of the member. Absent if this run does not restore the member. */
+  dataDir?: string;
+  walDir?: string;
+}
+
+/** One step, with the commands that carry it out. */
+export interface NextStep {
+  text: string;
+  commands: ShellText[];
+}
+
+/** An etcd of the host on which the restore runs. */
+export interface HostService {
+  /** The value of `--installation` that selects it. */
+  selector: string;
+  /** The flags with which a `member` command finds it. */
+  flags: readonly ShellText[];
+  /** Whether the `member` commands can stop and start it. */
+  isManaged: boolean;
+  /** Whether the API server of this host uses it. */
+  isControlPlane?: boolean;
+  name: string;
+  /** The advertised peer URLs, if the settings have any. */
+  peerUrls?: readonly string[] | undefined;
+  dataDir: string;
+  /** Set if the WAL has a directory of its own. */
+  walDir: string | undefined;
+  /** The version that it starts, if that is known. */
+  version?: Version | undefined;
+}
+
+interface Data {
+  members: readonly RestoredMember[];
+  databaseBytes: number;
+  targetVersion: Version;
+}
+
+interface Restored extends Data {
+  /** The members in the backup. A member with the same name keeps its client URLs. */
+  oldMembers: readonly Member[];
+  clusterId: bigint;
+  token: string;
+  isTokenRandom: boolean;
+  /** Whether this run created the directories of all members in one place. */
+  isAllMembers: boolean;
+  services?: readonly HostService[] | undefined;
+}
+
+const STOP_TEXT = 'stop every old member, also those that joined after the backup';
+/** The name of a pod of a StatefulSet, in its headless service. */
+const POD_HOST = /^[\w-]+-\d+\.[\w.-]*(?:\.svc|-headless)(?:\.|$)/;
+const CLIENT_PORT = 2379;
+/** Distance between the client ports of members on one host. */
+const PORT_STEP = 100;
+const GIB = 1024 ** 3;
+/** Share of the default quota above which a database has too little room to grow. */
+const QUOTA_SHARE_MAX = 0.8;
+
+/** Returns the flags without which etcd does not start from the data, or rejects writes. */
+export function neededFlags(data: Data): Array<{ flag: string; value: string; reason: string }> {
+  const { members, databaseBytes, targetVersion } = data;
+  const flags = [];
+  if (databaseBytes > QUOTA_SHARE_MAX * DEFAULT_QUOTA) {
+    const reason = `the database is ${databaseBytes > DEFAULT_QUOTA ? 'above' : 'near'} the default of 2 GiB`;
+    flags.push({
+      flag: 'quota-backend-bytes',
+      value: String(Math.ceil((2 * databaseBytes) / GIB) * GIB),
+      reason,
+    });
+  }
+  const learnerCount = members.filter(({ isLearner }) => isLearner).length;
+  if (learnerCount > 1 && TRAITS[targetVersion].limitsLearners)
+    flags.push({ flag: 'max-learners', value: String(learnerCount), reason: 'its default is one learner' });
+  return flags;
+}
+
+/** Returns whether the directories must be copied. Members on this host, or on a shared one, start where they are. */
+function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
+  const hosts = new Set(members.map(machineOf));
+  return isAllMembers && hosts.size === members.length && [...hosts].some((host) => host !== 'localhost');
+}
+
+/**
+ * Returns the services that run a member. A member for a look at the data, or a namesake in another cluster, must not
+ * replace the member of the host.
+ */
+export function servicesOf(
+  member: RestoredMember,
+  { services = [], members }: Pick<Restored, 'services' | 'members'>,
+): HostService[] {
+  return services.filter(({ name, peerUrls }) => {
+    const hasUrl = peerUrls?.some((url) => member.peerUrls.includes(url));
+    return members.length > 1 && hasUrl !== undefined
+      ? hasUrl && mayHaveName(member, name)
+      : member.name === name;
+  });
+}
+
+/** Returns whether an etcd exits at a restore for a later version. One without storage versions does not notice. */
+const isTooOld = (version: Version, restoredFor: Version): boolean =>
+  TRAITS[version].hasStorageVersion && compareVersions(version, restoredFor) < 0;
+
+export const step = (text: string, commands: ShellText[] = []): NextStep => ({ text, commands });
+
+export function nextStepsOf(restored: Restored): NextStep[] {
+  const { members, isAllMembers, isTokenRandom, targetVersion } = restored;
+  if (members.some(({ peerUrls }) => POD_HOST.test(hostOf(peerUrls[0]!))))
+    return [
+      step('these members are pods of a StatefulSet; install them as in "etcdkit runbook statefulset"'),
+    ];
+  const matches = members.map((member) => servicesOf(member, restored));
+  const own = matches.flat();
+  if (!isAllMembers || !isTokenRandom || own.length === 0 || own.some(({ isManaged }) => !isManaged))
+    return manualSteps(restored);
+  const rivals = matches.find((list) => list.length > 1)?.map(({ selector }) => selector);
+  if (rivals)
+    return [
+      step(`${joinWithAnd(rivals)} run the same member: restore again, and select one with --installation`),
+    ];
+  const version = own.find((one) => one.version && isTooOld(one.version, targetVersion))?.version;
+  if (version === undefined) return installSteps(restored);
+  return [
+    step(
+      `this host has etcd ${version}, which cannot start from data for ${targetVersion}: restore again with --target-version ${version}, or after an upgrade`,
+    ),
+  ];
+}
+
+/** Returns the `member` commands. This host's members come first, so that their checks precede any start. */
+function installSteps(restored: Restored): NextStep[] {
+  // An earlier restore may have left its directory on that host.
+  const copyName = `restore-${formatId(restored.clusterId).slice(0, 8)}.etcd`;
+  const places = restored.members
+    .map((member) => ({
+      member,
+      host: hostOf(member.peerUrls[0]!),
+      service: servicesOf(member, restored)[0],
+    }))
+    .sort((a, b) => Number(!a.service) - Number(!b.service) || a.member.name.localeCompare(b.member.name));
+  type Place = (typeof places)[number];
+  const commandAt = ({ host, service }: Place, words: ShellText): ShellText =>
+    service ? sh`etcdkit member ${[words, service.flags]}` : overSsh(host, sh`etcdkit member ${words}`);
+  const installAt = (place: Place): ShellText =>
+    commandAt(place, sh`install ${argument(place.service ? place.member.dataDir! : copyName)}`);
+  const [first, ...others] = places as [Place, ...Place[]];
+  if (others.length === 0)
+    return [step('stop any other old member, and install the directory', [installAt(first)])];
+  const copies = others
+    .filter(({ service }) => !service)
+    .map(({ host, member }) => copyOverSsh(host, member.dataDir!, copyName));
+  const finish = step('wait for the API server of this host, which had no quorum at its start', [
+    commandAt(first, sh`start`),
+  ]);
+  return [
+    ...(copies.length > 0
+      ? [step('copy the directories; each host needs etcdkit, and a login as root', copies)]
+      : []),
+    step(
+      'stop the other members, and also any that joined after the backup',
+      others.map((place) => commandAt(place, sh`stop`)),
+    ),
+    step('install each directory; the first member waits for the next ones', places.map(installAt)),
+    ...(first.service!.isControlPlane ? [finish] : []),
+  ];
+}
+
+function manualSteps(restored: Restored): NextStep[] {
+  const { members, isAllMembers, isTokenRandom } = restored;
+  const locals = members.filter(({ dataDir }) => dataDir !== undefined);
+  const others = members.filter((member) => !locals.includes(member)).map(({ name }) => name);
+  const commands = locals.map((member) => startCommand(member, restored));
+  const tls = commands.some((command) => command.includes('https://')) ? ' with its TLS flags' : '';
+  const withService =
+    isAllMembers && isTokenRandom
+      ? [
+          'if systemd, kubeadm or Docker runs etcd, run etcdkit member stop on every host, and then etcdkit member install NAME.etcd',
+          'if a StatefulSet runs etcd, install the members as in "etcdkit runbook statefulset"',
+        ]
+      : [
+          `if a service runs etcd, restore again ${isAllMembers ? 'without --initial-cluster-token' : 'with --all-members'}, so that etcdkit member install accepts the result`,
+        ];
+  return [
+    ...(others.length > 0 ? [step(`restore the same input on the hosts of ${others.join(', ')}`)] : []),
+    ...(isForOtherHosts(restored) ? [step('copy each directory to the host of its member')] : []),
+    ...withService.map((text) => step(text)),
+    step(`otherwise, ${STOP_TEXT}, and start etcd${tls}`, commands),
+  ];
+}
+
+function hasSeparateWal({ dataDir = '', walDir = '' }: RestoredMember): boolean {
+  return resolve(walDir) !== resolve(dataDir, 'member', 'wal');
+}
+
+function startCommand(member: RestoredMember, restored: Restored): ShellText {
+  const { members, oldMembers, token } = restored;
+  const { name, peerUrls, dataDir = '', walDir = '' } = member;
+  const known = oldMembers.find((old) => old.name === name && old.clientUrls.length > 0);
+  const isSameHost = known?.peerUrls.some((url) => hostOf(url) === hostOf(peerUrls[0]!));
+  const neighbours = members.filter((one) => machineOf(one) === machineOf(member));
+  const port =
+    CLIENT_PORT +
+    PORT_STEP *
+      neighbours
+        .map((one) => one.name)
+        .sort()
+        .indexOf(name);
+  const clientUrls = isSameHost ? known!.clientUrls : peerUrls.map((url) => url.replace(/:\d+$/, `:${port}`));
+  const flags = {
+    name,
+    'data-dir': isForOtherHosts(restored) ? basename(dataDir) : resolve(dataDir),
+    ...(hasSeparateWal(member) && { 'wal-dir': resolve(walDir) }),
+    'initial-cluster': members.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)).join(','),
+    'initial-cluster-token': token,
+    // If the WAL is not at this path, etcd then exits instead of starting a new cluster.
+    'initial-cluster-state': 'existing',
+    'initial-advertise-peer-urls': peerUrls.join(','),
+    'listen-peer-urls': listenUrls(peerUrls),
+    'advertise-client-urls': clientUrls.join(','),
+    'listen-client-urls': listenUrls(clientUrls),
+    ...Object.fromEntries(neededFlags(restored).map(({ flag, value }) => [flag, value])),
+  };
+  return sh`etcd ${Object.entries(flags).map(([flag, value]) => option(flag, value))}`;
+}
+
+/** Returns the host of a member, with one name for all loopback addresses. */
+function machineOf({ peerUrls }: RestoredMember): string {
+  return isLoopbackUrl(peerUrls[0]!) ? 'localhost' : hostOf(peerUrls[0]!);
+}
+
+function hostOf(url: string): string {
+  return URL.parse(url)?.hostname ?? url;
+}
+
+/** Replaces host names with the unspecified address, because etcd listens only on an IP address or on localhost. */
+function listenUrls(urls: readonly string[]): string {
+  const listenUrl = (url: string): string => {
+    const host = hostOf(url);
+    const isBindable =
+      host === 'localhost' || host.startsWith('[') || isIP(host) !== 0 || !url.startsWith('http');
+    return isBindable ? url : url.replace(`//${host}`, '//0.0.0.0');
+  };
+  const listened = [...new Set(urls.map(listenUrl))];
+  // The unspecified address occupies its port on every other address too.
+  const portOf = (url: string): string | undefined => /:\d+$/.exec(url)?.[0];
+  const isCovered = (url: string): boolean =>
+    listened.some((other) => other !== url && hostOf(other) === '0.0.0.0' && portOf(other) === portOf(url));
+  return listened.filter((url) => hostOf(url) === '0.0.0.0' || !isCovered(url)).join(',');
+}

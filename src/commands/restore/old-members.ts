@@ -1,0 +1,108 @@
+/**
+ * The members of the cluster that a restore replaces. A member that the restore leaves out goes on serving the old
+ * data, so the members of a backup count only while no data directory contradicts them.
+ */
+import { resolve } from 'node:path';
+import { isDirectory } from '../../base/fs/directory.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import type { V2Store } from '../../format/snap/v2store.ts';
+import type { Context } from '../../context.ts';
+import { openDamagedInput } from '../../input/damaged-input.ts';
+import type { OpenedInput } from '../../input/input.ts';
+import { readFinalCluster, readWal } from '../../datadir/reader.ts';
+import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
+import { ignoreDataError, isDataError } from '../../replay/base.ts';
+import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
+
+export interface OldMembers {
+  path: string;
+  members: Member[];
+  /** Removed members, including those that only the rows of the database still list. */
+  removedMembers: bigint[];
+  /** Index of the last WAL entry. */
+  lastIndex: number;
+}
+
+export interface OldPaths {
+  path: string;
+  walDir: string | undefined;
+}
+
+/** Returns the old data directories. That of this host's etcd gets its separate WAL directory, if it exists. */
+export function oldDirectoriesOf({
+  oldDataDirs = [],
+  services = [],
+}: {
+  oldDataDirs?: readonly string[] | undefined;
+  services?: ReadonlyArray<{ dataDir: string; walDir: string | undefined }> | undefined;
+}): OldPaths[] {
+  return oldDataDirs.map((path) => {
+    const walDir = services.find(({ dataDir }) => dataDir === resolve(path))?.walDir;
+    return { path, walDir: walDir !== undefined && isDirectory(walDir) ? walDir : undefined };
+  });
+}
+
+/** Returns the members that each data directory lists. Skips backups, and directories whose members are unreadable. */
+export async function readOldMembers(paths: readonly OldPaths[], context: Context): Promise<OldMembers[]> {
+  const found: OldMembers[] = [];
+  for (const { path, walDir } of paths) {
+    using input = await openDamagedInput(path, { walDir }, context);
+    if (input.kind === 'backup') continue;
+    const schema = schemaOrEmpty(input.files.database);
+    const wal =
+      input.files.walDir &&
+      (await readWal(input.files.walDir, new Pacer({ signal: context.signal })).catch(ignoreDataError));
+    // A change of the members that is not known to be committed needs the operator's review.
+    const cluster =
+      wal && (await readDirectoryCluster(input, Math.max(wal.commit, schema.consistentIndex ?? 0)));
+    if (!wal || !cluster) {
+      // Without raft's files, the rows of the database are the best evidence.
+      const { members, removedMembers, consistentIndex: lastIndex = 0 } = schema;
+      if (members.length > 0) found.push({ path, members, removedMembers, lastIndex });
+      continue;
+    }
+    const { members } = cluster;
+    const rowIds = schema.members.map(({ id }) => id);
+    const staleIds = rowIds.filter((id) => members.every((member) => member.id !== id));
+    const { lastIndex } = wal;
+    found.push({ path, members, removedMembers: [...cluster.removedMembers, ...staleIds], lastIndex });
+  }
+  return found;
+}
+
+/** Returns raft's members of a data directory, also if its database is lost. Returns undefined if they are unknown. */
+export async function readDirectoryCluster(
+  { files, context }: OpenedInput,
+  indexMax = Infinity,
+): Promise<V2Store | undefined> {
+  if (files.memberDir === undefined) return undefined;
+  const cluster = await readFinalCluster(
+    schemaOrEmpty(files.database),
+    files,
+    new Pacer({ signal: context.signal }),
+    indexMax,
+  );
+  return cluster?.members.length ? cluster : undefined;
+}
+
+function schemaOrEmpty(database: string): SchemaState {
+  try {
+    return readDatabaseSchema(database);
+  } catch (error) {
+    if (!isDataError(error)) throw error;
+    return decodeSchema(new Map(), { file: database, report: () => {} });
+  }
+}
+
+/** Returns whether the directory has missed changes of membership that the backup has, and has no others. */
+export function isBehind(
+  old: OldMembers,
+  backup: Pick<SchemaState, 'members' | 'removedMembers' | 'consistentIndex'>,
+): boolean {
+  if (old.lastIndex >= (backup.consistentIndex ?? 0)) return false;
+  const isKnown = ({ id, peerUrls }: Member): boolean =>
+    backup.removedMembers.includes(id) ||
+    backup.members.some((one) => one.id === id && one.peerUrls.join() === peerUrls.join());
+  return old.members.every(isKnown) && backup.members.every(({ id }) => !old.removedMembers.includes(id));
+}

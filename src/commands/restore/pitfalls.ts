@@ -1,0 +1,125 @@
+/** Notes and warnings about a successful restore whose result can fail later. */
+import { argument, sh } from '../../base/text/shell.ts';
+import { formatId } from '../../format/ids.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import { DEFAULT_PEER_URLS } from '../../datadir/cluster-plan.ts';
+import { nonUtf8Name } from '../../datadir/upgrade.ts';
+import type { SchemaState } from '../../store/schema/state.ts';
+import { parseVersion, type Version } from '../../store/versions.ts';
+import { type Bump, BUMP_MARGIN } from './bump.ts';
+import type { OldMembers } from './old-members.ts';
+
+/** The defaults that a restore applied, or could not apply. */
+export interface Choices {
+  isAllMembers: boolean;
+  isTokenRandom: boolean;
+  /** Whether the revision was raised by default. */
+  isRaised: boolean;
+  /** Whether one member of several was restored without a token, without a bump, or from a data directory. */
+  lacksToken: boolean;
+  lacksBump: boolean;
+  isDirectoryPerHost: boolean;
+  /** Whether the amount of the bump was given as a number. */
+  isBumpFixed: boolean;
+  /** Whether the bump was computed from the inputs. */
+  isBumpComputed: boolean;
+  /** Whether the whole cluster keeps its revision by default. */
+  isUnraised: boolean;
+  /** Whether several members were taken from rows that no raft configuration confirms. */
+  hasUnconfirmedMembers: boolean;
+}
+
+/** Returns notes on the token and the revision that the restore chose. */
+export function choiceNotes(
+  { isTokenRandom, isRaised, isUnraised, isBumpFixed, isBumpComputed }: Choices,
+  { bump, isDryRun }: { bump: Bump | undefined; isDryRun: boolean },
+): string[] {
+  const notes = (bump?.old ?? []).map(
+    ({ path, revision, isLowerBound }) =>
+      `${path} reached revision ${revision}${isLowerBound ? ' at least' : ' at most'}`,
+  );
+  if (isRaised)
+    notes.push('the revision is raised, so that clients reload; --bump-revision 0 turns this off');
+  if (isUnraised)
+    notes.push('watchers can miss writes, because the revision falls; --bump-revision auto prevents that');
+  const condition = 'if the cluster was restored or bumped after this backup';
+  if (isBumpFixed) notes.push(`${condition}, the bump must exceed that too`);
+  else if (isBumpComputed && bump?.old.length === 0) notes.push(`${condition}, pass --old-data-dir DIR`);
+  if (isTokenRandom && isDryRun) notes.push('the token is random, so a real run has other ids');
+  return notes;
+}
+
+/** Returns a warning if an old directory has members that the restore does not replace. They may keep their quorum. */
+export function leftMemberWarnings(
+  members: ReadonlyArray<Pick<Member, 'peerUrls'>>,
+  old: readonly OldMembers[],
+): string[] {
+  const urls = members.flatMap(({ peerUrls }) => peerUrls);
+  const missing = old
+    .flatMap((one) => one.members)
+    .filter(({ peerUrls }) => !peerUrls.some((url) => urls.includes(url)));
+  const left = [...new Set(missing.map(({ name, peerUrls }) => name || peerUrls.join()))];
+  if (left.length === 0) return [];
+  return [
+    `the old cluster also has ${left.sort().join(', ')}, which would go on serving as a second cluster`,
+    'stop them for good, or add them with --initial-cluster',
+  ];
+}
+
+/** Returns the ways in which old members or old revisions can come back. */
+export function choiceWarnings(choices: Choices, bump: Bump | undefined): string[] {
+  const warnings = (bump?.old ?? [])
+    .filter(({ isLowerBound }) => isLowerBound)
+    .map(({ path, isOutdated }) => {
+      const reason = isOutdated ? 'does not continue the backup' : 'is damaged or incomplete,';
+      return `${path} ${reason} and can hide earlier bumps, so the revision comes from the clock`;
+    });
+  if (choices.lacksToken)
+    warnings.push(
+      'with the default token, a member of an earlier restore can join and split the cluster',
+      'pass the same new --initial-cluster-token on every host, or use --all-members',
+    );
+  if (choices.lacksBump)
+    warnings.push(
+      'the revision is not raised, so clients such as Kubernetes can see it decrease',
+      `pass --bump-revision ${BUMP_MARGIN} --mark-compacted on every host, or use --all-members`,
+    );
+  if (choices.hasUnconfirmedMembers)
+    warnings.push('check the members: data from etcd 3.4 also lists those from before an earlier restore');
+  if (choices.isDirectoryPerHost)
+    warnings.push('restore every member from this same directory: those of other members hold other data');
+  return warnings;
+}
+
+interface Restored {
+  members: ReadonlyArray<Pick<Member, 'id' | 'peerUrls'>>;
+  targetVersion: Version;
+}
+
+/**
+ * Returns a note if the only member has the default peer URL. etcd keeps using the stored URL even if it is started
+ * with a different one.
+ */
+export function peerUrlNotes({ members: [member, ...others] }: Restored): string[] {
+  if (others.length > 0 || member?.peerUrls.join() !== DEFAULT_PEER_URLS) return [];
+  return [
+    `other hosts cannot reach the default peer URL ${DEFAULT_PEER_URLS}; before adding a member, run on its host: ${sh`etcdkit ctl --host member update ${argument(formatId(member.id))} --peer-urls=URL`}`,
+  ];
+}
+
+/** Returns the conditions under which etcd fails on the restored directories. `old` is the state in the backup. */
+export function startWarnings({ members, targetVersion }: Restored, old: SchemaState): string[] {
+  const warnings: string[] = [];
+  // If a member id is reused, a leader of the old cluster that is still running recognises the member, and sends it a
+  // commit index beyond the end of its new WAL.
+  const isIdReused = members.some(({ id }) => old.members.some((member) => member.id === id));
+  if (members.length > 1 && old.members.length > 1 && isIdReused) {
+    warnings.push(
+      'the new cluster reuses member ids of the old one: stop and restore all members, or etcd panics (tocommit is out of range)',
+      'to replace one member of a running cluster instead, run etcdkit ctl member remove and member add, then start it on an empty data directory with --initial-cluster-state existing',
+    );
+  }
+  const obstacle = nonUtf8Name(old, parseVersion(targetVersion));
+  if (obstacle) warnings.push(`${obstacle.message}; restore with --target-version 3.6 and replace the name`);
+  return warnings;
+}

@@ -1,0 +1,459 @@
+/**
+ * `snapshot restore`: creates the member directories of a new cluster from a backup. The input is checked while it is
+ * read. All files are staged and verified, then committed with the database last. A failed run leaves nothing.
+ */
+import { dirname, join } from 'node:path';
+import { isDirectory } from '../../base/fs/directory.ts';
+import { type Disk, type Owner, writeSynced } from '../../base/fs/disk.ts';
+import { isSameFile } from '../../base/fs/open-file-holders.ts';
+import { inheritedOwner, ownedDisk, ownerOf } from '../../base/fs/ownership.ts';
+import { commit, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
+import { showBytes } from '../../base/bytes/order.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
+import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
+import { DATABASE_NAME, MEMBER_DIRECTORY, RANDOM_TOKEN_NAME } from '../../format/datadir.ts';
+import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
+import type { Context } from '../../context.ts';
+import { openDamagedInput } from '../../input/damaged-input.ts';
+import { findFileCause, withCause } from '../../input/file-cause.ts';
+import { type OpenedInput, openInput, sharingInputs } from '../../input/input.ts';
+import { memberAround } from '../../datadir/locate.ts';
+import { describePeers } from '../../datadir/membership.ts';
+import { recognise } from '../../datadir/paths.ts';
+import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
+import { BoltView } from '../../store/backend/bolt-view.ts';
+import { openDatabase } from '../../store/database.ts';
+import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
+import { assertOutside } from '../../output/path.ts';
+import { describeLosses, describeRecovery } from '../../recovery/recover-summary.ts';
+import { type Bump, hasKubernetesData, planBump } from './bump.ts';
+import {
+  hasOwnDefaults,
+  initialClusterOf,
+  isWholeCluster,
+  type Local,
+  type NewCluster,
+  type NewClusterOptions,
+  planNewCluster,
+  requestedBump,
+  takesMembers,
+} from './cluster.ts';
+import { copyFile, type DatabaseResult, rehearse, type RowChanges, writeDatabase } from './database.ts';
+import {
+  afterFailedRecovery,
+  assertOptionsApply,
+  type DirectoryOptions,
+  isInputDamage,
+  openInputRecovery,
+  withRecoveryHint,
+} from './directory.ts';
+import { type EditPlan, planEdits } from './edits.ts';
+import { writeMemberFiles } from './member.ts';
+import { type HostService, servicesOf } from './next-steps.ts';
+import { isBehind, oldDirectoriesOf, type OldMembers, type OldPaths, readOldMembers } from './old-members.ts';
+import type { RestoreSource } from './restore-source.ts';
+import { makeReport, type RestoreReport } from './report.ts';
+import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './source.ts';
+import {
+  assertFree,
+  assertSpace,
+  assertWritable,
+  firstTargetOf,
+  snapDirOf,
+  spaceNeeds,
+  walDirOf,
+} from './target.ts';
+import { logChanges, logPaths } from './upstream-log.ts';
+
+export type { RestoreReport } from './report.ts';
+export { assertSpace, type RestoreTarget } from './target.ts';
+
+export interface RestoreOptions extends DirectoryOptions, NewClusterOptions {
+  /** Turns authentication off in the result. Users and roles are kept. */
+  disablesAuth?: boolean;
+  isHashCheckSkipped?: boolean;
+  /** The installations of this host, for the revision and the next steps. */
+  services?: readonly HostService[] | undefined;
+  /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
+  versionMax?: Version | undefined;
+  /** Leaves the members out of the report, because the caller uses only the database. */
+  isDatabaseOnly?: boolean;
+  /** Owner of the created files. */
+  owner?: Owner | undefined;
+  /** Accepted for compatibility and only logged. etcdkit does not use mmap. */
+  initialMemoryMapSizeBytes?: number | undefined;
+}
+
+interface Start extends NewCluster {
+  source: RestoreSource;
+  oldMembers: OldMembers[];
+}
+
+/** All decisions, made before anything is written. */
+interface Plan extends Start {
+  /** Whether the revision is raised by default. */
+  isRaised: boolean;
+  targetVersion: Version;
+  bump: Bump | undefined;
+  edits: EditPlan;
+  changes: RowChanges;
+}
+
+/** Restores the backup or the stopped member at `path`. Creates either all directories or none. */
+export async function restoreSnapshot(
+  path: string,
+  options: RestoreOptions,
+  context: Context,
+): Promise<RestoreReport> {
+  const open = options.acceptsLoss ? openDamagedInput : openInput;
+  await using sharing = sharingInputs(context);
+  using input = await open(path, { walDir: options.sourceWalDir }, sharing);
+  const report = await input.withDisplayPaths(restoreOpened(input, options));
+  if (input.laterDeltas) report.warnings.push(input.laterDeltas);
+  return report;
+}
+
+/** Like `restoreSnapshot`, for an input that is already open. */
+export async function restoreOpened(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
+  const { path, context } = input;
+  assertOptionsApply(input, options);
+  requestedBump(options);
+  const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
+  if (options.isHashCheckSkipped && !options.acceptsLoss && input.damage.some(countsAsDamage))
+    context.notice?.('--skip-hash-check covers no archive; --accept-loss does');
+  if (!options.acceptsLoss) input.assertSound();
+  for (const { message } of input.damage)
+    if (context.notice) context.notice(`Warning: ${message}`);
+    else context.log.warn({ path }, message);
+  if (input.isDirectory) recognise(path, input);
+  if (input.isDirectory || options.until) return await restoreRecovered(input, options);
+  const { dataDir, walDir = dataDir } = firstTargetOf(options.target);
+  for (const output of input.level ? [dataDir, walDir] : []) assertOutside(output, input.name);
+  try {
+    // A LevelDB has no SHA-256, but the checksum of each row has been verified.
+    const report = await restoreBackup(
+      input,
+      input.level ? { ...options, isHashCheckSkipped: true } : options,
+    );
+    for (const { message } of input.damage.filter(countsAsDamage))
+      report.warnings.push(`a value may be wrong: ${message}`);
+    const memberDir = memberAround(path);
+    if (memberDir !== undefined)
+      report.warnings.push(
+        `the result lacks any writes that only the WAL holds; restore ${memberDir} to include them`,
+      );
+    return report;
+  } catch (error) {
+    if (!isInputDamage(error, path)) throw error;
+    const found = await findFileCause(input, new Pacer({ signal: context.signal }));
+    const cause = found ? withCause(error, found) : error;
+    if (!isLenient) throw withRecoveryHint(cause, input.name);
+    return await restoreRecovered(input, options).catch((failure: unknown) => {
+      throw afterFailedRecovery(cause, failure);
+    });
+  }
+}
+
+async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
+  const began = performance.now();
+  const { context } = input;
+  context.expectPhases?.(options.isDryRun ? 2 : 3);
+  const { target } = options;
+  const firstTarget = firstTargetOf(target);
+  using recovery = await openInputRecovery(input, { ...options, target: firstTarget });
+  recovery.releaseKeys();
+  const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
+  const owner =
+    options.owner ?? ('allMembers' in target ? undefined : inheritedOwner(member, firstTarget.dataDir));
+  const { recoveredSource } = await import('./recovered.ts');
+  const source = await recoveredSource(input, recovery);
+  const given = await planGivenTargets(source.path, options, context);
+  const report = await restoreSource(source, { ...options, owner, given, began }, context);
+  const notes = [...describeRecovery(recovery.report), ...report.notes];
+  const warnings = [
+    ...recovery.report.warnings,
+    ...describeLosses(recovery.report),
+    ...describePeers(source.members?.length ?? 0),
+    ...report.warnings,
+  ];
+  // The notes and warnings already say what this recovery has done.
+  const { verdict, origin } = recovery.report;
+  return { ...report, path: input.name, verdict, origin, notes, warnings };
+}
+
+async function restoreBackup(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
+  const began = performance.now();
+  const { path, context } = input;
+  const { layout = 'packed' } = options;
+  // Like etcdutl, check the flags and the target before the input.
+  const given = await planGivenTargets(path, options, context);
+  using digest = new DigestCheck(path, { isHashCheckSkipped: options.isHashCheckSkipped ?? false });
+  try {
+    using database = openDatabase(path);
+    const facts = readFacts(database, { isQuick: layout === 'quick' });
+    if (layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
+    if (!options.acceptsLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
+    const source: RestoreSource = {
+      path,
+      facts,
+      rows: new BoltView(database.source),
+      sizeBytes: database.source.size,
+      digest: digest.kind,
+      layout,
+      readOwnRevision: undefined,
+      hasKubernetesData: (pacer) => hasKubernetesData(database.source, pacer),
+      async write(changes, output) {
+        const job = { ...changes, database, facts, layout };
+        const result = await (output ? writeDatabase(output.disk, output.path, job) : rehearse(job));
+        await digest.assertGood(context.signal);
+        return result;
+      },
+      assertUnchanged: () => digest.assertUnchanged(),
+    };
+    return await restoreSource(source, { ...options, given, began }, context);
+  } catch (error) {
+    throw await explain(error, { digest, signal: context.signal });
+  }
+}
+
+/** `given` is the cluster that the flags describe, and `began` is the start time of the restore. */
+async function restoreSource(
+  source: RestoreSource,
+  { given, began, ...options }: RestoreOptions & { given: NewCluster | undefined; began: number },
+  context: Context,
+): Promise<RestoreReport> {
+  const { path, facts, members } = source;
+  const oldMembers = (await readOldMembers(oldDirectoriesOf(options), context)).filter(
+    (old) => !isBehind(old, facts.state),
+  );
+  const listed = members ? { members, confState: undefined } : facts.state;
+  const planned =
+    given ??
+    (await planTargets(
+      path,
+      { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
+      context,
+    ));
+  const plan = await makePlan({ ...planned, source, oldMembers }, options, context);
+  const result = options.isDryRun ? await rehearsePlan(plan) : await build(plan, options, context);
+  if (!options.isDryRun) logPaths('restored', path, plan.locals, options, context);
+  const report = reportOf(plan, result, options, began);
+  for (const key of result.zeroedKeys)
+    report.warnings.push(
+      `key ${showBytes(key)} is partly overwritten with zeros; delete it, or take it from an older backup`,
+    );
+  return report;
+}
+
+/** Like {@link planTargets}. Returns undefined if the input has to name the members. */
+async function planGivenTargets(
+  path: string,
+  options: RestoreOptions,
+  context: Context,
+): Promise<NewCluster | undefined> {
+  return takesMembers(options) ? undefined : await planTargets(path, options, context);
+}
+
+function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {
+  if (state.alarms.every(({ alarm }) => alarm !== ALARM_TYPE.corrupt)) return;
+  throw new RefusedError('recover.loss', `a value in ${path} may be wrong: alarm CORRUPT is active`, {
+    hint: 'use a backup from before the alarm, or pass --accept-loss',
+  });
+}
+
+/** Plans the new cluster, and throws unless the directories of its members are free. */
+async function planTargets(path: string, options: RestoreOptions, context: Context): Promise<NewCluster> {
+  const planned = await planNewCluster(options);
+  for (const { target } of planned.locals) {
+    if (options.oldDataDirs?.length) assertOutside(target.dataDir, ...options.oldDataDirs);
+    for (const leftover of assertFree(target)) {
+      context.log.warn({ path: leftover }, 'left behind by an interrupted restore, and may be removed');
+    }
+  }
+  logPaths('restoring', path, planned.locals, options, context);
+  return planned;
+}
+
+async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
+  const { source, cluster } = start;
+  const { facts, rows, readOwnRevision } = source;
+  const { versionMax = facts.version } = options;
+  const targetVersion = options.targetVersion ?? [facts.version, versionMax].sort(compareVersions)[0]!;
+  const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoriesOf(start, options)].filter(
+    (old) => !isSourceDirectory(old, source),
+  );
+  const requested = requestedBump(options);
+  const isRaised =
+    requested === undefined &&
+    hasOwnDefaults(options) &&
+    ('allMembers' in options.target ||
+      (await source.hasKubernetesData(new Pacer({ signal: context.signal }))));
+  const amount = requested ?? (isRaised ? 'auto' : 0);
+  const bump = await planBump(
+    amount,
+    { revision: facts.revision, rows, readOwnRevision, oldDirectories },
+    context,
+  );
+  const edits = planEdits(cluster, facts, {
+    target: targetVersion,
+    bump,
+    disablesAuth: options.disablesAuth,
+  });
+  const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
+  const compactRevision = options.isCompatible ? undefined : bump?.newRevision;
+  const changes = { edits: edits.edits, compactRevision, pacer };
+  return { ...start, isRaised, targetVersion, bump, edits, changes };
+}
+
+/** Returns whether an old directory is the input, whose revision is known without a second verification. */
+function isSourceDirectory({ path, walDir }: OldPaths, { directory }: RestoreSource): boolean {
+  return directory !== undefined && isSameFile(path, directory.path) && walDir === directory.walDir;
+}
+
+/** Returns the data directories of this host whose members `--all-members` replaces, unless a flag names them. */
+function replacedDirectoriesOf({ cluster: { members } }: Start, options: RestoreOptions): OldPaths[] {
+  const { services, target, oldDataDirs = [] } = options;
+  const replaced =
+    'allMembers' in target ? members.flatMap((one) => servicesOf(one, { services, members })) : [];
+  const hasData = (service: HostService): boolean =>
+    hasMemberData(
+      readMemberSummary({ memberDir: join(service.dataDir, MEMBER_DIRECTORY), walDir: walDirOf(service) }),
+    );
+  const paths = replaced
+    .filter((service) => hasData(service) && !oldDataDirs.some((path) => isSameFile(path, service.dataDir)))
+    .map(({ dataDir }) => dataDir);
+  return oldDirectoriesOf({ oldDataDirs: paths, services });
+}
+
+/** Runs all checks without writing. */
+async function rehearsePlan({ source, changes, locals }: Plan): Promise<DatabaseResult> {
+  for (const { target } of locals) assertWritable(target.dataDir);
+  const result = await source.write(changes, undefined);
+  source.assertUnchanged();
+  return result;
+}
+
+interface Place extends Local {
+  /** Disk that gives new files the owner of the target. */
+  disk: Disk;
+  snapDir: string;
+  walDir: string;
+  database: string;
+}
+
+async function build(plan: Plan, options: RestoreOptions, context: Context): Promise<DatabaseResult> {
+  const { locals, source, changes } = plan;
+  const { pacer } = changes;
+  using staged = stagedList<StagedDirectory>();
+  const places = locals.map((local) =>
+    stageMember(local, staged, { disk: context.disk, owner: options.owner }),
+  );
+  const [first, ...others] = places as [Place, ...Place[]];
+  const result = await source.write(changes, { disk: first.disk, path: first.database });
+  logChanges({ ...plan, facts: source.facts }, context);
+  assertSpace(spaceNeeds(others, result.sizeBytes));
+  for (const { disk, database } of others) await copyFile(disk, first.database, database, pacer);
+  for (const { disk, member, snapDir, walDir } of places) {
+    writeMemberFiles(disk, { cluster: plan.cluster, member, target: plan.targetVersion, snapDir, walDir });
+  }
+  if ('allMembers' in options.target && options.token === undefined && hasOwnDefaults(options))
+    for (const { disk, snapDir, target } of places)
+      // Only a member directory that this run stages can take the file.
+      if (!isDirectory(dirname(snapDirOf(target))))
+        writeSynced(
+          disk,
+          join(dirname(snapDir), RANDOM_TOKEN_NAME),
+          Buffer.from(String(result.hash ?? '')),
+          0o600,
+        );
+  source.assertUnchanged();
+  pacer.check();
+  // etcd also writes to the directories themselves, so existing ones need the owner too.
+  if (options.owner)
+    for (const path of places.flatMap(({ target }) => [target.dataDir, walDirOf(target)]))
+      if (isDirectory(path)) context.disk.setOwner(path, options.owner);
+  await commit(staged);
+  return result;
+}
+
+/** Stages the directories of a member. The WAL comes first, because a directory with a database looks complete. */
+function stageMember(
+  local: Local,
+  staged: StagedDirectory[],
+  given: { disk: Disk; owner: Owner | undefined },
+): Place {
+  const { target } = local;
+  const owner = given.owner ?? ownerOf(target.dataDir);
+  const walDir = stageWithin(given.disk, staged, walDirOf(target), owner);
+  const snapDir = stageWithin(given.disk, staged, snapDirOf(target), owner);
+  const database = join(snapDir, DATABASE_NAME);
+  return { ...local, disk: ownedDisk(given.disk, owner), walDir, snapDir, database };
+}
+
+function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, began: number): RestoreReport {
+  const { source, locals, cluster, targetVersion, bump } = plan;
+  const { path, facts } = source;
+  const isOneOfSeveral = !options.isCompatible && !isWholeCluster(options);
+  return makeReport({
+    path,
+    isDryRun: options.isDryRun ?? false,
+    clusterId: cluster.id,
+    members: (options.isDatabaseOnly ? [] : cluster.members).map(({ id, name, peerUrls, isLearner }) => {
+      const target = locals.find((local) => local.member.id === id)?.target;
+      const paths = target ? { dataDir: target.dataDir, walDir: walDirOf(target) } : {};
+      return { id, name, peerUrls, isLearner, ...paths };
+    }),
+    snapshot: facts,
+    token: plan.token,
+    oldMembers: options.isDatabaseOnly ? [] : plan.oldMembers,
+    services: options.services,
+    choices: {
+      isAllMembers: 'allMembers' in options.target,
+      isTokenRandom: options.token === undefined && hasOwnDefaults(options),
+      isRaised: plan.isRaised,
+      lacksToken: isOneOfSeveral && options.token === undefined,
+      lacksBump: isOneOfSeveral && options.bump === undefined,
+      isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
+      isBumpComputed: bump !== undefined && typeof options.bump !== 'number',
+      isUnraised: hasOwnDefaults(options) && options.bump === undefined && !bump,
+      hasUnconfirmedMembers:
+        takesMembers(options) &&
+        !source.members &&
+        (!TRAITS[facts.version].keepsBucketsCurrent || facts.state.confState === undefined) &&
+        cluster.members.length > 1,
+      isDirectoryPerHost: isOneOfSeveral && source.directory !== undefined,
+    },
+    targetVersion,
+    clusterVersion: plan.edits.clusterVersion,
+    bump,
+    sourceBytes: source.sizeBytes ?? result.sizeBytes,
+    result,
+    digest: source.digest,
+    layout: source.layout,
+    space: options.isDryRun ? spaceNeeds(locals, result.sizeBytes) : [],
+    tookMs: performance.now() - began,
+  });
+}
+
+interface Explained {
+  digest: DigestCheck;
+  signal: AbortSignal | undefined;
+}
+
+/** Replaces an error by its likely cause: a file that has changed, or for a wrong membership a wrong SHA-256. */
+async function explain(error: unknown, { digest, signal }: Explained): Promise<unknown> {
+  const isAboutMembers = error instanceof ToolError && error.code === 'restore.membership';
+  if (!(error instanceof CorruptError) && !isAboutMembers) return error;
+  try {
+    digest.assertUnchanged();
+    await digest.assertGood(signal);
+    return error;
+  } catch (cause) {
+    if (!(cause instanceof ToolError)) return error;
+    if (!(error instanceof CorruptError && cause instanceof CorruptError)) return cause;
+    // Other commands name the damaged page too. etcdutl checks the SHA-256 first.
+    const { code, message, where = {} } = error;
+    return new CorruptError(code, message, { where, upstream: cause.upstream!, cause });
+  }
+}

@@ -1,0 +1,181 @@
+/** The input of a restore: its SHA-256 and its small buckets. */
+import { fstatSync, statSync } from 'node:fs';
+import { FileSource, type Source } from '../../base/fs/source.ts';
+import { type PendingDigest, startSha256 } from '../../base/hash/sha256.ts';
+import type { Pacer } from '../../base/work/pacer.ts';
+import { walkDatabase } from '../../check/database.ts';
+import { checkSchema } from '../../check/schema.ts';
+import { CorruptError, type FindingSink, ToolError, UnsupportedError, throwDamage } from '../../errors.ts';
+import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../format/backup/trailer.ts';
+import { BoltFile } from '../../format/bolt/file.ts';
+import { assertMetas, readMetas } from '../../format/bolt/meta.ts';
+import type { Database } from '../../store/database.ts';
+import { readFileParts } from '../../store/file-parts.ts';
+import { newestRevision } from '../../store/mvcc/newest-revision.ts';
+import { readSmallRows, type Row } from '../../store/schema/rows.ts';
+import { decodeSchema, schemaVersionOf, type SchemaState } from '../../store/schema/state.ts';
+import type { Version } from '../../store/versions.ts';
+
+/** Properties of a backup that are needed before it is copied. */
+export interface SnapshotFacts {
+  /** Rows of the small buckets, by bucket name. */
+  rows: ReadonlyMap<string, Row[]>;
+  state: SchemaState;
+  /** Schema version. */
+  version: Version;
+  /** Revision that a server would continue from: that of the last record, or of a later compaction. */
+  revision: number;
+}
+
+/** Hashes a file in the background and compares the result with its trailer. */
+export class DigestCheck {
+  readonly #source: FileSource;
+  readonly #backup: Backup;
+  readonly #pending: PendingDigest | undefined;
+
+  /**
+   * Opens the file and starts hashing it. Throws an `io.*` error if the file is unreadable, and `kind.empty` if it is
+   * empty. Throws `backup.digest-missing` if it has no trailer, unless `isHashCheckSkipped` is set.
+   */
+  constructor(path: string, options: { isHashCheckSkipped: boolean }) {
+    this.#source = new FileSource(path);
+    try {
+      assertNotEmpty(this.#source);
+      this.#backup = readBackup(this.#source);
+      assertNothingAppended(this.#source);
+      if (!this.#backup.digest && !options.isHashCheckSkipped) throw missingDigest(path);
+      const isHashed = this.#backup.digest !== undefined && !options.isHashCheckSkipped;
+      this.#pending = isHashed ? startSha256({ path, length: this.#backup.databaseSize }) : undefined;
+    } catch (error) {
+      this.#source.close();
+      throw error;
+    }
+  }
+
+  get kind(): 'good' | 'skipped' | 'absent' {
+    if (!this.#backup.digest) return 'absent';
+    return this.#pending ? 'good' : 'skipped';
+  }
+
+  /** Waits for the hash. Throws `backup.digest` if it differs from the trailer, and `interrupted` on an abort. */
+  async assertGood(signal: AbortSignal | undefined): Promise<void> {
+    if (!this.#pending) return;
+    const computed = await Promise.race([this.#pending.result, ...(signal ? [untilAborted(signal)] : [])]);
+    checkDigest(this.#source, this.#backup, computed);
+  }
+
+  /** Throws `backup.changing` if the file was modified or replaced since it was opened. */
+  assertUnchanged(): void {
+    const { name, fd, modifiedNs, size } = this.#source;
+    const now = statSync(name, { bigint: true, throwIfNoEntry: false });
+    if (
+      now &&
+      now.mtimeNs === modifiedNs &&
+      Number(now.size) === size &&
+      now.ino === fstatSync(fd, { bigint: true }).ino
+    )
+      return;
+    throw new ToolError('backup.changing', `${name} changed while it was read`, {
+      where: { file: name },
+      hint: 'restore from a copy that is not being written; for a running member, use: etcdkit ctl --host snapshot save FILE',
+    });
+  }
+
+  close(): void {
+    this.#pending?.cancel();
+    this.#source.close();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
+  }
+}
+
+function untilAborted(signal: AbortSignal): Promise<never> {
+  return new Promise((_, reject) => {
+    const stop = (): void => reject(new ToolError('interrupted', 'interrupted; nothing was changed'));
+    if (signal.aborted) stop();
+    else signal.addEventListener('abort', stop, { once: true });
+  });
+}
+
+function assertNotEmpty({ name, size }: Source): void {
+  if (size >= TRAILER_SIZE) return;
+  throw new ToolError('kind.empty', `${name} has ${size} bytes: it is not a snapshot`, {
+    where: { file: name },
+    hint: 'the backup was never written: look at the job that made it',
+    upstream: `seek ${name}: invalid argument`,
+  });
+}
+
+/** Throws if bytes follow the digest, so that the operator removes them instead of skipping the check. */
+function assertNothingAppended(source: Source): void {
+  let metas;
+  try {
+    metas = readMetas(source);
+  } catch (error) {
+    // Opening the database reports this.
+    if (error instanceof ToolError) return;
+    throw error;
+  }
+  const { digest, damage } = readFileParts(source, metas);
+  if (digest && damage) throw new CorruptError(damage.code, damage.message, damage);
+}
+
+function missingDigest(path: string): ToolError {
+  return new ToolError('backup.digest-missing', `${path} does not end with a SHA-256 digest`, {
+    where: { file: path },
+    upstream: 'snapshot missing hash but --skip-hash-check=false',
+    hint: 'if it is a backup, it was cut off: fetch it again\nif it is a copy of member/snap/db, add --skip-hash-check',
+  });
+}
+
+/**
+ * Reads the small buckets, strictly unless `isQuick`. Throws `CorruptError`, or `UnsupportedError` for an unknown
+ * schema.
+ */
+export function readFacts(database: Database, options: { isQuick: boolean }): SnapshotFacts {
+  // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
+  const bolt = new BoltFile(database.source);
+  for (const label of ['key', 'meta']) {
+    if (bolt.bucket(label)) continue;
+    throw new CorruptError(
+      'schema.bucket',
+      `bucket ${label} is missing: ${database.path} is not an etcd database`,
+      {
+        where: { file: database.path },
+      },
+    );
+  }
+  const rows = readSmallRows(bolt);
+  const lenient = options.isQuick ? { report: () => {} } : {};
+  const state = decodeSchema(rows, { file: database.path, ...lenient });
+  return { rows, state, version: knownVersionOf(state, database.path), revision: newestRevision(bolt) };
+}
+
+/** Returns the schema version. Throws `UnsupportedError` for an unknown one. */
+export function knownVersionOf(state: SchemaState, file: string): Version {
+  const version = schemaVersionOf(state);
+  if (version) return version;
+  throw new UnsupportedError(
+    'schema.version',
+    `storage version ${state.storageVersion} is not one this build knows`,
+    {
+      where: { file },
+    },
+  );
+}
+
+/** Throws the first damage that `verify` finds in the meta pages, and in the small buckets except the members. */
+export async function assertSchema({ source, bolt }: Database, pacer: Pacer): Promise<void> {
+  assertMetas(source, bolt.metas);
+  const report: FindingSink = (finding) => {
+    if (finding.code !== 'schema.membership') throwDamage(finding);
+  };
+  // The copy checks the pages of the records, and does not use the freelist.
+  const pages: FindingSink = (finding) => {
+    if (finding.where.bucket !== undefined) throwDamage(finding);
+  };
+  const sinks = { pages, history: undefined, schema: report };
+  checkSchema(await walkDatabase(new BoltFile(source), sinks, pacer, { skipsRecords: true }), report);
+}

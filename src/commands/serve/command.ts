@@ -1,0 +1,47 @@
+/** The `serve` command. */
+import { VERSION } from '../../version.ts';
+import { TRAITS } from '../../store/versions.ts';
+import { type CommandCall, defineCommand } from '../../ui/command.ts';
+import { writeOut } from '../../ui/output.ts';
+import { SERVE_FLAGS } from '../../host/settings/flags.ts';
+import { printVersion } from '../version/command.ts';
+
+export const serve = defineCommand({
+  name: 'serve',
+  summary: "Serve etcd's v3 API from a data directory or a read-only backup",
+  detail:
+    "Runs a single member on a data directory that stays compatible with etcd. Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file. Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged. --snapshot serves a backup, database or data directory without writing to it; an argument means the same.",
+  operands: { usage: '[backup]', min: 0, max: 1, flags: ['snapshot'], upstream: 'own' },
+  flags: SERVE_FLAGS,
+  hasGoFlags: true,
+  examples: [
+    ['serve --data-dir /var/lib/etcd', 'run one member on localhost:2379'],
+    ['serve backup.db', 'browse a backup with etcdctl'],
+    ['serve --snapshot backup.db --rev 1200', 'serve an earlier revision'],
+    ['serve --snapshot backup.db --scratch', 'accept writes and discard them on exit'],
+  ],
+  run,
+});
+
+async function run(call: CommandCall): Promise<void> {
+  if (call.given.get('version') === 'true') return await printServerVersion(call);
+  const { startServer } = await import('../../server/server.ts');
+  const { serveWith } = await import('./run-server.ts');
+  await serveWith(startServer, call);
+}
+
+/** Prints the version. As in etcd, variables and the configuration file are not read. */
+async function printServerVersion({ given, style, flags: values }: CommandCall): Promise<void> {
+  const { collectSettings } = await import('./settings.ts');
+  const { emulatedVersion } = await import('./config.ts');
+  const flags = new Map([...given].filter(([name]) => name === 'emulate'));
+  const shapes = emulatedVersion(collectSettings({ flags, environment: {} }).settings) ?? style.shapes;
+  if (!style.isEtcd) return await printVersion({ flags: values, style: { ...style, shapes } });
+  const lines = [
+    `etcd Version: ${TRAITS[shapes].release}`,
+    `Git SHA: Not provided (etcdkit ${VERSION})`,
+    `Go Version: none (Node.js ${process.version})`,
+    `Go OS/Arch: ${process.platform}/${process.arch === 'x64' ? 'amd64' : process.arch}`,
+  ];
+  writeOut(`${lines.join('\n')}\n`);
+}

@@ -1,0 +1,82 @@
+/** Suggests a remedy for each upgrade obstacle, for a running cluster and for a stopped member. */
+import { dirname } from 'node:path';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
+import { restoreCommand } from '../../check/advice.ts';
+import type { InputPaths } from '../../datadir/paths.ts';
+import type { ObstacleKind } from '../../datadir/upgrade.ts';
+import { TRAITS, type Version, VERSIONS } from '../../store/versions.ts';
+import { rebuildSteps } from '../../check/cluster-rebuild.ts';
+import { pathBetween } from './order.ts';
+
+const FIRST_WITHOUT_V2 = VERSIONS.find((version) => !TRAITS[version].usesV2Store)!;
+
+export interface Situation {
+  /** Input path, for use in suggested commands. */
+  path: string;
+  input: InputPaths;
+  walDir: string | undefined;
+  from: Version;
+  to: Version;
+  /** Returns whether a fix for this version keeps the member equal to its peers. `migrate` refuses any other fix. */
+  canFix(version: Version): boolean;
+}
+
+/** Returns the remedies for an obstacle, one per line. */
+export function adviceOn(kind: ObstacleKind, situation: Situation): string {
+  const { path, from, to, input } = situation;
+  if (kind === 'non-utf8-name')
+    return 'on etcd 3.6 or older, replace it with a UTF-8 name (etcdctl role delete, etcdctl user delete), then check again';
+  if (input.memberDir === undefined) return sh`${restoreCommand(path)} --target-version ${argument(to)}`;
+  if (kind === 'start') return sh`etcdkit verify ${argument(path)}`;
+  const isMigratable = TRAITS[from].storesTerm && kind !== 'learners';
+  const ways = [whileItRuns(kind, situation)];
+  // That fix corrects the member rows for later versions too.
+  const versions: Version[] =
+    kind === 'membership' || kind === 'marked-removed' ? [to, FIRST_WITHOUT_V2] : [to];
+  const fixed = versions.find((version) => situation.canFix(version));
+  if (isMigratable && fixed === undefined) ways.push(rebuildSteps(to));
+  else if (isMigratable)
+    ways.push(
+      `when it is stopped: ${migrateCommand({ ...situation, to: fixed! })}${kind === 'v2-content' ? ' --force, which discards the v2 data' : ''}`,
+    );
+  // etcd 3.6 crashes when it removes a member that is not in its v2 store. It replays the removal at every start, so
+  // the crash repeats.
+  if (kind === 'membership' && !TRAITS[from].usesV2Store)
+    ways.push('do not run etcdctl member remove: it can crash every 3.6 member permanently');
+  return ways.filter((way) => way !== undefined).join('\n');
+}
+
+function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefined {
+  const { from, to } = situation;
+  switch (kind) {
+    case 'storage-version':
+    case 'cluster-version': {
+      const next = pathBetween(from, to)[1] ?? to;
+      return `while the cluster runs, start the downgrade, and wait until its status shows ${next}.0: ${sh`etcdctl downgrade enable ${argument(next)}`}`;
+    }
+    case 'downgrade':
+      return 'while the cluster runs: etcdctl downgrade cancel';
+    case 'v2-request':
+    case 'non-utf8-entry':
+      return `start etcd ${TRAITS[from].usesV2Store ? FIRST_WITHOUT_V2 : from} with --snapshot-count=1, write a key, then start it as before`;
+    case 'v2-content':
+      return 'save what is needed with an etcdctl of 3.5 and delete it, then start etcd 3.5 with --snapshot-count=1 and write a key';
+    case 'learners':
+      return `promote them (etcdctl member promote), or start etcd ${to} with a higher --max-learners`;
+    case 'membership':
+      return TRAITS[from].usesV2Store
+        ? 'start etcd 3.5.32 or later on every member: it corrects them'
+        : undefined;
+    default:
+      return undefined;
+  }
+}
+
+/**
+ * Returns the `etcdkit migrate` command to suggest. The command includes `--fix-cluster-version`, which takes a
+ * snapshot so that the server does not replay the old WAL entries.
+ */
+function migrateCommand({ input, walDir, to }: Situation): ShellText {
+  const log = walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`;
+  return sh`etcdkit migrate --data-dir ${argument(dirname(input.memberDir!))}${log} --target-version ${argument(to)} --fix-cluster-version`;
+}

@@ -1,0 +1,45 @@
+/** The environment of an operation: logger, disk, keys, cancellation and progress. All else is passed as options. */
+import { type Disk, realDisk } from './base/fs/disk.ts';
+import { type ShellText } from './base/text/shell.ts';
+import type { ProgressSink } from './base/work/pacer.ts';
+import type { ToolError } from './errors.ts';
+import type { AgeIdentity } from './format/archive/archive.ts';
+
+/** The subset of pino's logger interface that operations use. */
+export interface Log {
+  debug(fields: object, message: string): void;
+  info(fields: object, message: string): void;
+  warn(fields: object, message: string): void;
+}
+
+export interface Context {
+  log: Log;
+  disk: Disk;
+  /** Aborted on Ctrl-C; operations then clean up and throw `interrupted`. */
+  signal?: AbortSignal;
+  /** Starts a phase, and returns a sink for its done and total amounts. A preparation, such as a download, counts bytes and is not a phase. */
+  progress?: (label: string, options?: { isPreparation: boolean }) => ProgressSink;
+  /** Receives the number of phases before the first one starts, if there are several. */
+  expectPhases?: (count: number) => void;
+  /** Receives informational lines, such as a note about a step that takes extra time or disk space. */
+  notice?: (line: string) => void;
+  /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
+  stdout?: (bytes: Uint8Array) => void;
+  /** Secret keys of age, `AGE-SECRET-KEY-…`, for encrypted inputs. */
+  identities?: readonly AgeIdentity[] | undefined;
+  /** The flags that a suggested command needs to read the same input, each with a leading space. */
+  inputFlags?: ShellText | undefined;
+  /** Longest silence of an S3 server in milliseconds, or 0 for no limit. Defaults to 30 seconds. */
+  networkTimeoutMs?: number | undefined;
+  /** Receives the fault of each unpacked file by the name of its input, because a failure removes the file. */
+  fileCauses?: Map<string, ToolError>;
+  /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */
+  unpacked?: Map<string, Promise<Disposable>>;
+}
+
+const silent = (): void => {};
+
+/** Returns a context that uses the real disk and has no logging or progress reporting. */
+export function plainContext(over: Partial<Context> = {}): Context {
+  return { log: { debug: silent, info: silent, warn: silent }, disk: realDisk(), ...over };
+}

@@ -1,0 +1,38 @@
+/** Rejects the files of a running member. */
+import { dirname, join, resolve } from 'node:path';
+import { isLockedByOther, isSegmentLocked } from '../base/fs/lock.ts';
+import { RefusedError, ToolError } from '../errors.ts';
+import { WAL_DIRECTORY } from '../format/datadir.ts';
+import { listSegments } from '../format/wal/reader.ts';
+import { levelLockOf } from './locate.ts';
+import { memberDatabaseOf } from './paths.ts';
+
+/**
+ * Returns whether a server runs on a database. A process in a container sees no flock of the host. It does see the lock
+ * on the last WAL segment, which belongs to no process.
+ */
+export function isInUse(database: string): boolean {
+  if (isLockedByOther(database)) return true;
+  const memberDir = dirname(dirname(resolve(database)));
+  if (memberDatabaseOf(memberDir) !== resolve(database)) return false;
+  try {
+    const last = listSegments(join(memberDir, WAL_DIRECTORY)).segments.at(-1);
+    return last !== undefined && isSegmentLocked(last.path);
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  }
+}
+
+/** Throws `lock.held` for a file, or a LevelDB, that a running server has locked. */
+export function assertStopped(path: string): void {
+  if (isInUse(path) || isLockedByOther(levelLockOf(path))) throw runningMember(path);
+}
+
+/** Returns the error for a database that a running server has locked. */
+export function runningMember(path: string): RefusedError {
+  return new RefusedError('lock.held', `${path} is locked: an etcd is running on it`, {
+    where: { file: path },
+    hint: 'stop it first, or ask the running member: etcdkit save --endpoints URL -o FILE',
+  });
+}

@@ -1,0 +1,42 @@
+/** A rewrite source that checks a bbolt file while it is copied, so that damage is not carried into the target. */
+import type { Pacer } from '../../base/work/pacer.ts';
+import { checkSize } from '../../check/database.ts';
+import { HistoryCheck } from '../../check/history.ts';
+import { throwDamage } from '../../errors.ts';
+import { assertMetas } from '../../format/bolt/meta.ts';
+import { assertDigest, assertUnchanged, type Database, startDigest } from '../../store/database.ts';
+import {
+  type CopiedRows,
+  copyBolt,
+  type Edits,
+  type PageObserver,
+  type RowSource,
+  type RowWriter,
+} from '../../store/rewrite.ts';
+
+/** Returns a rewrite source that throws on damage, on a SHA-256 mismatch, and if the file changes while it is read. */
+export function checkedSource(database: Database, history?: PageObserver): RowSource {
+  return {
+    meta: database.bolt.live,
+    copyTo: (writer, edits, pacer) => copyChecked(database, writer, { edits, history, pacer }),
+  };
+}
+
+async function copyChecked(
+  database: Database,
+  writer: RowWriter,
+  { edits, history, pacer }: { edits: Edits | undefined; history: PageObserver | undefined; pacer: Pacer },
+): Promise<CopiedRows> {
+  const { bolt, source } = database;
+  assertMetas(source, bolt.metas);
+  using digest = startDigest(database);
+  const copied = await copyBolt(bolt, writer, {
+    edits,
+    pacer,
+    observers: new Map([['key', history ?? new HistoryCheck(bolt)]]),
+  });
+  await assertDigest(database, digest);
+  assertUnchanged(database);
+  checkSize(database, throwDamage);
+  return copied;
+}

@@ -1,0 +1,229 @@
+/** The report of a recovery, and the sentences about it that `recover`, `restore` and `save` share. */
+import { isUtf8 } from 'node:buffer';
+import { andMore, plural } from '../base/text/humanize.ts';
+import { argument, sh, type ShellText } from '../base/text/shell.ts';
+import type { Audit } from './audit/audit.ts';
+import type { WalEnds } from './audit/end.ts';
+import type { RecoveryBaseKind } from './bases.ts';
+import type { RecoveryPlan } from './plan.ts';
+import {
+  type AffectedGroup,
+  type AffectedKey,
+  type Loss,
+  LOSS_KINDS,
+  UNCERTAINTIES,
+} from '../replay/losses.ts';
+import { appendRange, countRevisions, type RevisionRange, subtractRanges } from '../replay/ranges.ts';
+import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
+import type { Version } from '../store/versions.ts';
+
+/** The result of `recover`. Sizes are in bytes, and times are in milliseconds. */
+export interface RecoverReport
+  extends
+    Pick<
+      RecoveryPlan,
+      'base' | 'replay' | 'revision' | 'until' | 'sources' | 'losses' | 'warnings' | 'origin'
+    >,
+    Pick<Audit, 'verdict' | 'walEnds' | 'limits' | 'doubt' | 'uncoveredCount'> {
+  paths: string[];
+  /** The inputs that can know a higher revision than the result, which a restore must exceed. */
+  laterPaths: string[];
+  /** The etcd version that a restore must be written for, if the cluster version is below the storage version. */
+  downgradedVersion: Version | undefined;
+  affected: AffectedGroup[];
+  /** The histories among the inputs, beginning with that of the result. Empty if there is only one. */
+  histories: InputHistory[];
+  /** Undefined if only the plan was made. */
+  backup: { path: string; sizeBytes: number; sha256: Uint8Array } | undefined;
+  tookMs: number;
+}
+
+/** The inputs of one history, and the state that they lead to. */
+export interface InputHistory {
+  paths: string[];
+  revision: number;
+  keyCount: number;
+}
+
+export function describeHistory({ revision, keyCount }: InputHistory): string {
+  return `revision ${revision} with ${plural(keyCount, 'key')}`;
+}
+
+export function commandOfHistory({ paths }: InputHistory): ShellText {
+  return sh`etcdkit recover ${paths.map(argument)}`;
+}
+
+const BASES: Record<RecoveryBaseKind, (path: string) => string> = {
+  backup: (path) => `the backup ${path}`,
+  database: (path) => `the database ${path}`,
+  'older meta page': (path) => `the previous state of ${path} (older meta page)`,
+  'received database': (path) => `the database received from the leader, ${path}`,
+  'empty database': () => 'an empty database',
+  'salvaged records': () => 'the salvaged records',
+};
+
+/** Returns the base with its position. */
+export function describeBase({ base: { kind, path, index, revision } }: RecoverReport): string {
+  return `${BASES[kind](path)}, at ${index === undefined ? '' : `entry ${index}, `}revision ${revision}`;
+}
+
+/** Returns one sentence for each loss and for each group of affected keys. */
+export function describeLosses({ losses, affected }: Pick<RecoverReport, 'losses' | 'affected'>): string[] {
+  return [
+    ...losses.map(({ message }) => message),
+    ...affected.map(({ count, doubt }) => `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`),
+  ];
+}
+
+/** The losses that are known so far. Before the audit, `affected` is absent, and there can be more losses. */
+export type KnownLosses = Pick<RecoverReport, 'base' | 'losses'> & Partial<Pick<RecoverReport, 'affected'>>;
+
+/** Returns the first loss, and says whether there are others. */
+export function describeFirstLoss({ losses, affected }: Omit<KnownLosses, 'base'>): string {
+  const [first, ...more] = describeLosses({ losses, affected: affected ?? [] });
+  return `${first}${affected ? andMore(more.length, 'problem') : ' (more may be lost)'}`;
+}
+
+/** Returns what the verdict assumes about the values, if anything. */
+export function describeAssumption({ uncoveredCount: count }: Pick<Audit, 'uncoveredCount'>): string[] {
+  const values = `${plural(count ?? 0, 'value')} that no checksum and no second copy cover`;
+  return count ? [`${values} ${count === 1 ? 'is' : 'are'} intact`] : [];
+}
+
+/** Returns sentences on the point at which the recovery stopped, and on the entries that it applied. */
+export function describeRecovery(report: RecoverReport): string[] {
+  const { until, replay, base, revision } = report;
+  const { from = 0, to = 0 } = replay ?? {};
+  const entries =
+    to === from + 1 ? `entry ${to} of the WAL was` : `entries ${from + 1} to ${to} of the WAL were`;
+  const name = BASES[base.kind](base.path);
+  const dropped = revision < base.revision ? `, without the revisions after ${revision}` : '';
+  return [
+    ...(until === undefined ? [] : [`stopped at ${until}; leases, users and roles may be later`]),
+    to > from ? `${entries} applied to ${name}` : `the result is built from ${name}${dropped}`,
+    ...describeAssumption(report).map((sentence) => `assumed: ${sentence}`),
+    describeVerdict(report),
+  ];
+}
+
+/** A result after its audit. */
+export type JudgedResult = Pick<
+  RecoverReport,
+  'verdict' | 'revision' | 'walEnds' | 'limits' | 'losses' | 'affected'
+> & {
+  until?: string | undefined;
+};
+
+/** Returns the verdict with the facts about its end, or with the amount of the loss. */
+export function describeVerdict({
+  verdict,
+  revision,
+  walEnds,
+  limits,
+  losses,
+  affected,
+}: JudgedResult): string {
+  const head = `${verdict} up to revision ${revision}`;
+  const facts = [...(walEnds ? [describeWalEnds(walEnds)] : []), ...limits];
+  if (verdict === 'CONSISTENT') return facts.length > 0 ? `${head} (${facts.join('; ')})` : head;
+  const entryCount = countRevisions(losses.flatMap(({ entries = [] }) => entries));
+  const keyCount = affected.reduce((sum, { count }) => sum + count, 0);
+  const amounts = [
+    ...describeLostPages(losses.filter(isOfPages)),
+    ...(entryCount > 0 ? [`${plural(entryCount, 'WAL entry', 'WAL entries')} lost`] : []),
+    ...(keyCount > 0 ? [`${plural(keyCount, 'key')} uncertain`] : []),
+  ];
+  if (amounts.length === 0) return `${head} (${LOSS_KINDS[losses[0]!.kind]})`;
+  const besidesKeys = losses.some(({ kind }) => kind === 'bucket') ? `; ${LOSS_KINDS.bucket}` : '';
+  return `${head} (${amounts.join(', ')}${besidesKeys})`;
+}
+
+/** Kinds of loss under which the planner and the audit name the revisions of the same damaged pages. */
+const PAGE_LOSSES: ReadonlyArray<Loss['kind']> = ['revisions', 'compacted-keys', 'lost-pages'];
+
+/** Returns whether a loss names the revisions of damaged pages. A range from revision 1, which no page holds, stands for any key. */
+export function isOfPages({ kind, revisions }: Loss): boolean {
+  return PAGE_LOSSES.includes(kind) && (revisions?.[0]?.first ?? 1) > 1;
+}
+
+/** Returns the union of the revisions of some losses. */
+export function revisionsIn(losses: readonly Loss[]): RevisionRange[] {
+  const union: RevisionRange[] = [];
+  const sorted = losses.flatMap(({ revisions = [] }) => revisions).sort((a, b) => a.first - b.first);
+  for (const { first, last } of sorted) appendRange(union, first, last);
+  return union;
+}
+
+/** Returns the amount of the loss: in records if the pages prove their number, and otherwise in revisions. */
+function describeLostPages(losses: readonly Loss[]): string[] {
+  if (losses.length === 0) return [];
+  const all = revisionsIn(losses);
+  const isWithin = (some: readonly Loss[]): boolean => subtractRanges(all, revisionsIn(some)).length === 0;
+  const counted = losses.filter(({ recordCountMax }) => recordCountMax !== undefined);
+  const recordCount = counted.reduce((sum, { recordCountMax }) => sum + recordCountMax!, 0);
+  if (isWithin(counted)) return [`up to ${plural(recordCount, 'record')} lost`];
+  const isCertain = isWithin(losses.filter(({ kind }) => kind === 'revisions'));
+  return [`${isCertain ? '' : 'up to '}${plural(countRevisions(all), 'revision')} lost`];
+}
+
+function describeWalEnds({ endedCount, voterCount, committedIndex }: WalEnds): string {
+  const where =
+    committedIndex === undefined ? 'here' : `at entry ${committedIndex}, apart from uncommitted entries`;
+  if (endedCount === 0) return `no WAL of a voter is known to end ${where}`;
+  const voters = `${endedCount} of ${plural(voterCount, 'voter')}`;
+  if (endedCount !== 1) return `the WALs of ${voters} end ${where}`;
+  return `the WAL of ${voterCount === 1 ? 'the only voter' : voters} ends ${where}`;
+}
+
+/** Returns whether `--keep-tail` would avoid every loss. */
+export function lacksOnlyTail({ losses }: Pick<RecoverReport, 'losses'>): boolean {
+  return losses.length > 0 && losses.every(({ kind }) => kind === 'uncommitted');
+}
+
+/** Returns the origin record of a result. It names no path, so the same inputs give the same bytes anywhere. */
+export function originOfResult(
+  { losses, affected, verdict, until }: JudgedResult,
+  { isExact, doubt }: Pick<Audit, 'isExact' | 'doubt'>,
+  { command, earlier }: { command: string; earlier?: Origin | undefined },
+): OriginFacts {
+  const isLossy = verdict === 'PARTIAL';
+  const kinds = [...losses.map(({ kind }) => kind), ...(affected.length > 0 ? (['values'] as const) : [])];
+  const inexact =
+    until === undefined ? 'applied entries that are not known to be committed' : `stopped at ${until}`;
+  const changes = new Set([
+    ...(earlier?.changes ?? []),
+    ...(isExact || (isLossy && until === undefined) ? [] : [inexact]),
+    ...kinds.map((kind) => LOSS_KINDS[kind]),
+  ]);
+  return {
+    command: isEdited(earlier) ? earlier!.command : command,
+    changes: [...changes],
+    isLossy,
+    doubt,
+  };
+}
+
+/** Returns a key as JSON. Bytes that are not UTF-8 are also given as base64. */
+export function affectedJson({
+  key,
+  rangeEnd,
+  doubt,
+  revision,
+  index,
+}: AffectedKey): Record<string, string | number | undefined> {
+  return {
+    ...bytesJson('key', key),
+    ...(rangeEnd && bytesJson('rangeEnd', rangeEnd)),
+    doubt,
+    revision,
+    index,
+  };
+}
+
+function bytesJson(name: string, bytes: Uint8Array): Record<string, string> {
+  const buffer = Buffer.from(bytes);
+  return {
+    [name]: buffer.toString(),
+    ...(!isUtf8(buffer) && { [`${name}Base64`]: buffer.toString('base64') }),
+  };
+}

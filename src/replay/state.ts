@@ -1,0 +1,387 @@
+/**
+ * Opens a consistent, read-only state of an input. For a backup or database, this is the file's content. For a stopped
+ * member, it includes entries that are only in the WAL. For a running member, it is the last committed transaction. The
+ * input is never written or locked. Damage is reported, and the remaining data stays readable.
+ */
+import { isThere } from '../base/fs/directory.ts';
+import type { Source } from '../base/fs/source.ts';
+import { argument, sh, type ShellText } from '../base/text/shell.ts';
+import { Pacer } from '../base/work/pacer.ts';
+import { withVerify } from '../check/advice.ts';
+import { checkSize, checkTruncation } from '../check/database.ts';
+import {
+  CorruptError,
+  type ErrorCode,
+  type Finding,
+  findingOf,
+  type FindingSink,
+  ToolError,
+  throwDamage,
+} from '../errors.ts';
+import { BoltFile } from '../format/bolt/file.ts';
+import { checkMetas } from '../format/bolt/meta.ts';
+import { openConsistentCopy } from '../input/consistent-copy.ts';
+import type { Context } from '../context.ts';
+import { openInput, type OpenedInput } from '../input/input.ts';
+import { type InputPaths, recognise } from '../datadir/paths.ts';
+import type { BackendView } from '../store/backend/backend.ts';
+import {
+  assertDigest,
+  assertHasRoot,
+  assertUnchanged,
+  checkLostBuckets,
+  type Database,
+  openDatabase,
+  startDigest,
+} from '../store/database.ts';
+import { AtRevision } from '../store/mvcc/at-revision.ts';
+import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
+import type { KeyEntry } from '../store/mvcc/key-directory.ts';
+import { valueOf } from '../store/mvcc/key-value.ts';
+import { schemaOfView } from '../datadir/schema-reader.ts';
+import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../store/mvcc/marks.ts';
+import { EMPTY_STORE_REVISION, lastRecordRevision } from '../store/mvcc/newest-revision.ts';
+import { encodeRevision } from '../store/mvcc/record.ts';
+import { ORIGIN_KEY, originOf } from '../store/schema/origin.ts';
+import { type Base, isDataError, openBase } from './base.ts';
+import { LenientView } from './lenient-view.ts';
+import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
+import type { Until } from './until.ts';
+
+export interface StateOptions {
+  /** The words that name `revision` in a hint. Defaults to `--rev`. */
+  revisionFlag?: string;
+  /** WAL directory, if it is outside the member directory. */
+  walDir?: string | undefined;
+  /**
+   * Revision to read. 0 or undefined means the newest. If the revision is unavailable, reading fails with
+   * `mvcc.compacted` or `mvcc.future`.
+   */
+  revision?: number | undefined;
+  /** Point to read at, instead of `revision`. */
+  until?: Until | undefined;
+  /** Path of a Kubernetes EncryptionConfiguration. Values that it has a key for are decrypted. */
+  encryptionConfig?: string | undefined;
+  /** Receives each finding once. */
+  report: FindingSink;
+}
+
+/** Location of a value. */
+export type StoredAt = Pick<KeyEntry, 'modRevision' | 'sub' | 'valueAt' | 'valueSize'>;
+
+export class State {
+  readonly path: string;
+  readonly input: InputPaths;
+  /** Display name of the database, for findings that do not pass through {@link report}. */
+  readonly databaseName: string;
+  readonly database: Database<Source>;
+  /** Rows of all buckets. Bucket `key` excludes records above `revision`. */
+  readonly rows: BackendView;
+  /** The same rows, up to the newest revision. */
+  readonly newestRows: BackendView;
+  /** Whether etcd runs on the input. */
+  readonly isLive: boolean;
+  /** Whether a partial recovery has written the input, so that keys may be missing or old. */
+  readonly isPartial: boolean;
+  /** The flags that a suggested command needs to read the same input, each with a leading space. */
+  readonly inputFlags: ShellText;
+  readonly revision: number;
+  /** Newest stored revision, even if an older one was requested. */
+  readonly newestRevision: number;
+  /** Compaction revision, or −1 if never compacted. */
+  readonly compactRevision: number;
+  /** Number of WAL entries applied on top of the database. */
+  readonly appliedFromLog: number;
+  /**
+   * Receives the findings of code that reads this state. Duplicates are dropped, and findings are held back until the
+   * input is known to be unchanged.
+   */
+  readonly report: FindingSink;
+  /** Returns the first finding so far that is more than a note. */
+  readonly firstDamage: () => Finding | undefined;
+
+  constructor(fields: Omit<State, 'valueOf' | 'valueParts' | 'assertDigest'>) {
+    this.path = fields.path;
+    this.input = fields.input;
+    this.databaseName = fields.databaseName;
+    this.database = fields.database;
+    this.rows = fields.rows;
+    this.newestRows = fields.newestRows;
+    this.isLive = fields.isLive;
+    this.isPartial = fields.isPartial;
+    this.inputFlags = fields.inputFlags;
+    this.revision = fields.revision;
+    this.newestRevision = fields.newestRevision;
+    this.compactRevision = fields.compactRevision;
+    this.appliedFromLog = fields.appliedFromLog;
+    this.report = fields.report;
+    this.firstDamage = fields.firstDamage;
+  }
+
+  /** Returns the value of a live key. */
+  valueOf(entry: KeyEntry): Uint8Array {
+    const [only = new Uint8Array()] = this.valueParts(entry, Infinity);
+    return only;
+  }
+
+  /** Yields a value in parts of `size` bytes to bound memory use. Each part is valid until the next is read. */
+  *valueParts(entry: StoredAt, size: number): Generator<Uint8Array, void> {
+    const { valueAt, valueSize, modRevision, sub } = entry;
+    if (valueAt < 0) {
+      const row = this.rows.get('key', encodeRevision(modRevision, sub));
+      const value = row ? valueOf(row) : new Uint8Array();
+      for (let at = 0; at < value.length; at += size) yield value.subarray(at, at + size);
+      return;
+    }
+    const buffer = new Uint8Array(Math.min(size, valueSize));
+    for (let at = 0; at < valueSize; at += size) {
+      const part = buffer.subarray(0, Math.min(size, valueSize - at));
+      this.database.source.readInto(valueAt + at, part);
+      yield part;
+    }
+  }
+
+  /**
+   * Throws `CorruptError` if a backup is cut off, or its SHA-256 does not match. No other check detects a changed
+   * value.
+   */
+  async assertDigest(): Promise<void> {
+    checkSize(this.database, throwDamage);
+    await assertDigest(this.database, startDigest(this.database));
+  }
+}
+
+/** Opens the state and passes it to `read`. Throws `backup.changing` if the input changes while it is read. */
+export async function readState<T>(
+  path: string,
+  options: StateOptions,
+  context: Context,
+  read: (state: State) => Promise<T>,
+): Promise<T> {
+  using input = await openInput(path, options, context);
+  return await input.withDisplayPaths(readOpenedState(input, options, read));
+}
+
+/**
+ * Like `readState`, but for an input that is already open. If `isWalIgnored` is set, only the database of a member is
+ * read, without its WAL.
+ */
+export async function readOpenedState<T>(
+  input: OpenedInput,
+  { isWalIgnored, ...options }: StateOptions & { isWalIgnored?: boolean },
+  read: (state: State) => Promise<T>,
+): Promise<T> {
+  const { damage, context } = input;
+  const report = input.withDisplayPaths(options.report);
+  const files = isWalIgnored ? recognise(input.files.database) : input.files;
+  const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;
+  const isLive = input.isLocked();
+  const copy = isLive ? await openConsistentCopy(files.database, context) : undefined;
+  // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
+  const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
+  const base = files.walDir !== undefined && !isLive ? await tryBase(input, findings) : undefined;
+  using opened = base ?? withoutWal(copy ?? openDatabase(files.database));
+  const { database } = opened;
+  try {
+    const state = await openState(
+      { path, input: files, databaseName: input.withDisplayPaths(files.database), database, base, isLive },
+      options,
+      findings,
+      context,
+    );
+    damage.forEach(findings.add);
+    const result = await read(state);
+    opened.assertUnchanged();
+    findings.release(report);
+    return result;
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    opened.assertUnchanged();
+    damage.forEach(findings.add);
+    findings.release(report);
+    throw findings.first ? inDamaged(error, path) : error;
+  }
+}
+
+/**
+ * Opens the base that a stopped member's WAL applies to. If the member has a database but no usable base, reports the
+ * reason to `damage` and returns undefined.
+ */
+async function tryBase(input: OpenedInput, damage: Damage): Promise<Base | undefined> {
+  try {
+    return await openBase(input.files, { pacer: new Pacer({ signal: input.context.signal }) });
+  } catch (error) {
+    if (!isDataError(error) || error.code === 'schema.unsupported' || !isThere(input.files.database))
+      throw error;
+    const message = `the database is shown without its WAL: ${error.message}`;
+    damage.add({ code: 'log.tail', severity: 'lossy', where: { file: input.files.walDir! }, message });
+    return undefined;
+  }
+}
+
+function withoutWal(database: Database): Pick<Base, 'database' | 'assertUnchanged'> & Disposable {
+  return {
+    database,
+    assertUnchanged: () => assertUnchanged(database),
+    [Symbol.dispose]: () => database.close(),
+  };
+}
+
+/** Error codes for data that was not found. If the file is damaged, such an error may be caused by the damage. */
+const ABSENCES: readonly ErrorCode[] = [
+  'mvcc.compacted',
+  'mvcc.future',
+  'kube.registry',
+  'kube.not-found',
+  'bolt.not-found',
+];
+
+function inDamaged(error: ToolError, path: string): unknown {
+  if (!ABSENCES.includes(error.code)) return error;
+  const message = `${error.message}, as far as the damaged file can be read`;
+  return withVerify(new CorruptError(error.code, message, error), path, error);
+}
+
+/** Maximum number of findings held back. */
+const HELD_MAX = 1000;
+
+/** Deduplicates findings and optionally holds them back. */
+class Damage {
+  readonly #seen = new Set<string>();
+  readonly #report: FindingSink | undefined;
+  readonly #held: Finding[] = [];
+  /** The first finding that is more severe than a note. */
+  first: Finding | undefined;
+
+  /** If `report` is undefined, findings are buffered until {@link release} is called. */
+  constructor(report: FindingSink | undefined) {
+    this.#report = report;
+  }
+
+  readonly add: FindingSink = (finding) => {
+    const { code, where, message } = finding;
+    const name = `${code} ${where.offset ?? message}`;
+    if (this.#seen.has(name)) return;
+    this.#seen.add(name);
+    if (finding.severity !== 'note') this.first ??= finding;
+    if (this.#report) this.#report(finding);
+    else if (this.#held.length < HELD_MAX) this.#held.push(finding);
+  };
+
+  release(report: FindingSink): void {
+    for (const finding of this.#held.splice(0)) report(finding);
+  }
+}
+
+type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isLive'> & {
+  base: Base | undefined;
+};
+
+async function openState(
+  { path, input, databaseName, database, base, isLive }: Opening,
+  { revision: asked = 0, revisionFlag = '--rev', until, encryptionConfig, walDir }: StateOptions,
+  damage: Damage,
+  context: Context,
+): Promise<State> {
+  checkTruncation(database, damage.add);
+  assertHasRoot(database.source, damage.add);
+  // With an invalid meta page, the other one may name an older state. Only a WAL makes up for that.
+  if (!base) checkMetas(database.source, database.bolt.metas, damage.add);
+  checkLostBuckets(new BoltFile(database.source, { report: () => {} }), damage.add);
+  const file = new LenientView(database.source, damage.add);
+  const log = base && (await withLog(base, file, { path, damage }, context));
+  const stored = log?.rows ?? file;
+  const rows =
+    encryptionConfig === undefined
+      ? stored
+      : (await import('./decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
+  const compactRevision = Math.max(...[SCHEDULED_KEY, FINISHED_KEY].map((key) => markOf(rows, key, damage)));
+  const current = Math.max(
+    log?.revision ??
+      lastRecordRevision(new BoltFile(database.source, { report: damage.add, isReread: true })),
+    compactRevision,
+    EMPTY_STORE_REVISION,
+  );
+  const isPartial =
+    stored.get('meta', Buffer.from(ORIGIN_KEY)) !== undefined &&
+    originOf(
+      schemaOfView(stored, path, () => {}),
+      current,
+    )?.isLossy === true;
+  if (isPartial) context.notice?.(`${path} comes from a partial recovery, so keys may be missing or old`);
+  const inputFlags = sh`${context.inputFlags ?? ''}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
+  const pacer = new Pacer({ signal: context.signal });
+  const point =
+    until &&
+    (await (
+      await import('./until.ts')
+    ).resolveInMember(
+      until,
+      { rows: stored, revision: current, compactRevision, pacer },
+      { wal: base?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
+    ));
+  if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`);
+  const revision = point?.revision ?? asked;
+  assertHeldRevision(revision, {
+    current,
+    compactRevision,
+    flag: until ? '--until' : revisionFlag,
+    input: isLive ? undefined : path,
+    inputFlags,
+  });
+  const isPast = revision !== 0 && revision < current;
+  return new State({
+    path,
+    input,
+    databaseName,
+    database,
+    rows: isPast ? new AtRevision(rows, revision) : rows,
+    newestRows: rows,
+    isLive,
+    isPartial,
+    inputFlags,
+    revision: isPast ? revision : current,
+    newestRevision: current,
+    compactRevision,
+    appliedFromLog: log?.entryCount ?? 0,
+    report: damage.add,
+    firstDamage: () => damage.first,
+  });
+}
+
+function markOf(rows: BackendView, key: string, damage: Damage): number {
+  const value = rows.get('meta', Buffer.from(key));
+  try {
+    return value ? decodeMark(value, key) : -1;
+  } catch (error) {
+    if (!(error instanceof CorruptError)) throw error;
+    damage.add(findingOf(error));
+    return -1;
+  }
+}
+
+interface WithLog {
+  rows: BackendView;
+  revision: number;
+  entryCount: number;
+}
+
+/**
+ * Applies the WAL entries to the base and reports the replay to `damage`. Returns undefined if the base is already up
+ * to date.
+ */
+async function withLog(
+  base: Base,
+  view: BackendView,
+  { path, damage }: { path: string; damage: Damage },
+  { signal }: Context,
+): Promise<WithLog | undefined> {
+  if (isUpToDate(base)) return undefined;
+  const { rows, replay } = await replayMember(base, { view, pacer: new Pacer({ signal }) });
+  const where = { file: path };
+  if (base.damage) damage.add(findingOf(base.damage, 'lossy'));
+  for (const message of describeReplay(replay))
+    damage.add({ code: 'log.replay', severity: 'note', where, message });
+  if (base.loss !== undefined) damage.add({ code: 'log.tail', severity: 'lossy', where, message: base.loss });
+  return { rows, revision: replay.revision, entryCount: replay.to - replay.from };
+}

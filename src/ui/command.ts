@@ -1,0 +1,116 @@
+/** The definition of a command, and the arguments that it runs with. */
+import type { Readable } from 'node:stream';
+import type { Context } from '../context.ts';
+import type { ExitStatus } from './exit.ts';
+import type { Flag, Flags, FlagValues } from './flags.ts';
+import { CONNECTION_FLAGS, type GLOBAL_FLAGS } from './shared-flags.ts';
+import type { Style } from './style.ts';
+
+export interface Invocation {
+  /** Arguments after the program's name. */
+  argv: readonly string[];
+  /** Path the program was started by. */
+  programPath: string;
+  environment: Readonly<Record<string, string | undefined>>;
+  /** Input of `ctl`. Defaults to the standard input of the process. */
+  stdin?: Readable | undefined;
+}
+
+/** Arguments of one run of a command that defines the flags `F`. */
+export interface CommandCall<F extends Flags = typeof GLOBAL_FLAGS> {
+  /** Positional arguments. Their number has been validated. */
+  operands: readonly string[];
+  flags: FlagValues<F> & FlagValues<typeof GLOBAL_FLAGS>;
+  /** Unparsed values of the flags on the command line, by name. The last value of a repeated flag wins. */
+  given: ReadonlyMap<string, string>;
+  environment: Readonly<Record<string, string | undefined>>;
+  style: Style;
+  /** Creates the operation's context: logger, disk, abort signal and progress. */
+  context(): Promise<Context>;
+}
+
+export interface Operands {
+  /** Placeholder in the usage line, such as `<file>`. */
+  usage: string;
+  min: number;
+  max: number;
+  /** Values that completion offers instead of file names. */
+  words?: readonly string[];
+  /** Whether the first operand is a file and the remaining operands are keys in that file. Used by completion. */
+  areKeys?: boolean;
+  /** Whether each operand is an input that is opened on its own. A stream can then be named only once. */
+  areInputs?: boolean;
+  /** Whether the operand is one backup. If it is a directory of backups, the error offers the newest. */
+  isOneBackup?: boolean;
+  /** Flags that the only operand can stand for. The command reads the flags. */
+  flags?: readonly string[];
+  /** Set if the first operand is not the input of the command. */
+  isNotInput?: boolean;
+  /**
+   * How etcdutl handles a wrong number of operands. With `own`, it prints its own message and exits with 128. With
+   * `cobra`, it prints `accepts 1 arg(s)` and exits with 1. With `ignore`, it runs the command anyway.
+   */
+  upstream: 'own' | 'cobra' | 'ignore';
+}
+
+export interface Command {
+  /** Full name, such as `snapshot status`. */
+  name: string;
+  /** One line that starts with an imperative verb. */
+  summary: string;
+  /** Additional paragraph for `--help`. */
+  detail?: string;
+  operands: Operands;
+  /** Flags in addition to the global ones. A flag with the name of a global flag overrides it. */
+  flags: Flags;
+  /** Names of the flags with `isRequired`. */
+  required?: readonly string[];
+  /** Whether exit codes follow diff(1), where 1 means that the inputs differ. */
+  isComparison?: boolean;
+  /** Whether the command accepts {@link IGNORED_FLAGS}. They never reach `run`. */
+  ignoresConnection?: boolean;
+  /** Whether long flags also work with one dash, as in Go's `flag` package. */
+  hasGoFlags?: boolean;
+  /**
+   * Whether the command computes the SHA-256 of the file in its first operand. If so, the hashing thread is started
+   * before the command runs.
+   */
+  isHashed?: boolean;
+  /** Command lines without the program name, each with its purpose. */
+  examples: readonly (readonly [line: string, purpose: string])[];
+  /** Runs the command and returns its outcome, which defaults to `good`. Throws on failure. */
+  run(call: CommandCall): Promise<ExitStatus | void>;
+}
+
+const INPUT_FLAG: Flag = {
+  kind: 'text',
+  isOperand: true,
+  text: 'Read this input; the same as the first argument',
+};
+
+/** The connection flags of etcdctl. It has them for every command, so copied command lines have them too. */
+export const IGNORED_FLAGS: Flags = Object.fromEntries(
+  Object.entries({
+    ...CONNECTION_FLAGS,
+    'command-timeout': CONNECTION_FLAGS['dial-timeout'],
+    'insecure-transport': CONNECTION_FLAGS['insecure-skip-tls-verify'],
+  }).map(([name, flag]) => [name, { ...flag, isHidden: true }]),
+);
+
+/**
+ * Adds `--data-dir` to a command that takes an input, unless it defines that flag itself. The signature makes the
+ * compiler check that `run` reads only defined flags.
+ */
+export function defineCommand<const F extends Flags>(
+  command: Omit<Command, 'flags' | 'required' | 'run'> & {
+    flags: F;
+    run: (call: CommandCall<NoInfer<F>>) => Promise<ExitStatus | void>;
+  },
+): Command {
+  const hasInput = command.operands.max > 0 && !command.operands.isNotInput;
+  const flags =
+    hasInput && !('data-dir' in command.flags) ? { ...command.flags, 'data-dir': INPUT_FLAG } : command.flags;
+  const required = Object.keys(command.flags).filter((name) => command.flags[name]!.isRequired);
+  const ignored = command.ignoresConnection ? IGNORED_FLAGS : {};
+  return { ...command, flags: { ...flags, ...ignored }, required } as Command;
+}

@@ -1,0 +1,17 @@
+/** Formats a key for display. */
+import { showBytes } from '../base/bytes/order.ts';
+
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const CONTROL = /\p{Cc}/u;
+
+/** Decodes `key`, a `latin1` string, as UTF-8. Falls back to hex for a binary key. */
+export function keyText(key: string): string {
+  const bytes = Buffer.from(key, 'latin1');
+  try {
+    const text = utf8.decode(bytes);
+    if (!CONTROL.test(text)) return text;
+  } catch {
+    // The key is not valid UTF-8.
+  }
+  return showBytes(bytes);
+}

@@ -1,0 +1,46 @@
+/** Encodes JSON on one line, byte for byte as Go's `encoding/json` does. */
+import { documentOf, type Report, type ReportValue } from '../report-entry.ts';
+
+/** Spacing after commas and colons: none in `encoding/json`, one space in zap's console encoder. */
+export interface JsonSpacing {
+  isSpaced?: boolean;
+}
+
+export function printJson(report: Report): string {
+  const values = report.entries.map(documentOf);
+  const value = report.isList || values.length !== 1 ? values : values[0]!;
+  return `${encodeJson(value)}\n`;
+}
+
+/** Formats one JSON line per entry. */
+export function printJsonLines(report: Report): string {
+  return report.entries.map((entry) => `${encodeJson(documentOf(entry))}\n`).join('');
+}
+
+export function encodeJson(value: ReportValue, spacing: JsonSpacing = {}): string {
+  if (value === null) return 'null';
+  if (typeof value === 'string') return encodeString(value, !spacing.isSpaced);
+  if (typeof value !== 'object') return String(value);
+
+  const comma = spacing.isSpaced ? ', ' : ',';
+  if (Array.isArray(value)) {
+    return `[${value.map((item: ReportValue) => encodeJson(item, spacing)).join(comma)}]`;
+  }
+  const colon = spacing.isSpaced ? ': ' : ':';
+  const fields: string[] = [];
+  for (const [key, item] of Object.entries(value)) {
+    if (item === undefined) continue;
+    fields.push(`${encodeString(key, !spacing.isSpaced)}${colon}${encodeJson(item as ReportValue, spacing)}`);
+  }
+  return `{${fields.join(comma)}}`;
+}
+
+/** Encodes a string. `encoding/json` escapes HTML characters, U+2028 and U+2029; zap does not. */
+function encodeString(text: string, escapesHtml: boolean): string {
+  const json = JSON.stringify(text.replace(/\p{Surrogate}/gu, '\ufffd'));
+  return escapesHtml ? json.replace(/[<>&\u2028\u2029]/g, unicodeEscape) : json;
+}
+
+function unicodeEscape(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
+}

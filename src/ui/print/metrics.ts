@@ -1,0 +1,53 @@
+/** The text format of Prometheus, and the flags that select it. docs/reference/metrics.md lists the metrics. */
+import { escapeControls } from '../../base/text/go-text.ts';
+import { UsageError } from '../../errors.ts';
+import type { CommandCall } from '../command.ts';
+import { type Flags, flagText } from '../flags.ts';
+import { GLOBAL_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
+import { type Format, formatOf } from './printer.ts';
+
+export const METRICS_FLAGS = {
+  'write-out': { ...GLOBAL_FLAGS['write-out'], words: [...GLOBAL_FLAGS['write-out'].words, 'prometheus'] },
+  output: { ...SHARED_FLAGS.output, text: 'Replace this *.prom file with the metrics of -w prometheus' },
+} as const satisfies Flags;
+
+/** Returns the output format. Throws `usage` if other flags contradict it. */
+export function formatOrMetrics(
+  call: Pick<CommandCall, 'flags' | 'style'> & { flags: { output?: string | undefined } },
+): Format | 'prometheus' {
+  const { output, 'write-out': name } = call.flags;
+  const metrics = `${flagText('write-out')} prometheus`;
+  if (name === 'prometheus') return name;
+  if (output !== undefined) throw new UsageError('usage', `${flagText('output')} requires ${metrics}`);
+  return formatOf(call);
+}
+
+type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
+/** A gauge. It is omitted if its value is unknown. */
+export type Gauge = readonly [
+  name: string,
+  help: string,
+  value: number | boolean | undefined | readonly Sample[],
+];
+
+/** Formats gauges. Every sample has the label `directory`, so that several jobs can share a node exporter. */
+export function metricsText(gauges: readonly Gauge[], directory: string): string {
+  return gauges
+    .flatMap(([name, help, value]) => {
+      if (value === undefined) return [];
+      const samples: readonly Sample[] = typeof value === 'object' ? value : [[{}, Number(value)]];
+      if (samples.length === 0) return [];
+      const lines = samples.map(
+        ([labels, number]) => `${name}{${labelText({ directory, ...labels })}} ${number}\n`,
+      );
+      // A path that was given twice must not repeat a series.
+      return [`# HELP ${name} ${help}\n`, `# TYPE ${name} gauge\n`, ...new Set(lines)];
+    })
+    .join('');
+}
+
+function labelText(labels: Readonly<Record<string, string>>): string {
+  return Object.entries(labels)
+    .map(([name, value]) => `${name}="${escapeControls(value).replaceAll(/["\\]/g, '\\$&')}"`)
+    .join(',');
+}

@@ -1,0 +1,287 @@
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { ToolError } from '../../../src/errors.ts';
+import { type Context, plainContext } from '../../../src/context.ts';
+import { isNamedAsBackup } from '../../../src/input/layouts.ts';
+import { type BackupOptions, type BackupReport, takeBackup } from '../../../src/commands/backup/backup.ts';
+import { doubtAboutNewest, formatBackupName } from '../../../src/input/backup-name.ts';
+import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { plantMember } from '../../check/directories.ts';
+import { type BackupSource, startBackupSource } from '../../support/backup-source.ts';
+import { faultyDisk, hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';
+import { IDENTITY, RECIPIENT, verifyAll, writeFiles } from '../../support/layouts.ts';
+import { S3Stub, sendError } from '../../support/s3-stub.ts';
+import { scratch } from '../../support/scratch.ts';
+import { HANG_MS } from '../../support/tier.ts';
+
+function run(
+  { endpoint }: BackupSource,
+  destination: string,
+  options: Partial<BackupOptions> = {},
+  over: Partial<Context> = {},
+): Promise<BackupReport> {
+  const context = plainContext({ disk: hastyDisk(), networkTimeoutMs: 0, ...over });
+  return takeBackup({ endpoint, destination, keep: 1, dialTimeoutMs: HANG_MS, ...options }, context);
+}
+
+const nameOf = (clusterId: bigint, timeMs = 0): string =>
+  formatBackupName({ clusterId, timeMs, revision: 2, keyCount: 1 }, false);
+
+test('keeps the newest backups of the cluster, and every file that it did not name', async (t) => {
+  const source = await startBackupSource(t);
+  const others = ['etcd-1.db.gz', nameOf(8n), `${nameOf(7n)}.keep`, `copy-${nameOf(7n)}`];
+  const folder = writeFiles(scratch(t), Object.fromEntries(others.map((name) => [name, Buffer.alloc(1)])));
+  const names: string[] = [];
+  for (source.revision = 8; source.revision <= 10; source.revision++)
+    names.push(basename((await run(source, folder, { keep: 2 })).path));
+  assert.deepEqual(readdirSync(folder), [...others, ...names.slice(1)].sort());
+  assert.ok(isNamedAsBackup(names[2]!));
+  assert.equal(statSync(join(folder, names[2]!)).mode & 0o777, 0o600);
+});
+
+test('encrypts, and reads the result back without the secret key', async (t) => {
+  const { path } = await run(await startBackupSource(t), join(scratch(t), 'a', 'b'), {
+    recipients: [RECIPIENT],
+  });
+  assert.equal((await verifySnapshot(path, {}, plainContext())).verdict, 'UNCHECKED');
+  assert.equal((await verifySnapshot(path, {}, plainContext({ identities: [IDENTITY] }))).verdict, 'GOOD');
+});
+
+test('rejects a secret key as a recipient without repeating it, and a data directory', async (t) => {
+  const source = await startBackupSource(t);
+  const folder = scratch(t);
+  await assert.rejects(run(source, folder, { recipients: [IDENTITY] }), {
+    message: 'recipient 1 is not a public key of age',
+  });
+  plantMember(folder);
+  await assert.rejects(run(source, folder), { code: 'restore.target-exists' });
+});
+
+test('keeps the last full backup for 3N runs after a wipe, while the cluster grows again', async (t) => {
+  const keep = 3;
+  const source = await startBackupSource(t, { revision: 9 });
+  const folder = scratch(t);
+  await run(source, folder, { keep });
+  const full = await run(source, folder, { keep });
+  source.revision = 3;
+  const wiped = await run(source, folder, { keep });
+  assert.equal(wiped.failure?.code, 'backup.regressed');
+  const later: string[] = [];
+  while (later.length < 3 * keep) {
+    source.revision += 2;
+    const { path, failure, warnings } = await run(source, folder, { keep });
+    assert.equal(failure, undefined);
+    assert.ok(warnings.join().includes(`${full.path} and ${wiped.path} are kept`));
+    later.push(path);
+  }
+  const paths = readdirSync(folder).map((name) => join(folder, name));
+  assert.deepEqual(paths, [full.path, wiped.path, ...later.slice(-keep)]);
+});
+
+test('warns of a stored backup with a later time', async (t) => {
+  const folder = writeFiles(scratch(t), { [nameOf(7n, Date.UTC(2999, 0))]: Buffer.alloc(600) });
+  const { warnings, failure, keptCount } = await run(await startBackupSource(t), folder);
+  assert.deepEqual([failure, keptCount], [undefined, 2]);
+  assert.match(warnings.join(), /check the clock/);
+});
+
+test('doubts the newest backup only if an older one is of another history', () => {
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, false);
+  assert.match(doubtAboutNewest(path, [{ path: nameOf(7n) }, { path }])!, /^the revision fell/);
+  assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n, 9001) }, { path }]), undefined);
+});
+
+test('doubts the newest backup after a wipe, although the cluster has grown since', () => {
+  const paths = [41, 4, 54].map((revision, at) => ({
+    path: formatBackupName({ clusterId: 7n, timeMs: at * 9000, revision, keyCount: 1 }, false),
+  }));
+  assert.match(doubtAboutNewest(paths[2]!.path, paths)!, /-r41-.* may have more data/);
+});
+
+test('doubts the newest backup if its cluster has replaced one with a higher revision', () => {
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, false);
+  const paths = [nameOf(8n), path].map((one) => ({ path: one }));
+  assert.match(doubtAboutNewest(path, paths)!, /^the cluster id changed/);
+  assert.equal(doubtAboutNewest(path, [...paths, { path: nameOf(8n, 9001) }]), undefined);
+});
+
+test('stores a backup on a file system that refuses chmod', async (t) => {
+  const disk = { ...hastyDisk(), setMode: () => assert.fail('chmod was called') };
+  assert.equal((await run(await startBackupSource(t), scratch(t), {}, { disk })).failure, undefined);
+});
+
+test('passes over a member without a leader, and one with a damaged database', async (t) => {
+  const [first, ...others] = await Promise.all(
+    [{ leader: 0n }, { isDamaged: true }, {}].map((over) => startBackupSource(t, over)),
+  );
+  const { endpoint, warnings } = await run(first!, scratch(t), {
+    fallbacks: others.map((one) => one.endpoint),
+  });
+  assert.deepEqual([endpoint, warnings.length], [others[1]!.endpoint, 2]);
+  await assert.rejects(run(first!, scratch(t)), { code: 'backup.unhealthy' });
+});
+
+test('takes the member that the alarm CORRUPT names last', async (t) => {
+  const [corrupt, other] = await Promise.all(
+    [{ isCorrupt: true }, {}].map((over) => startBackupSource(t, over)),
+  );
+  assert.equal((await run(corrupt!, scratch(t), { fallbacks: [other!.endpoint] })).endpoint, other!.endpoint);
+});
+
+for (const [id, code] of [
+  ['memberId', undefined],
+  ['clusterId', 'backup.unhealthy'],
+] as const)
+  test(`${code ? 'refuses' : 'accepts'} a load balancer whose answers differ in ${id}`, async (t) => {
+    const source = await startBackupSource(t);
+    let lastId = 0n;
+    Object.defineProperty(source, id, { get: () => ++lastId % 3n });
+    const running = run(source, scratch(t));
+    await (code ? assert.rejects(running, { code }) : assert.doesNotReject(running));
+  });
+
+test('takes the given endpoint with the highest revision, asks no other, and asks for no hash', async (t) => {
+  const beforeHashing = t.mock.fn();
+  const others: BackupSource[] = [];
+  for (const revision of [4, 5, 6])
+    others.push(await startBackupSource(t, { revision, memberId: BigInt(revision), others, beforeHashing }));
+  const [first, second, unnamed] = others;
+  const onAnswer = t.mock.fn(() => 7n);
+  Object.defineProperty(unnamed, 'clusterId', { get: onAnswer });
+  assert.equal((await run(first!, scratch(t))).revision, 4);
+  assert.equal((await run(first!, scratch(t), { fallbacks: [second!.endpoint] })).revision, 5);
+  assert.deepEqual([beforeHashing.mock.callCount(), onAnswer.mock.callCount()], [0, 0]);
+});
+
+test('passes over a member that has started a cluster of its own, and warns if it is the only one', async (t) => {
+  const [wiped, old] = [
+    await startBackupSource(t, { clusterId: 8n, revision: 3 }),
+    await startBackupSource(t),
+  ];
+  const folder = scratch(t);
+  assert.equal((await run(wiped, folder, { fallbacks: [old.endpoint] })).clusterId, old.clusterId);
+  assert.match((await run(wiped, folder)).warnings.join(), /it may be new or wiped/);
+});
+
+test('keeps the first and the newest damaged backup under another name, and the good one', async (t) => {
+  const source = await startBackupSource(t);
+  const folder = scratch(t);
+  await run(source, folder);
+  source.isDamaged = true;
+  for (let count = 0; count < 4; count++) await assert.rejects(run(source, folder), { name: 'CorruptError' });
+  assert.deepEqual(
+    readdirSync(folder)
+      .map((name) => name.split('.').at(-1)!)
+      .sort(),
+    ['damaged', 'damaged', 'gz'],
+  );
+});
+
+test('a job that another one overtakes neither removes its backup nor reports a lower revision', async (t) => {
+  const source = await startBackupSource(t);
+  const folder = scratch(t);
+  await run(source, folder);
+  source.beforeSending = () => {
+    Object.assign(source, { revision: 6, beforeSending: async () => {} });
+    return run(source, folder);
+  };
+  assert.equal((await run(source, folder)).failure, undefined);
+  assert.deepEqual(
+    (await verifyAll([folder])).backups.map(({ revision }) => revision).sort((a, b) => a! - b!),
+    [5, 6],
+  );
+});
+
+for (const kind of ['fail once', 'fill up', 'go dead'] as const) {
+  test(`loses no backup and leaves no partial one if the disk starts to ${kind} at any step`, async (t) => {
+    const source = await startBackupSource(t);
+    const [before, root] = [scratch(t), scratch(t)];
+    const old = basename((await run(source, before)).path);
+    for (let at = 1, callCount = Infinity; at <= callCount; at++) {
+      const folder = join(root, String(at));
+      cpSync(before, folder, { recursive: true });
+      const onCall = ({ number }: { number: number }): void => void (callCount = number);
+      const disk = faultyDisk({ kind, at, isHalf: true }, { disk: hastyDisk(), onCall });
+      const result = await run(source, folder, {}, { disk }).catch((error: unknown) => error);
+      const names = readdirSync(folder);
+      const hasFailed = result instanceof Error;
+      if (hasFailed) assert.ok(result instanceof ToolError && names.includes(old), `${at}: ${result.stack}`);
+      if (kind !== 'go dead' && hasFailed) assert.ok(!names.some((name) => name.startsWith('.')), String(at));
+      assert.equal((await verifyAll([folder])).outcome, 'good', String(at));
+      if (hasFailed) callCount = Infinity;
+    }
+  });
+}
+
+test('does not keep a file that the disk has changed', async (t) => {
+  const folder = scratch(t);
+  const disk = watchedDisk((call, write) => {
+    if (call.path.startsWith(folder)) call.bytes?.fill(1, 50, 51);
+    return write();
+  });
+  await assert.rejects(run(await startBackupSource(t), folder, {}, { disk }), { code: 'backup.stored' });
+  assert.deepEqual(readdirSync(folder), []);
+});
+
+test('loses no backup in a bucket if the credentials expire at any request', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  await run(source, 's3://bucket/etcd');
+  const [old] = stub.objects;
+  const count = stub.requests.splice(0).length;
+  for (let at = 1; at <= count + 1; at++) {
+    stub.intercept = (_, response) => stub.requests.length >= at && sendError(response, 400, 'ExpiredToken');
+    const result = await run(source, 's3://bucket/etcd').catch((error: ToolError) => ({ failure: error }));
+    assert.equal(stub.objects.has(old![0]), result.failure !== undefined, String(at));
+    stub.intercept = () => false;
+    assert.equal((await verifyAll(['s3://bucket/etcd/'])).outcome, 'good');
+    stub.requests.length = 0;
+    stub.objects.clear();
+    stub.objects.set(...old!);
+  }
+});
+
+test('removes an object that the server has changed, and prunes nothing', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  const { path } = await run(source, 's3://bucket/');
+  stub.intercept = ({ key }) => stub.objects.get(key)?.fill(0, 100, 110) === null;
+  await assert.rejects(run(source, 's3://bucket/'), { code: 'backup.stored' });
+  assert.deepEqual([...stub.objects.keys()], [basename(path)]);
+});
+
+test('names an object that it cannot remove, and removes none that it has not created', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  stub.intercept = ({ method }, response) => method === 'PUT' && sendError(response, 403, 'AccessDenied');
+  await assert.rejects(run(source, 's3://bucket/'), { code: 'io.permission' });
+  assert.ok(stub.requests.every(({ method }) => method !== 'DELETE'));
+  stub.intercept = ({ method, key }, response) => {
+    stub.objects.get(key)?.fill(0, 100, 110);
+    return method === 'DELETE' && sendError(response, 403, 'AccessDenied');
+  };
+  await assert.rejects(run(source, 's3://bucket/'), { message: /may be left behind/ });
+});
+
+test('stores nothing if the server lists another prefix', async (t) => {
+  const stub = await S3Stub.start(t);
+  stub.objects.set('a/b/backup', Buffer.alloc(1));
+  stub.intercept = ({ query }) => Boolean(query.set('prefix', 'a/b/'));
+  await assert.rejects(run(await startBackupSource(t), 's3://bucket/a//b'), { message: /another prefix/ });
+});
+
+test('removes the leftovers of its own killed jobs after a day', async (t) => {
+  const source = await startBackupSource(t);
+  const stub = await S3Stub.start(t);
+  const names = [nameOf(7n), nameOf(7n, Date.now()), nameOf(8n)];
+  for (const name of names) stub.uploads.set(name, { key: `etcd/${name}`, parts: [] });
+  await run(source, 's3://bucket/etcd/');
+  assert.deepEqual([...stub.uploads.keys()], names.slice(1));
+
+  const hidden = names.map((name) => `.${name}.etcdkit-1-0123abcd`);
+  const folder = writeFiles(scratch(t), Object.fromEntries(hidden.map((name) => [name, Buffer.alloc(1)])));
+  const { path } = await run(source, folder);
+  assert.deepEqual(readdirSync(folder), [...hidden.slice(1), basename(path)].sort());
+});

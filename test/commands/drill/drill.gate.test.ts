@@ -1,0 +1,114 @@
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { ownCommand } from '../../../src/base/work/program.ts';
+import * as library from '../../../src/index.ts';
+import { plainContext } from '../../../src/context.ts';
+import { readDatabaseSchema } from '../../../src/datadir/schema-reader.ts';
+import { drill } from '../../../src/commands/drill/drill.ts';
+import { buildDatabase, put, sealed, text } from '../../store/database-builder.ts';
+import { changeValue, writeBackup } from '../../support/backup-series.ts';
+import { fixture } from '../../support/fixtures.ts';
+import { writeFiles } from '../../support/layouts.ts';
+import { setVariables } from '../../support/s3-stub.ts';
+import { scratch } from '../../support/scratch.ts';
+import { unchanged } from '../../support/unchanged.ts';
+
+const context = plainContext();
+const BACKUP = fixture('snap/snap-3.6.db');
+
+function scriptOf(t: TestContext, body: string): string {
+  const path = join(scratch(t), 'etcd');
+  writeFileSync(path, `#!/bin/sh\n${body}\n`);
+  chmodSync(path, 0o755);
+  return path;
+}
+
+test('serves the newest backup of a folder with authentication off, whatever the variables of etcd say', async (t) => {
+  const records = [put(2, 'a'), put(3, 'b', { value: '' })];
+  const backup = sealed(
+    buildDatabase({ records, buckets: { auth: [[text('authEnabled'), Uint8Array.of(1)]] } }),
+  );
+  const folder = writeFiles(scratch(t), { 'a.db': backup, 'b.db': Buffer.alloc(0) });
+  utimesSync(join(folder, 'b.db'), 1, 1);
+  const [wal, output] = [scratch(t), join(scratch(t), 'kept')];
+  setVariables(t, { ETCD_WAL_DIR: wal });
+  const report = await unchanged(join(folder, 'a.db'), () => drill(folder, { output }, context));
+  assert.deepEqual([report.path, report.revision, report.keyCount], [join(folder, 'a.db'), 3, 2]);
+  assert.equal(readDatabaseSchema(join(output, 'member/snap/db')).isAuthEnabled, false);
+  assert.deepEqual(readdirSync(wal), []);
+});
+
+test('fails if the server returns another value', async (t) => {
+  const path = join(scratch(t), 'a.db');
+  writeBackup(path, { revision: 3, ageHours: 0 });
+  const change = `sed -i s/payload/changed/ "\${2#*=}/member/snap/db"`;
+  const etcd = scriptOf(t, `${change}\nexec ${ownCommand().join(' ')} serve "$@"`);
+  await assert.rejects(drill(path, { etcd }, context), {
+    code: 'drill.failed',
+    message: /serves other data/,
+  });
+});
+
+test('reports why the server exited, and removes the member', async (t) => {
+  const log = join(scratch(t), 'flag');
+  const etcd = scriptOf(
+    t,
+    `echo "$2" >${log}; echo '{"level":"fatal","msg":"no","error":"too new"}' >&2; echo last; exit 2`,
+  );
+  await assert.rejects(drill(BACKUP, { etcd }, context), {
+    message: `${etcd} did not come up: it exited with 2: no: too new`,
+  });
+  assert.equal(existsSync(readFileSync(log, 'utf8').trim().replace('--data-dir=', '')), false);
+});
+
+test('suggests --to if the server is too old for the data', async (t) => {
+  const line = '{"level":"fatal","msg":"invalid downgrade; server version is lower"}';
+  const etcd = scriptOf(t, `echo '${line}' >&2; exit 1`);
+  await assert.rejects(drill(BACKUP, { etcd }, context), { hint: `add --to with the version of ${etcd}` });
+});
+
+test('stops a server that does not answer', async (t) => {
+  const options = { etcd: scriptOf(t, 'exec sleep 1000'), startTimeoutMs: 1 };
+  await assert.rejects(drill(BACKUP, options, context), { message: /did not answer/ });
+});
+
+test('stops a server that a script has started', async (t) => {
+  const fifo = join(scratch(t), 'fifo');
+  execFileSync('mkfifo', [fifo]);
+  const etcd = scriptOf(t, `${ownCommand().join(' ')} serve "$@" 3>${fifo} &\nwait`);
+  // The read ends when the server has closed its end of the pipe.
+  await Promise.all([readFile(fifo), drill(BACKUP, { etcd }, context)]);
+});
+
+test('leaves no server behind if it is killed', async (t) => {
+  const TMPDIR = scratch(t);
+  const fifo = join(TMPDIR, 'fifo');
+  execFileSync('mkfifo', [fifo]);
+  // The first request shows that the drill has finished starting its processes.
+  const listener = `require('net').createServer(() => process.kill(process.ppid, 'SIGKILL')).listen(process.argv[1], '127.0.0.1')`;
+  const etcd = scriptOf(t, `exec ${process.execPath} -e "${listener}" "\${3##*:}" 3>${fifo}`);
+  const [program, ...args] = ownCommand();
+  const child = spawn(program!, [...args, 'drill', BACKUP, '--etcd', etcd], {
+    env: { ...process.env, TMPDIR },
+    stdio: 'ignore',
+  });
+  const [, [, signal]] = await Promise.all([readFile(fifo), once(child, 'exit')]);
+  assert.equal(signal, 'SIGKILL');
+});
+
+test('rejects a missing program, a damaged backup and an existing directory', async (t) => {
+  const path = join(scratch(t), 'a.db');
+  writeBackup(path, { revision: 3, ageHours: 0, damage: changeValue });
+  await assert.rejects(drill(BACKUP, { etcd: `${path}.absent` }, context), {
+    message: /cannot be run \(ENOENT\)/,
+  });
+  await assert.rejects(drill(path, {}, context), { code: 'backup.digest' });
+  const cut = writeFiles(scratch(t), { 'etcd-snapshot-a-1772442000': readFileSync(BACKUP).subarray(0, -32) });
+  await assert.rejects(library.drill(cut), { name: 'CorruptError' });
+  await assert.rejects(drill(BACKUP, { output: scratch(t) }, context), { code: 'restore.target-exists' });
+});

@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { parse } from 'yaml';
+import type { Finding } from '../../../src/errors.ts';
+import { plainContext } from '../../../src/context.ts';
+import {
+  extractObjects,
+  type ExtractOptions,
+  type ExtractReport,
+} from '../../../src/commands/k8s/extract.ts';
+import { encodeOrigin, ORIGIN_KEY } from '../../../src/store/schema/origin.ts';
+import { buildDatabase, MEMBER, metaRows, put } from '../../store/database-builder.ts';
+import { kubernetesDatabase } from '../../support/kubernetes.ts';
+import { scratch } from '../../support/scratch.ts';
+
+const folder = scratch({ after });
+let count = 0;
+
+interface Extracted extends ExtractReport {
+  files: Record<string, unknown>;
+  findings: Finding[];
+}
+
+async function extract(path: string, options: Partial<ExtractOptions>): Promise<Extracted> {
+  const directory = join(folder, `out-${++count}`);
+  const findings: Finding[] = [];
+  const report = await extractObjects(
+    path,
+    {
+      registryPrefix: '/registry',
+      isApplyReady: true,
+      directory,
+      report: (finding) => void findings.push(finding),
+      ...options,
+    },
+    plainContext(),
+  );
+  const names = existsSync(directory) ? readdirSync(directory) : [];
+  const files = names.map((name) => [name, parse(readFileSync(join(directory, name), 'utf8'))]);
+  return { ...report, files: Object.fromEntries(files), findings };
+}
+
+/** Writes a database of JSON objects and returns its path. */
+function databaseOf(objects: Record<string, object | string>): string {
+  const path = join(folder, `state-${++count}.db`);
+  const records = Object.entries(objects).map(([key, object], i) =>
+    put(i + 2, `/registry/${key}`, { value: typeof object === 'string' ? object : JSON.stringify(object) }),
+  );
+  writeFileSync(path, buildDatabase({ records }));
+  return path;
+}
+
+test('extracts a namespace, including itself but not recreated objects', async () => {
+  const { files, fileCount, leftOut } = await extract(kubernetesDatabase('k8s-small'), { namespace: 'shop' });
+  assert.equal(Object.keys(files)[0], '00_namespaces_shop.yaml');
+  assert.equal(Object.keys(files).length, fileCount);
+  assert.equal(fileCount + leftOut.reduce((sum, { count }) => sum + count, 0), 35);
+  for (const [name, file] of Object.entries(files)) {
+    const { metadata, status } = file as { metadata: object; status?: object };
+    assert.equal(status, undefined, name);
+    assert.ok(!('uid' in metadata) && !('resourceVersion' in metadata), name);
+  }
+});
+
+test('keeps volumeName in the claim of a retained volume', async () => {
+  const volume = (policy: string): object => ({
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: 'x' },
+    spec: { persistentVolumeReclaimPolicy: policy },
+  });
+  const claim = (name: string, volumeName: string): object => ({
+    apiVersion: 'v1',
+    kind: 'PersistentVolumeClaim',
+    metadata: { name, namespace: 'a' },
+    spec: { volumeName, storageClassName: 's' },
+  });
+  const path = databaseOf({
+    'persistentvolumeclaims/a/one': claim('one', 'kept'),
+    'persistentvolumeclaims/a/two': claim('two', 'gone'),
+    'persistentvolumes/kept': volume('Retain'),
+    'persistentvolumes/gone': volume('Delete'),
+  });
+  const { files, keptVolumes } = await extract(path, { namespace: 'a' });
+  const specs = Object.values(files).map((file) => (file as { spec: object }).spec);
+  assert.deepEqual(specs, [{ storageClassName: 's', volumeName: 'kept' }, { storageClassName: 's' }]);
+  assert.deepEqual(keptVolumes, ['kept']);
+});
+
+test('lists every object that cannot be read, and reports malformed ones', async () => {
+  const path = databaseOf({
+    'secrets/a/b': 'k8s:enc:secretbox:v1:key-1:xyz',
+    'secrets/a/kms': 'k8s:enc:kms:v1:vault:xyz',
+    'configmaps/a/text': '{"cut',
+    'gadgets/a/new': 'k8s\0\n\x0c\n\x02v9\x12\x06Gadget',
+    'events/a/unneeded': 'k8s:enc:secretbox:v1:key-1:xyz',
+    'configmaps/a/b': 'k8s\0\n\x09abc',
+    'configmaps/a/c': { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'c', namespace: 'a' } },
+  });
+  const { files, leftOut, unreadable, findings } = await extract(path, {});
+  assert.deepEqual(Object.keys(files), ['04_configmaps_a_c.yaml']);
+  assert.deepEqual(
+    unreadable.map(({ key, cause, reason }) => [key, cause, reason]),
+    [
+      ['/registry/configmaps/a/b', 'undecodable', 'it does not decode'],
+      ['/registry/configmaps/a/text', 'undecodable', 'it does not decode'],
+      ['/registry/gadgets/a/new', 'undecodable', 'unknown type v9 Gadget'],
+      ['/registry/secrets/a/b', 'encrypted', 'encrypted by secretbox, key key-1'],
+      ['/registry/secrets/a/kms', 'kms', 'encrypted by kms, key vault'],
+    ],
+  );
+  assert.deepEqual(
+    leftOut.map(({ first }) => first),
+    ['/registry/events/a/unneeded'],
+  );
+  assert.deepEqual(
+    findings.map(({ code, where }) => [code, where.field]),
+    [['proto.malformed', '/registry/configmaps/a/b']],
+  );
+});
+
+test('lists an unreadable volume only if an extracted claim refers to it', async () => {
+  const path = databaseOf({
+    'persistentvolumes/claimed': 'k8s:enc:aescbc:v1:key1:xyz',
+    'persistentvolumes/other': 'k8s:enc:aescbc:v1:key1:xyz',
+    'persistentvolumeclaims/a/b': { metadata: { name: 'b' }, spec: { volumeName: 'claimed' } },
+  });
+  const { unreadable } = await extract(path, { namespace: 'a' });
+  assert.deepEqual(
+    unreadable.map(({ key }) => key),
+    ['/registry/persistentvolumes/claimed'],
+  );
+});
+
+test('lists an object whose manifest lacks unknown fields', async () => {
+  // A ConfigMap named b, with the unknown field 15.
+  const value = 'k8s\0\n\x0f\n\x02v1\x12\x09ConfigMap\x12\x07\n\x03\n\x01b\x78\x01';
+  const { fileCount, unreadable } = await extract(databaseOf({ 'configmaps/a/b': value }), {});
+  assert.deepEqual([fileCount, unreadable.map(({ cause }) => cause)], [1, ['unknown-fields']]);
+});
+
+test('does not create the directory if nothing matches', async () => {
+  const { deletions, directory } = await extract(kubernetesDatabase('k8s-small-after'), {
+    namespace: 'shop',
+  });
+  assert.equal(deletions?.lastRevision, 312);
+  assert.ok(!existsSync(directory));
+});
+
+test('reports a backup whose SHA-256 does not match', async () => {
+  const path = databaseOf({
+    'configmaps/shop/a': { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } },
+  });
+  writeFileSync(path, Buffer.concat([readFileSync(path), Buffer.alloc(32, 1)]));
+  assert.deepEqual(
+    (await extract(path, {})).findings.map(({ code }) => code),
+    ['backup.digest'],
+  );
+});
+
+test('reports a loss if the input comes from a partial recovery', async () => {
+  const path = join(folder, 'partial.db');
+  const state = { consistentIndex: 20, revision: 2, members: [MEMBER] };
+  const origin = encodeOrigin({ command: 'recover', changes: [], isLossy: true }, state);
+  const records = [put(2, '/registry/configmaps/a/b', { value: '{"apiVersion":"v1","kind":"ConfigMap"}' })];
+  writeFileSync(path, buildDatabase({ records, buckets: { meta: metaRows({ [ORIGIN_KEY]: origin }) } }));
+  assert.deepEqual(
+    (await extract(path, {})).findings.map(({ code }) => code),
+    ['recover.loss'],
+  );
+});

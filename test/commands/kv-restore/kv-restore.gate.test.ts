@@ -1,0 +1,286 @@
+/** Tests the guards, the final read and the exit codes of `kv restore` against our own server. */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { prefixEnd } from '../../../src/base/bytes/order.ts';
+import { Client } from '../../../src/client/client.ts';
+import { decodeKeyValue, prefixRange } from '../../../src/client/kv.ts';
+import { plainContext } from '../../../src/context.ts';
+import {
+  restoreKeys,
+  type RestoreKeysOptions,
+  type RestoreKeysReport,
+} from '../../../src/commands/kv-restore/kv-restore.ts';
+import { runProgram } from '../../cli/program.ts';
+import { buildDatabase, put } from '../../store/database-builder.ts';
+import { type CommandResult, runCommand } from '../../support/command.ts';
+import { fixture, unpacked } from '../../support/fixtures.ts';
+import { runPrinted } from '../../support/printed-command.ts';
+import { scratch } from '../../support/scratch.ts';
+import { flagsAt, serveInChild } from '../../support/served.ts';
+
+const REQUEST_BYTES_MAX = 20_000;
+const folder = scratch({ after });
+const stops: Array<() => void> = [];
+let endpoint: string;
+let client: Client;
+
+before(async () => {
+  const flags = flagsAt(join(folder, 'data'), `--max-request-bytes=${REQUEST_BYTES_MAX}`);
+  ({ endpoint } = await serveInChild({ after: (stop) => stops.push(stop) }, flags));
+  client = new Client({ endpoints: [endpoint] });
+});
+after(async () => {
+  await client.close();
+  for (const stop of stops) stop();
+});
+
+let count = 0;
+
+/** Keys in a backup and in the cluster, below a prefix of their own. */
+class Keys {
+  readonly prefix = `${++count}/`;
+  readonly backup = join(folder, `${count}.db`);
+  readonly record = join(folder, `${count}.jsonl`);
+
+  constructor(pairs: Record<string, string>) {
+    const records = Object.entries(pairs).map(([name, value], i) =>
+      put(i + 2, this.prefix + name, { value }),
+    );
+    writeFileSync(this.backup, buildDatabase({ records }));
+  }
+
+  /** Puts a key, or deletes it if there is no value. Returns the revision. */
+  async set(name: string, value?: string): Promise<number> {
+    const key = Buffer.from(this.prefix + name);
+    const { header } = await (value === undefined
+      ? client.call('DeleteRange', { key })
+      : client.call('Put', { key, value: Buffer.from(value) }));
+    return header!.revision;
+  }
+
+  async live(): Promise<Record<string, string>> {
+    const kvs = (await client.call('Range', prefixRange(this.prefix))).kvs.map(decodeKeyValue);
+    return Object.fromEntries(
+      kvs.map(({ key, value }) => [text(key).slice(this.prefix.length), text(value)]),
+    );
+  }
+
+  run(...flags: string[]): Promise<CommandResult> {
+    const { backup, prefix, record } = this;
+    return runCommand([
+      'kv',
+      'restore',
+      backup,
+      prefix,
+      '--prefix',
+      '--endpoints',
+      endpoint,
+      '--record',
+      record,
+      ...flags,
+    ]);
+  }
+
+  /** Restores in this process. `afterBatch` runs after each batch of writes, and so before the final read. */
+  restore(over: Partial<RestoreKeysOptions> = {}, afterBatch = (): void => {}): Promise<RestoreKeysReport> {
+    const from = Buffer.from(this.prefix);
+    const options = { range: { from, to: prefixEnd(from) }, server: { endpoint }, record: this.record };
+    const context = plainContext({
+      progress: (label) => (label === 'restoring keys' ? afterBatch : () => {}),
+    });
+    return restoreKeys(
+      this.backup,
+      { ...options, guard: 'absent', leases: undefined, isDryRun: false, ...over },
+      context,
+    );
+  }
+}
+
+const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
+const missesOf = ({ missed }: RestoreKeysReport): string[] =>
+  missed.map(({ key, reason }) => `${text(key).split('/').at(-1)} ${reason}`);
+const lastLine = (output: string): string => output.trimEnd().split('\n').at(-1)!;
+
+/** Acts as another client. It is synchronous, so that it can run between two steps of a restore. */
+function ctl(...words: string[]): void {
+  const { exitCode, stderr } = runProgram([
+    'ctl',
+    '--endpoints',
+    endpoint,
+    '--command-timeout=10m',
+    ...words,
+  ]);
+  assert.equal(exitCode, 0, stderr);
+}
+
+test('the command that a dry run prints protects every change since the review', async () => {
+  const keys = new Keys({
+    absent: 'backup',
+    created: 'backup',
+    deleted: 'backup',
+    old: 'backup',
+    updated: 'backup',
+  });
+  for (const name of ['deleted', 'old', 'updated']) await keys.set(name, 'reviewed');
+  const command = lastLine((await keys.run('--if', 'unchanged', '--dry-run')).stdout);
+  await keys.set('created', 'later');
+  await keys.set('updated', 'later');
+  await keys.set('deleted');
+  const output = runPrinted(command, folder, 4);
+  assert.deepEqual(await keys.live(), {
+    absent: 'backup',
+    created: 'later',
+    old: 'backup',
+    updated: 'later',
+  });
+  assert.match(
+    output,
+    /skipped +3 keys.* "\d+\/created" "\d+\/deleted" "\d+\/updated"\nPARTIAL: 3 of 5 keys/,
+  );
+});
+
+test('does not create a key that the reviewed preview showed as kept', async () => {
+  const keys = new Keys({ created: 'backup', deleted: 'backup', kept: 'backup' });
+  await keys.set('deleted', 'live');
+  const previewRevision = await keys.set('kept', 'live');
+  await keys.set('deleted');
+  await keys.set('created', 'later');
+  assert.deepEqual(missesOf(await keys.restore({ previewRevision })), [
+    'created conflict',
+    'deleted conflict',
+  ]);
+  assert.deepEqual(await keys.live(), { created: 'later', kept: 'live' });
+});
+
+test('writes nothing if the guard has no usable revision', async () => {
+  const keys = new Keys({ a: 'backup' });
+  const previewRevision = await keys.set('a', 'live');
+  const revision = await keys.set('a');
+  await client.call('Compact', { revision: BigInt(revision) });
+  await assert.rejects(keys.restore({ guard: 'unchanged' }), { code: 'usage', hint: /--dry-run/ });
+  await assert.rejects(keys.restore({ guard: 'any', previewRevision }), { code: 'usage' });
+  await assert.rejects(keys.restore({ previewRevision }), { code: 'kv.preview', message: /compacted/ });
+  await assert.rejects(keys.restore({ previewRevision: revision + 1 }), { code: 'kv.preview' });
+  assert.deepEqual(await keys.live(), {});
+  assert.ok(!existsSync(keys.record));
+});
+
+test('prints no password in the command of a dry run', async () => {
+  const keys = new Keys({ a: 'backup' });
+  for (const login of [
+    ['--user', 'root:secret'],
+    ['--user', 'root', '--password', 'secret'],
+  ]) {
+    const { stdout } = await keys.run('--dry-run', '-w', 'json', ...login);
+    const { command, previewRevision } = JSON.parse(stdout) as { command: string; previewRevision: number };
+    assert.ok(command.endsWith(`--user root --preview-rev ${previewRevision}`), command);
+    assert.doesNotMatch(stdout, /secret/);
+  }
+});
+
+test('writes keys again that an interrupted run recorded and a client deleted', async () => {
+  const pairs = Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`k${i}`, 'backup']));
+  const keys = new Keys(pairs);
+  await assert.rejects(
+    keys.restore({}, () => assert.fail('stopped')),
+    /stopped/,
+  );
+  assert.match(readFileSync(keys.record, 'utf8'), /\/k0"/);
+  await keys.set('k0');
+  const { writtenCount, equalCount, missed } = await keys.restore();
+  assert.deepEqual([writtenCount, equalCount, missed], [9, 40, []]);
+  assert.deepEqual(await keys.live(), pairs);
+});
+
+test('accepts a change after its own write, but not of a key that it did not write', async () => {
+  const keys = new Keys({ deleted: 'backup', raced: 'backup', same: 'backup', updated: 'backup' });
+  await keys.set('same', 'backup');
+  const report = await keys.restore({ onPreview: () => ctl('put', `${keys.prefix}raced`, 'backup') }, () => {
+    ctl('del', `${keys.prefix}deleted`);
+    ctl('put', `${keys.prefix}updated`, 'later');
+    ctl('put', `${keys.prefix}same`, 'later');
+  });
+  assert.deepEqual([report.equalCount, report.changedCount, missesOf(report)], [1, 2, ['same conflict']]);
+});
+
+test('reads the keys back even if it has nothing to write', async () => {
+  const keys = new Keys({ a: 'backup' });
+  await keys.set('a', 'backup');
+  const report = await keys.restore({ onPreview: () => ctl('del', `${keys.prefix}a`) });
+  assert.deepEqual(missesOf(report), ['a conflict']);
+});
+
+test('reports keys whose new lease has ended before the final read', async () => {
+  const record = join(folder, 'leases.jsonl');
+  const revoke = (): void => {
+    for (const [, id] of readFileSync(record, 'utf8').matchAll(/"replacedBy":"(\w+)"/g))
+      ctl('lease', 'revoke', id!);
+  };
+  const range = { from: Buffer.from('leased'), to: prefixEnd(Buffer.from('leased')) };
+  const report = await restoreKeys(
+    fixture('snap/snap-3.6.db'),
+    { range, server: { endpoint }, record, guard: 'absent', leases: 'recreate', isDryRun: false },
+    plainContext({ progress: (label) => (label === 'restoring keys' ? revoke : () => {}) }),
+  );
+  assert.deepEqual(missesOf(report), ['leased1 expired', 'leased2 expired']);
+});
+
+test('names every kept key, in text and in JSON', async () => {
+  const names = Array.from({ length: 12 }, (_, i) => `k${i + 10}`);
+  const keys = new Keys(Object.fromEntries(names.map((name) => [name, 'backup'])));
+  for (const name of names) await keys.set(name, 'live');
+  for (const format of ['simple', 'json', 'table']) {
+    const { stdout, stderr, exitCode } = await keys.run('-w', format);
+    assert.equal(exitCode, 0);
+    assert.deepEqual((stdout + stderr).match(/(?<=\d\/)k\d+(?=")/g), names, format);
+  }
+});
+
+test('writes the keys after an oversized value, and sends that as a put with --if any', async () => {
+  const pairs = { a: 'x'.repeat(REQUEST_BYTES_MAX - 35), b: 'x'.repeat(REQUEST_BYTES_MAX + 1), c: 'small' };
+  const keys = new Keys(pairs);
+  const guarded = await keys.run();
+  assert.equal(guarded.exitCode, 1);
+  assert.match(guarded.stdout, /too large +2 keys.*\n.*\/a"\n.*\/b"\n.*--if any\nPARTIAL/);
+  assert.deepEqual(await keys.live(), { c: 'small' });
+  assert.deepEqual(missesOf(await keys.restore({ guard: 'any' })), ['b too-large']);
+  assert.deepEqual(await keys.live(), { a: pairs.a, c: 'small' });
+});
+
+test('does not count a key as equal if only the live one expires', async () => {
+  const keys = new Keys({ a: '1' });
+  const key = Buffer.from(`${keys.prefix}a`);
+  const { id } = await client.call('LeaseGrant', { ttl: 3600n });
+  await client.call('Put', { key, value: Buffer.from('1'), lease: id });
+  assert.equal((await keys.run('--if', 'any')).exitCode, 0);
+  await client.call('LeaseRevoke', { id });
+  assert.deepEqual(await keys.live(), { a: '1' });
+});
+
+test('reports how it read the WAL of a member', async () => {
+  const dataDir = unpacked('tail/tail-before-3.6.tar.gz', 'tail-3.6');
+  const { stderr } = await runCommand([
+    'kv',
+    'restore',
+    dataDir,
+    '',
+    '--prefix',
+    '--dry-run',
+    '--endpoints',
+    endpoint,
+  ]);
+  assert.match(stderr, /^Note: entries 19 to 61 of the WAL were applied/m);
+});
+
+test('takes a key with an equal value off its lease if leases are dropped, and back onto one', async () => {
+  const range = { from: Buffer.from('leased'), to: prefixEnd(Buffer.from('leased')) };
+  const counts: number[] = [];
+  for (const leases of ['recreate', 'drop', 'drop', 'recreate'] as const) {
+    const record = join(folder, `dropped-${counts.length}.jsonl`);
+    const options = { range, server: { endpoint }, record, guard: 'any', leases, isDryRun: false } as const;
+    counts.push((await restoreKeys(fixture('snap/snap-3.6.db'), options, plainContext())).writtenCount);
+  }
+  assert.deepEqual(counts, [2, 2, 0, 2]);
+});

@@ -1,0 +1,155 @@
+/** The members, the token and the bump that a restore chooses if the options leave them open. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test, type TestContext } from 'node:test';
+import { sh } from '../../../src/base/text/shell.ts';
+import type { Member } from '../../../src/format/proto/member-json.ts';
+import { plainContext } from '../../../src/context.ts';
+import {
+  type RestoreOptions,
+  type RestoreReport,
+  restoreSnapshot,
+} from '../../../src/commands/restore/restore.ts';
+import { initialClusterOf } from '../../../src/commands/restore/cluster.ts';
+import { nextStepsOf } from '../../../src/commands/restore/next-steps.ts';
+import { put } from '../../store/apply/state-machine.ts';
+import { sealed } from '../../store/database-builder.ts';
+import { scratch } from '../../support/scratch.ts';
+import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
+
+const POD = put('/registry/pods/default/web', '{}');
+const ONE_OF_TWO = {
+  target: { name: 'a', peerUrls: 'http://10.0.0.1:2380' },
+  initialCluster: 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380',
+};
+
+/** Plans the restore of a backup that holds the writes. The default target is all members. */
+async function rehearse(
+  t: TestContext,
+  writes: Request[],
+  options: Partial<RestoreOptions> = {},
+): Promise<RestoreReport> {
+  const member = await SimulatedMember.start(t, memberNamed('m', 1));
+  member.apply(...writes);
+  const folder = scratch(t);
+  const path = join(folder, 'backup.db');
+  writeFileSync(path, sealed(await member.commit()));
+  const target = options.target
+    ? { ...options.target, dataDir: join(folder, 'new') }
+    : { allMembers: folder };
+  return await restoreSnapshot(path, { ...options, target, isDryRun: true }, plainContext());
+}
+
+function memberNamed(name: string, id: number, isLearner = false): Member {
+  return { id: BigInt(id), name, peerUrls: [`http://10.0.0.${id}:2380`], isLearner, clientUrls: [] };
+}
+
+describe('a restore of the whole cluster', () => {
+  test('takes the members of the input, and has new ids in every run', async (t) => {
+    for (const options of [{}, { target: {} }]) {
+      const [first, second] = [await rehearse(t, [], options), await rehearse(t, [], options)];
+      assert.notEqual(first.clusterId, second.clusterId);
+      assert.equal((await rehearse(t, [], { ...options, token: first.token })).clusterId, first.clusterId);
+    }
+    const [{ name, peerUrls }] = (await rehearse(t, [])).members as [Member];
+    assert.deepEqual([name, peerUrls], ['m', ['http://10.0.0.1:2380']]);
+  });
+
+  test('raises the revision of any data, unless the bump is 0', async (t) => {
+    for (const write of [POD, put('key', 'value')])
+      assert.equal((await rehearse(t, [write])).bump?.amount, 1e9);
+    assert.equal((await rehearse(t, [POD], { bump: 0 })).bump, undefined);
+  });
+
+  test('keeps the defaults of etcdutl if it is compatible', async (t) => {
+    const { token, bump, warnings } = await rehearse(t, [POD], { isCompatible: true });
+    assert.deepEqual([token, bump, warnings], ['etcd-cluster', undefined, []]);
+  });
+});
+
+describe('a restore of one member of several', () => {
+  test('keeps the defaults of etcdutl, and warns about each', async (t) => {
+    const { token, bump, warnings } = await rehearse(t, [POD], ONE_OF_TWO);
+    assert.deepEqual([token, bump], ['etcd-cluster', undefined]);
+    assert.match(warnings.join('\n'), /--initial-cluster-token[^]*--bump-revision 1000000000/);
+    assert.deepEqual((await rehearse(t, [POD], { ...ONE_OF_TWO, token: 'new', bump: 0 })).warnings, []);
+  });
+
+  test('rejects an empty token', (t) =>
+    assert.rejects(rehearse(t, [], { ...ONE_OF_TWO, token: '' }), { code: 'usage' }));
+
+  test('refuses to compute the bump', async (t) => {
+    for (const options of [{ bump: 'auto' as const }, { oldDataDirs: ['old'] }])
+      await assert.rejects(rehearse(t, [POD], { ...ONE_OF_TWO, ...options }), { code: 'restore.bump' });
+  });
+});
+
+describe('the members of an input', () => {
+  const [a, b] = [memberNamed('a', 1), memberNamed('b', 2)];
+  const listed = (members: Member[], voters?: bigint[], learners: string[] = []): string => {
+    const confState = voters && {
+      voters,
+      learners: [],
+      votersOutgoing: [],
+      learnersNext: [],
+      autoLeave: false,
+    };
+    return initialClusterOf(
+      { members, confState },
+      { target: { allMembers: 'out' }, commandLine: sh`RUN`, learners },
+    );
+  };
+
+  test('are accepted with a named learner, and with the traces of an earlier restore', () => {
+    const both = 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380';
+    assert.equal(listed([b, a], [8n, 9n]), both);
+    assert.equal(listed([b, a, { ...a, id: 7n }]), both);
+    assert.equal(listed([a, { ...b, isLearner: true }], undefined, ['b']), both);
+  });
+
+  test('count as voters if raft says so, although their rows are those of unstarted learners', () => {
+    const stale = { ...b, name: '', isLearner: true };
+    assert.equal(listed([a, stale], [1n, 2n]), 'a=http://10.0.0.1:2380,unnamed-2=http://10.0.0.2:2380');
+  });
+
+  const cases: Array<[string, Member[], bigint[] | undefined, string]> = [
+    ['b is listed as a learner', [a, { ...b, isLearner: true }], undefined, 'b=http://10.0.0.2:2380'],
+    ['b may have been removed', [a, b], [1n], 'b=http://10.0.0.2:2380'],
+    ['2 may be missing', [a], [1n, 2n], 'a=http://10.0.0.1:2380'],
+    ['b has no peer URL', [a, { ...b, peerUrls: [] }], undefined, 'b=URL'],
+    ['it lists no member', [], undefined, 'NAME=URL'],
+    ...['', 'a', '../b', 'b,c', 'b=c'].map((name): (typeof cases)[number] => [
+      '2 has no usable name',
+      [a, { ...b, name }],
+      undefined,
+      'NAME-OF-2=http://10.0.0.2:2380',
+    ]),
+  ];
+  for (const [i, [problem, members, voters, entry]] of cases.entries()) {
+    test(`are left to the operator if ${problem} (${i})`, () => {
+      const hint = new RegExp(`: RUN --initial-cluster \\S*${entry}\\S*$`);
+      assert.throws(() => listed(members, voters), {
+        code: 'restore.membership',
+        message: new RegExp(problem),
+        hint,
+      });
+    });
+  }
+});
+
+test('the start command has a quota above the size of a large database, and room for its learners', () => {
+  const commandFor = (databaseBytes: number, learnerCount = 0): string => {
+    const members = [1, 2, 3].map((id) => ({
+      ...memberNamed(`m${id}`, id, id <= learnerCount),
+      dataDir: 'd',
+    }));
+    const restored = { members, oldMembers: [], token: 't', isAllMembers: true, databaseBytes };
+    return nextStepsOf({ ...restored, clusterId: 1n, isTokenRandom: true, targetVersion: '3.6' }).at(-1)!
+      .commands[0]!;
+  };
+  assert.doesNotMatch(commandFor(1e9, 1), /quota|learners/);
+  assert.match(commandFor(2.1e9), / --quota-backend-bytes 4294967296$/);
+  assert.match(commandFor(2.2e9), / --quota-backend-bytes 5368709120$/);
+  assert.match(commandFor(1e6, 2), / --max-learners 2$/);
+});

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
+import { ToolError } from '../../../src/errors.ts';
+import { plainContext } from '../../../src/context.ts';
+import { defragment } from '../../../src/commands/defrag/defrag.ts';
+import { type RestoreOptions, restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import type { RestoreReport } from '../../../src/commands/restore/report.ts';
+import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
+import { buildDatabase, type Pair, put, sealed } from '../../store/database-builder.ts';
+import { scratch } from '../../support/scratch.ts';
+
+const VALUE = 'v'.repeat(10_000);
+const RECORDS = Array.from({ length: 3300 }, (_, i) => put(i + 2, `k${i}`, { value: VALUE }));
+const UNSYNCED: Disk = {
+  ...realDisk(),
+  sync() {},
+  dataSync() {},
+  async startSync() {},
+  async startDataSync() {},
+};
+
+/** Writes a backup of more than 32 MB. */
+function writeBackup(t: TestContext, records: readonly Pair[] = RECORDS): string {
+  const path = join(scratch(t), 'backup.db');
+  writeFileSync(path, sealed(buildDatabase({ records })));
+  return path;
+}
+
+function restore(
+  path: string,
+  options: Partial<RestoreOptions> = {},
+  disk = UNSYNCED,
+): Promise<RestoreReport> {
+  return restoreSnapshot(path, { target: { dataDir: `${path}.etcd` }, ...options }, plainContext({ disk }));
+}
+
+test('copies a large backup, and gets as many rows as a packed restore', async (t) => {
+  const [path, other] = [writeBackup(t), writeBackup(t)];
+  const options = { token: 'same', bump: 1000 };
+  const [copied, packed] = [
+    await restore(path, { ...options, layout: 'preserved' }),
+    await restore(other, options),
+  ];
+  assert.deepEqual([copied.layout, copied.recordCount], ['preserved', packed.recordCount]);
+  const { verdict, facts } = await verifySnapshot(`${path}.etcd`, {}, plainContext());
+  assert.deepEqual([verdict, facts.keys], ['GOOD', RECORDS.length]);
+});
+
+test('checks the history of a backup that it copies', async (t) => {
+  const path = writeBackup(t, RECORDS.toSpliced(2000, 1));
+  await assert.rejects(restore(path, { layout: 'preserved' }), { code: 'mvcc.gap' });
+  assert.equal(existsSync(`${path}.etcd`), false);
+});
+
+test('fails if a sync in the background fails, although all later ones succeed', async (t) => {
+  const failure = new ToolError('io.failed', 'fdatasync: input/output error');
+  const failingOnce = (): Disk => {
+    let count = 0;
+    return { ...UNSYNCED, startDataSync: async () => (count++ === 0 ? Promise.reject(failure) : undefined) };
+  };
+  const path = writeBackup(t);
+  for (const layout of ['packed', 'preserved', 'quick'] as const) {
+    await assert.rejects(restore(path, { layout }, failingOnce()), failure);
+    assert.equal(existsSync(`${path}.etcd`), false);
+  }
+  const output = `${path}.small`;
+  const context = plainContext({ disk: failingOnce() });
+  await assert.rejects(defragment({ file: path, output }, { timeoutMs: 1000 }, context), failure);
+  assert.equal(existsSync(output), false);
+});

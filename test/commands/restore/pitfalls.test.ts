@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { restoreText } from '../../../src/commands/restore/print.ts';
+import { role } from '../../../src/format/proto/authpb.ts';
+import { plainContext } from '../../../src/context.ts';
+import {
+  type RestoreOptions,
+  type RestoreReport,
+  restoreSnapshot,
+} from '../../../src/commands/restore/restore.ts';
+import { buildDatabase, type DatabaseSpec, memberRow, sealed, text } from '../../store/database-builder.ts';
+import { scratch } from '../../support/scratch.ts';
+import { unwrapped } from '../../support/text.ts';
+
+function restore(
+  t: TestContext,
+  spec: DatabaseSpec,
+  options: Partial<RestoreOptions> = {},
+): Promise<RestoreReport> {
+  const path = join(scratch(t), 'backup.db');
+  writeFileSync(path, sealed(buildDatabase(spec)));
+  const target = { ...options.target, dataDir: `${path}.etcd` };
+  return restoreSnapshot(path, { isCompatible: true, ...options, target }, plainContext());
+}
+
+const ALONE = {
+  target: { name: 'c', peerUrls: 'http://10.0.0.3:2380' },
+  initialCluster: 'c=http://10.0.0.3:2380',
+};
+const ONE_OF_THREE = {
+  ...ALONE,
+  initialCluster: `a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,${ALONE.initialCluster}`,
+};
+
+test('default-peer-url: notes the default URL and the command that changes it', async (t) => {
+  assert.match(
+    unwrapped(restoreText(await restore(t, {}), { isVerbose: false })),
+    /note .*localhost:2380.*etcdkit ctl --host member update 8e9e05c52164694d --peer-urls/,
+  );
+  assert.deepEqual((await restore(t, {}, ALONE)).notes, []);
+});
+
+test('restored-member-joins-running-cluster: warns only if the old member ids are reused', async (t) => {
+  const { members } = await restore(t, {}, ONE_OF_THREE);
+  const old = { buckets: { members: members.map((member) => memberRow({ ...member, clientUrls: [] })) } };
+  assert.match(
+    unwrapped(restoreText(await restore(t, old, ONE_OF_THREE), { isVerbose: false })),
+    /warning .*member remove.*member add.*empty data directory/,
+  );
+  assert.deepEqual((await restore(t, old, { ...ONE_OF_THREE, token: 'new' })).warnings, []);
+  assert.deepEqual((await restore(t, old, ALONE)).warnings, []);
+});
+
+test('role-name-not-utf8: warns if the target version is 3.7', async (t) => {
+  const name = text('r\xf6le');
+  const spec: DatabaseSpec = { buckets: { authRoles: [[name, role.encode({ name })]] } };
+  assert.deepEqual((await restore(t, spec)).warnings, []);
+  assert.match((await restore(t, spec, { targetVersion: '3.7' })).warnings[0]!, /not UTF-8/);
+});

@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runbook } from '../../../src/commands/runbook/command.ts';
+import { runCommand } from '../../support/command.ts';
+import { blocksIn, readPage } from '../../support/pages.ts';
+
+test('keeps the commands of each runbook, and wraps its sentences', async () => {
+  for (const name of runbook.operands.words!) {
+    const page = readPage(`docs/guides/runbooks/${name}.md`);
+    const { stdout } = await runCommand(['runbook', name]);
+    assert.deepEqual(blocksIn(stdout, 'sh'), blocksIn(page, 'sh'));
+    const prose = stdout.replaceAll(/^```[^]*?^```$/gm, '');
+    assert.doesNotMatch(prose, /^.{101}|\]\(/m);
+    assert.doesNotMatch(prose.replaceAll(/`[^`\n]*`/g, ''), /`/);
+  }
+});

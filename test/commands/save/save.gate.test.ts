@@ -1,0 +1,201 @@
+import assert from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { lockExclusive } from '../../../src/base/fs/lock.ts';
+import { verify } from '../../../src/check/verify.ts';
+import { CorruptError } from '../../../src/errors.ts';
+import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
+import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
+import { listSegments } from '../../../src/format/wal/reader.ts';
+import { plainContext } from '../../../src/context.ts';
+import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import { saveSnapshot } from '../../../src/commands/save/save.ts';
+import { snapshotStatus } from '../../../src/commands/status/status.ts';
+import { filesIn } from '../../check/directories.ts';
+import { hurry } from '../../check/writer.ts';
+import { appendTo, copyFixture, editRows, treeOf } from '../../support/member-copy.ts';
+import { scratch } from '../../support/scratch.ts';
+import { SimulatedMember, walPath } from '../../support/simulated-member.ts';
+import { puts } from '../../support/workloads.ts';
+
+type Scope = Parameters<typeof scratch>[0];
+const context = plainContext();
+
+interface Given {
+  folder: string;
+  dataDir: string;
+  output: string;
+}
+
+/** Returns the fixture, whose database and WAL both end with entry 33. */
+function given(t: Scope): Given {
+  const folder = scratch(t);
+  return { folder, dataDir: copyFixture(folder, '3.6'), output: join(folder, 'backup.db') };
+}
+
+/** Appends `keys` to the WAL only, starting at entry 34, and sets its commit index to `commit`. */
+function appendPuts(dataDir: string, keys: string[], commit: number): void {
+  appendTo(dataDir, (writer) => {
+    for (const [i, key] of keys.entries()) {
+      const data = internalRaftRequest.encode({
+        header: { id: BigInt(i + 1) },
+        put: { key: Buffer.from(key), value: Buffer.from('in the log') },
+      });
+      writer.entry({ type: ENTRY_TYPE.normal, term: 3, index: 34 + i, data });
+    }
+    writer.state({ term: 3, vote: 1n, commit });
+  });
+}
+
+test('includes entries that are only in the WAL, and does not change the directory', async (t) => {
+  const { dataDir, output } = given(t);
+  appendPuts(dataDir, ['x', 'y', 'z'], 35);
+  const before = treeOf(dataDir);
+  const report = await saveSnapshot({ dataDir, output }, context);
+  assert.deepEqual(treeOf(dataDir), before);
+  assert.deepEqual([report.from, report.to, report.lastIndex], [33, 36, 36]);
+  assert.deepEqual([report.revisionBefore, report.revision], [19, 22]);
+  assert.deepEqual([...report.counts], [['put', 3]]);
+
+  const { verdict, facts } = await verify(output);
+  assert.deepEqual([verdict, facts['revision'], facts['consistentIndex']], ['GOOD', 22, 36]);
+  const status = await snapshotStatus(output, context);
+  assert.deepEqual([status.hash, status.revision, status.digest], [report.hash, 22, 'good']);
+});
+
+test('leaves a write that may not be committed to the operator', async (t) => {
+  const { dataDir, output } = given(t);
+  await editRows(dataDir, 'members', {
+    abc: '{"id":2748,"peerURLs":["http://10.0.0.9:2380"],"name":"other"}',
+  });
+  appendPuts(dataDir, ['x', 'y', 'z'], 35);
+  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'recover.loss' });
+  const report = await saveSnapshot({ dataDir, output, acceptsLoss: true }, context);
+  assert.deepEqual([report.to, report.lastIndex, report.revision], [35, 36, 21]);
+  const whole = await saveSnapshot({ dataDir, output: `${output}.all`, keepsTail: true }, context);
+  assert.deepEqual([whole.to, whole.revision], [36, 22]);
+});
+
+test('counts a change without a revision as a write, like restore', async (t) => {
+  const { folder, dataDir, output } = given(t);
+  await editRows(dataDir, 'members', {
+    abc: '{"id":2748,"peerURLs":["http://10.0.0.9:2380"],"name":"other"}',
+  });
+  const data = internalRaftRequest.encode({ header: { id: 1n }, authRoleAdd: { name: 'late' } });
+  appendTo(dataDir, (writer) => writer.entry({ type: ENTRY_TYPE.normal, term: 3, index: 34, data }));
+  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'recover.loss' });
+  const target = { dataDir: join(folder, 'new') };
+  await assert.rejects(restoreSnapshot(dataDir, { target }, context), { code: 'recover.loss' });
+});
+
+test('restores a directory with its WAL and leaves no temporary files', async (t) => {
+  const { folder, dataDir, output } = given(t);
+  appendPuts(dataDir, ['x'], 34);
+  const target = join(folder, 'new');
+  const report = await restoreSnapshot(dataDir, { target: { dataDir: target } }, context);
+  assert.deepEqual([report.path, report.revision], [dataDir, 20]);
+  assert.match(report.notes[0]!, /^entry 34 of the WAL was applied to the database .*db$/);
+  assert.deepEqual(readdirSync(folder).sort(), ['data', 'new']);
+  await saveSnapshot({ dataDir, output }, context);
+  const hashes = await Promise.all([target, output].map((path) => hashKV(path, { revision: 0 }, context)));
+  assert.deepEqual(hashes[0], hashes[1]);
+});
+
+test('a directory that cannot be restored leaves nothing behind', async (t) => {
+  const { folder, dataDir } = given(t);
+  const target = join(folder, 'new');
+  const restore = (isDryRun: boolean): Promise<unknown> =>
+    restoreSnapshot(dataDir, { target: { dataDir: target, name: 'unknown' }, isDryRun }, context);
+  await assert.rejects(restore(false), { code: 'restore.membership' });
+  await assert.rejects(restore(true), { code: 'restore.membership' });
+  assert.deepEqual(readdirSync(folder), ['data']);
+});
+
+test('rejects a running member, a file, a missing WAL and an existing output', async (t) => {
+  const { folder, dataDir, output } = given(t);
+  const database = join(dataDir, 'member', 'snap', 'db');
+  const lock = await lockExclusive(database, { timeoutMs: 1000 });
+  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'lock.held' });
+  lock.release();
+  await assert.rejects(saveSnapshot({ dataDir: database, output }, context), { code: 'kind.unknown' });
+  await assert.rejects(saveSnapshot({ dataDir, output, walDir: scratch(t) }, context), {
+    code: 'wal.sequence',
+  });
+  writeFileSync(output, 'foreign');
+  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'restore.target-exists' });
+  rmSync(output);
+  assert.deepEqual(readdirSync(folder), ['data']);
+});
+
+test('does not write into the input directory', async (t) => {
+  const { dataDir } = given(t);
+  const output = join(dataDir, 'new');
+  await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'usage' });
+  await assert.rejects(restoreSnapshot(dataDir, { target: { dataDir: output } }, context), { code: 'usage' });
+  assert.deepEqual(readdirSync(dataDir), ['member']);
+});
+
+test('leaves nothing when interrupted', async (t) => {
+  const { folder, dataDir, output } = given(t);
+  hurry(t);
+  const controller = new AbortController();
+  controller.abort();
+  const stopped = plainContext({ signal: controller.signal });
+  await assert.rejects(saveSnapshot({ dataDir, output }, stopped), { code: 'interrupted' });
+  assert.deepEqual(readdirSync(folder), ['data']);
+});
+
+test('saves what is left of a damaged WAL only if the loss is accepted', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(5));
+  const database = await member.commit();
+  member.apply(...puts(20));
+  const dataDir = await member.directory({ database });
+  const [segment] = filesIn(walPath(dataDir)).paths as [string];
+  const bytes = readFileSync(segment);
+  bytes[bytes.findLastIndex((byte) => byte !== 0) - 500]! ^= 1;
+  writeFileSync(segment, bytes);
+  const options = { dataDir, output: join(scratch(t), 'b.db') };
+  await assert.rejects(saveSnapshot(options, plainContext()), CorruptError);
+  const { verdict, revision } = await saveSnapshot({ ...options, acceptsLoss: true }, plainContext());
+  assert.ok(verdict === 'PARTIAL' && revision > 6);
+  assert.equal((await verify(options.output, {})).origin?.isLossy, true);
+});
+
+test('writes no backup if the WAL or the database is damaged', async (t) => {
+  for (const spoil of [
+    async (dataDir: string) => {
+      await editRows(dataDir, 'key', { 'not a revision': 'x' });
+      // Otherwise the state is recovered from the WAL.
+      rmSync(listSegments(join(dataDir, 'member', 'wal')).segments[0]!.path);
+    },
+    async (dataDir: string) => {
+      appendTo(dataDir, (writer) => {
+        writer.entry({ type: ENTRY_TYPE.normal, term: 3, index: 34, data: Buffer.from([0xff]) });
+        writer.state({ term: 3, vote: 1n, commit: 34 });
+      });
+    },
+  ]) {
+    const { folder, dataDir, output } = given(t);
+    await spoil(dataDir);
+    await assert.rejects(saveSnapshot({ dataDir, output }, context), { name: 'CorruptError' });
+    assert.equal(existsSync(output), false);
+    assert.deepEqual(readdirSync(folder), ['data']);
+  }
+});
+
+test('names --accept-loss for a directory without a database and with a damaged WAL', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(100));
+  const dataDir = await member.directory();
+  rmSync(join(dataDir, 'member', 'snap', 'db'));
+  const [segment] = filesIn(walPath(dataDir)).paths;
+  const bytes = readFileSync(segment!);
+  writeFileSync(segment!, bytes.fill(0, 1024, 1536));
+  await assert.rejects(saveSnapshot({ dataDir, output: join(scratch(t), 'backup.db') }, context), {
+    code: 'recover.loss',
+    hint: '--accept-loss saves what is left',
+  });
+});

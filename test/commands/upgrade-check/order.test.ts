@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { judgeOrder, pathBetween } from '../../../src/commands/upgrade-check/order.ts';
+import type { Version } from '../../../src/store/versions.ts';
+
+const judge = (from: Version, to: Version, memberCount: number): string[] =>
+  judgeOrder({ from, to, memberCount }, (next) => `ask ${next}`).map(
+    ({ code, severity, hint }) => `${severity} ${code}${hint === undefined ? '' : ` (${hint})`}`,
+  );
+
+test('lists the versions of an upgrade or downgrade path', () => {
+  assert.deepEqual(pathBetween('3.5', '3.7'), ['3.5', '3.6', '3.7']);
+  assert.deepEqual(pathBetween('3.7', '3.5'), ['3.7', '3.6', '3.5']);
+  assert.deepEqual(pathBetween('3.6', '3.6'), ['3.6']);
+});
+
+test('treats a skipped version as fatal for a cluster and as a note for one member', () => {
+  assert.deepEqual(judge('3.5', '3.7', 3), ['fatal upgrade.order (ask 3.6)', 'note upgrade.patch']);
+  assert.deepEqual(judge('3.5', '3.7', 1), ['note upgrade.order (ask 3.6)', 'note upgrade.patch']);
+  assert.deepEqual(judge('3.4', '3.6', 3), ['fatal upgrade.order (ask 3.5)']);
+});
+
+test('treats a skipped version in a downgrade as a note', () => {
+  assert.deepEqual(judge('3.7', '3.5', 3), ['note upgrade.order (ask 3.6)']);
+  assert.deepEqual(judge('3.7', '3.6', 3), []);
+  assert.deepEqual(judge('3.6', '3.6', 3), []);
+});
+
+test('rejects a rolling upgrade from a patch release that is known to be too old', () => {
+  const severityOf = (release: string): string =>
+    judgeOrder({ from: '3.6', to: '3.7', memberCount: 3, release }, String)[0]!.severity;
+  assert.deepEqual(['3.6.5', '3.6.11', '3.7.0'].map(severityOf), ['fatal', 'note', 'note']);
+});
+
+test('names no upgrade path for a cluster that has not agreed on a version', () => {
+  const findings = judgeOrder({ from: '3.5', to: '3.7', memberCount: 3, isAgreed: false }, String);
+  assert.deepEqual(
+    findings.map(({ hint }) => hint),
+    ['start all members, and check again'],
+  );
+});

@@ -1,0 +1,324 @@
+import assert from 'node:assert/strict';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { MemorySource } from '../../src/base/fs/source.ts';
+import { verify } from '../../src/check/verify.ts';
+import { CorruptError, ToolError } from '../../src/errors.ts';
+import { BoltFile } from '../../src/format/bolt/file.ts';
+import { formatSnapName, receivedName } from '../../src/format/snap/file.ts';
+import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
+import { plainContext } from '../../src/context.ts';
+import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { recover } from '../../src/recovery/recover.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
+import { type SaveReport, saveSnapshot } from '../../src/commands/save/save.ts';
+import type { BaseKind } from '../../src/replay/base.ts';
+import { RecordView } from '../../src/store/mvcc/record.ts';
+import { snapFile, unchangedTree } from '../check/directories.ts';
+import { put } from '../store/apply/state-machine.ts';
+import { MEMBER } from '../store/database-builder.ts';
+import { runCommand } from '../support/command.ts';
+import { fixture } from '../support/fixtures.ts';
+import { appendTo, copyFixture } from '../support/member-copy.ts';
+import { scratch } from '../support/scratch.ts';
+import { flagsAt, serveAt } from '../support/served.ts';
+import { contentOf, databasePath, SimulatedMember, walPath } from '../support/simulated-member.ts';
+import { puts } from '../support/workloads.ts';
+
+const PAGE_SIZE = 4096;
+
+/** Returns a member with two commits: the older one at entry 22, the newer one at entry 32. */
+async function twoCommits(
+  t: TestContext,
+): Promise<{ member: SimulatedMember; older: Buffer; newer: Buffer }> {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(20));
+  const older = await member.commit();
+  member.apply(...puts(10));
+  return { member, older, newer: await member.commit() };
+}
+
+function save(dataDir: string, acceptsLoss = false): Promise<SaveReport> {
+  return unchangedTree(dataDir, () =>
+    saveSnapshot({ dataDir, output: `${dataDir}.db`, acceptsLoss }, plainContext()),
+  );
+}
+
+async function assertRecovers(dataDir: string, base: SaveReport['base'], expected: Buffer): Promise<void> {
+  const report = await save(dataDir);
+  assert.equal(report.base, base);
+  assert.equal(report.warnings.length, base === 'received database' ? 0 : 1, report.warnings.join('\n'));
+  assert.deepEqual(contentOf(readFileSync(report.output)), contentOf(expected));
+}
+
+const zeroPage = (file: Buffer, id: number): Buffer =>
+  Buffer.from(file).fill(0, id * PAGE_SIZE, (id + 1) * PAGE_SIZE);
+
+test('zero-filled-database: rebuilds the state from a complete WAL', async (t) => {
+  const { member, newer } = await twoCommits(t);
+  for (const size of [0, newer.length]) {
+    const dataDir = await member.directory({ database: Buffer.alloc(size) });
+    await assertRecovers(dataDir, 'empty database', newer);
+    const { stdout, stderr } = await runCommand(['kv', 'get', dataDir, 'k19']);
+    assert.equal(stdout, 'k19\nv19\n');
+    assert.match(stderr, /entries 1 to 32 of the WAL were applied to an empty database/);
+  }
+});
+
+for (const version of ['3.4', '3.5', '3.6', '3.7'] as const) {
+  test(`rebuilds the deleted database of etcd ${version} with the same hash`, async (t) => {
+    const dataDir = copyFixture(scratch(t), version);
+    const expected = await hashKV(databasePath(dataDir), { revision: 0 }, plainContext());
+    const { facts } = await verify(dataDir);
+    rmSync(databasePath(dataDir));
+    const { output } = await save(dataDir);
+    for (const path of [output, dataDir])
+      assert.deepEqual(await hashKV(path, { revision: 0 }, plainContext()), expected);
+    assert.equal((await verify(output)).facts['storageVersion'], facts['storageVersion']);
+  });
+}
+
+test('unwritten-root-page: uses the older meta page, also beside a purged WAL', async (t) => {
+  const { member, newer } = await twoCommits(t);
+  const database = zeroPage(newer, new BoltFile(new MemorySource(newer)).live.root);
+  await assertRecovers(await member.directory({ database }), 'older meta page', newer);
+  await assertRecovers(await member.directory({ database, firstIndex: 20 }), 'older meta page', newer);
+  await assert.rejects(save(await member.directory({ database, firstIndex: 25 })), { code: 'bolt.page.id' });
+});
+
+test('uses a received database that has not replaced the old one yet', async (t) => {
+  const { member, older, newer } = await twoCommits(t);
+  member.apply(put('after'));
+  const dataDir = await member.directory({ database: older, firstIndex: 33 });
+  writeFileSync(join(dirname(databasePath(dataDir)), receivedName(32)), newer);
+  await assertRecovers(dataDir, 'received database', await member.commit());
+});
+
+test('old-directory-copied-over-newer: saves what recover finds', async (t) => {
+  const { member, older } = await twoCommits(t);
+  const dataDir = await member.directory({ cuts: [28] });
+  cpSync(await member.directory({ database: older, lastIndex: 22 }), dataDir, { recursive: true });
+  await assert.rejects(save(dataDir), { code: 'recover.loss' });
+  const output = `${dataDir}-recovered.db`;
+  const report = await recover([dataDir], { output }, plainContext());
+  assert.deepEqual(
+    contentOf(readFileSync((await save(dataDir, true)).output)),
+    contentOf(readFileSync(output)),
+  );
+  assert.match(report.losses[0]!.message, /5 WAL entries are lost, first entry 23/);
+});
+
+test('skips a damaged entry only if the database has applied it', async (t) => {
+  const { member, older, newer } = await twoCommits(t);
+  const damagedUpTo = async (cut: number, value: string): Promise<string> => {
+    const dataDir = await member.directory({ database: older, cuts: [cut] });
+    const { path } = listSegments(walPath(dataDir)).segments[0]!;
+    const segment = readFileSync(path);
+    segment[segment.lastIndexOf(value)]! ^= 1;
+    writeFileSync(path, segment);
+    return dataDir;
+  };
+  await assertRecovers(await damagedUpTo(23, 'v5'), 'database', newer);
+  const { output } = await save(await damagedUpTo(24, 'v5'));
+  assert.deepEqual(contentOf(readFileSync(output)), contentOf(newer));
+  // Entry 23 writes `v0` again.
+  await assert.rejects(save(await damagedUpTo(24, 'v0')), { code: 'wal.record.crc' });
+});
+
+test('does not replace a database with the state of a shorter WAL', async (t) => {
+  const { member } = await twoCommits(t);
+  const dataDir = await member.directory({ lastIndex: 25 });
+  await assert.rejects(save(dataDir), { code: 'log.tail' });
+  const { verdict, revision } = await recover([dataDir], {}, plainContext());
+  assert.deepEqual([verdict, revision], ['PARTIAL', 31]);
+});
+
+/** Ways to record in a data directory that an entry was committed. */
+const COMMIT_PROOFS: Record<string, (dataDir: string, index: number) => void> = {
+  'its commit index': (dataDir, commit) =>
+    appendTo(dataDir, (writer) => writer.state({ term: 2, vote: MEMBER.id, commit })),
+  'a raft snapshot'(dataDir, index) {
+    const snapshot = { index, term: 2 };
+    writeFileSync(join(dataDir, 'member', 'snap', formatSnapName(snapshot)), snapFile(snapshot));
+  },
+};
+
+for (const [proof, recordCommit] of Object.entries(COMMIT_PROOFS)) {
+  test(`does not rebuild a database from a WAL that ends before ${proof}`, async (t) => {
+    const { member, newer } = await twoCommits(t);
+    const committedUpTo = async (index: number): Promise<string> => {
+      const dataDir = await member.directory({ database: Buffer.alloc(newer.length) });
+      recordCommit(dataDir, index);
+      return dataDir;
+    };
+    await assertRecovers(await committedUpTo(member.lastIndex), 'empty database', newer);
+    await assert.rejects(save(await committedUpTo(member.lastIndex + 1)), CorruptError);
+  });
+}
+
+test('copied-while-running: reports the damage and restores revision 9924', async (t) => {
+  const archive = fixture('datadir/copied-while-running-3.6.tar.gz');
+  const { exitCode, stdout } = await runCommand(['verify', archive, '--verbose']);
+  assert.equal(exitCode, 3);
+  assert.match(
+    stdout,
+    /etcd would apply 101 writes again[^]*9,913 of 9,913 revisions above the last compaction/,
+  );
+  const dataDir = join(scratch(t), 'restored');
+  await restoreSnapshot(archive, { target: { dataDir } }, plainContext());
+  // etcd 3.6 computes this hash when it starts from the WAL alone.
+  const { hash, hashRevision } = await hashKV(dataDir, { revision: 0 }, plainContext());
+  assert.deepEqual([hash, hashRevision], [1191945329, 9924]);
+});
+
+test('restored-member-without-database: refuses to serve or restore', async (t) => {
+  const dataDir = join(scratch(t), 'data');
+  await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir } }, plainContext());
+  await (await serveAt(dataDir)).server.stop(1000);
+  const snapDir = dirname(databasePath(dataDir));
+  // Without the raft snapshot, even etcd starts with the wrong keys.
+  for (const name of readdirSync(snapDir).toReversed()) {
+    rmSync(join(snapDir, name));
+    await assert.rejects(serveAt(dataDir), /lacks the keys of the backup/);
+    await assert.rejects(save(dataDir), /lacks the keys of the backup/);
+  }
+  assert.deepEqual(readdirSync(snapDir), []);
+});
+
+test('does not rebuild a restored member from a WAL that lost the record of its restore', async (t) => {
+  const dataDir = join(scratch(t), 'data');
+  await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir } }, plainContext());
+  const { segments } = listSegments(walPath(dataDir));
+  const record = [...new WalReader(segments).events()].findLast(({ kind }) => kind === 'snapshot')!;
+  truncateSync(record.at.file, record.at.offset);
+  assert.equal((await recover([dataDir], {}, plainContext())).revision, 19);
+  const snapDir = dirname(databasePath(dataDir));
+  for (const name of readdirSync(snapDir)) rmSync(join(snapDir, name));
+  await assert.rejects(save(dataDir), ToolError);
+});
+
+test('wal-of-another-cluster: exits 4 unless --ignore-cluster-id is given', async (t) => {
+  const { older } = await twoCommits(t);
+  const other = await SimulatedMember.start(t, { ...MEMBER, id: 7n });
+  other.apply(put('other'), ...puts(30));
+  const dataDir = await other.directory({ database: older });
+  const offline = [
+    ['snapshot', 'save', '--data-dir', dataDir, '-o', `${dataDir}.db`],
+    ['snapshot', 'restore', dataDir, '--data-dir', `${dataDir}.restored`],
+  ];
+  for (const args of [...offline, ['serve', ...flagsAt(dataDir)], ['serve', '--snapshot', dataDir]]) {
+    const { exitCode, stderr } = await runCommand(args);
+    assert.equal(exitCode, 4, stderr);
+    assert.match(stderr, /--ignore-cluster-id/);
+  }
+  for (const args of offline) {
+    assert.match((await runCommand([...args, '--ignore-cluster-id'])).stderr, /--accept-loss/);
+    const { stdout } = await runCommand([...args, '--ignore-cluster-id', '--accept-loss']);
+    assert.match(stdout, /can mix the data of two clusters/);
+  }
+  await (await serveAt(dataDir, { isClusterIdIgnored: true })).server.stop(1000);
+});
+
+test('every command that relies on a directory reports a changed value', async (t) => {
+  const { member } = await twoCommits(t);
+  member.misapply(put('a', 'right'), put('a', 'wrong'));
+  await member.commit();
+  member.apply(put('b'));
+  const dataDir = await member.directory({ firstIndex: 5 });
+  const output = `${dataDir}.out`;
+  const commands = [
+    ['snapshot', 'save', '--data-dir', dataDir, '-o', output],
+    ['bundle', 'create', dataDir, '-o', `${output}.tar`],
+    ['serve', ...flagsAt(dataDir)],
+    ['serve', '--snapshot', dataDir],
+    ['migrate', '--data-dir', dataDir, '--target-version', '3.7', '--dry-run'],
+    ['migrate', '--data-dir', dataDir, '--target-version', '3.5', '--fix-cluster-version'],
+    ['upgrade', 'check', dataDir, '--to', '3.7'],
+    ['hashkv', dataDir],
+    ['kv', 'get', dataDir, 'a'],
+  ];
+  for (const args of commands) {
+    const { exitCode, stdout, stderr } = await unchangedTree(dataDir, async () => await runCommand(args));
+    assert.equal(exitCode, 3, args.join(' '));
+    assert.match(stdout + stderr, /at revision 32 differs from entry 33/, args.join(' '));
+  }
+  // A restore takes the value from the WAL.
+  const { stdout } = await runCommand([
+    'snapshot',
+    'restore',
+    dataDir,
+    '--data-dir',
+    output,
+    '--accept-loss',
+  ]);
+  assert.match(stdout, /at revision 32 differs from entry 33/);
+  assert.equal((await runCommand(['kv', 'get', output, 'a'])).stdout, 'a\nright\n');
+});
+
+test('restores from a separate WAL into an empty --wal-dir, after a dry run that creates nothing', async (t) => {
+  const { member, older, newer } = await twoCommits(t);
+  const source = await member.directory({ database: older });
+  rmSync(walPath(source), { recursive: true });
+  const [dataDir, walDir] = [`${source}.restored`, `${source}.wal`];
+  mkdirSync(join(walDir, 'lost+found'), { recursive: true });
+  const args = ['snapshot', 'restore', source, '--data-dir', dataDir, '--wal-dir', walDir];
+  assert.match((await runCommand(args)).stderr, /--source-wal-dir/);
+  args.push('--source-wal-dir', walPath(await member.directory()));
+  assert.match((await runCommand([...args, '--dry-run'])).stdout, /revision 31/);
+  assert.deepEqual([existsSync(dataDir), readdirSync(walDir)], [false, ['lost+found']]);
+  assert.equal((await runCommand(args)).exitCode, 0);
+  assert.equal(readdirSync(walDir).length, 2);
+  assert.equal((await verify(dataDir, { walDir })).damageCount, 0);
+  assert.deepEqual(contentOf(readFileSync(databasePath(dataDir))), contentOf(newer));
+});
+
+test('a file with a lost page: kv get names the lost revisions, and serve exits before it listens', async (t) => {
+  const member = await SimulatedMember.start(t);
+  member.apply(...puts(300));
+  const file = await member.commit();
+  const bolt = new BoltFile(new MemorySource(file));
+  const leaves = bolt.leaves(bolt.bucket('key')!);
+  leaves.next();
+  const leaf = leaves.next()!;
+  const first = new RecordView();
+  first.decodeRevision(leaf.bytes, leaf.keyStart(0), leaf.keySize(0));
+  const path = databasePath(await member.directory({ database: zeroPage(file, leaf.id) }));
+  const read = await runCommand(['kv', 'get', path, 'k0']);
+  assert.match(
+    read.stderr,
+    new RegExp(`held revisions ${first.main} to ${first.main + leaf.count - 1}: .*old value`),
+  );
+  const served = await runCommand(['serve', '--snapshot', path]);
+  assert.deepEqual([read.exitCode, served.exitCode], [3, 3]);
+  assert.doesNotMatch(served.stderr, /serving/);
+});
+
+test('the planner of recover chooses the same base for one member', async (t) => {
+  const { member, older, newer } = await twoCommits(t);
+  const rootless = zeroPage(newer, new BoltFile(new MemorySource(newer)).live.root);
+  member.apply(put('after'));
+  const receiving = await member.directory({ database: older, firstIndex: 33 });
+  writeFileSync(join(dirname(databasePath(receiving)), receivedName(32)), newer);
+  const directories: Record<BaseKind, string> = {
+    database: await member.directory({ database: older }),
+    'older meta page': await member.directory({ database: rootless, firstIndex: 20 }),
+    'received database': receiving,
+    'empty database': await member.directory({ database: Buffer.alloc(0) }),
+  };
+  for (const [kind, dataDir] of Object.entries(directories)) {
+    const saved = await save(dataDir, true);
+    const { base, revision } = await recover([dataDir], {}, plainContext());
+    assert.deepEqual([saved.base, base.kind], [kind, kind]);
+    assert.deepEqual([base.index, revision], [saved.from, saved.revision]);
+  }
+});

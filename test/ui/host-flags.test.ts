@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readHostConnection } from '../../src/ui/host-flags.ts';
+import { pod } from '../support/doctor-facts.ts';
+import { hostTree } from '../support/host-trees.ts';
+
+test('takes no endpoint from the files of another machine', async (t) => {
+  const read = (files: Record<string, string>): ReturnType<typeof readHostConnection> =>
+    readHostConnection(
+      { flags: { root: hostTree(t, files), installation: undefined }, environment: {} },
+      { needsEndpoint: false },
+    );
+  assert.match((await read(pod())).endpoint, /:2379$/);
+  await assert.rejects(read({ ...pod(), 'etc/machine-id': 'another' }), { code: 'usage' });
+});
+
+test('takes no endpoint from an etcd whose process it cannot find', async (t) => {
+  const flags = { root: hostTree(t, pod()), installation: undefined };
+  await assert.rejects(readHostConnection({ flags, environment: {} }), { code: 'host.unresolved' });
+});

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { test } from 'node:test';
+import { terminalOf } from '../../src/ui/terminal.ts';
+
+test('reports no width and no colours for a pipe', () => {
+  // Uses a child process, because the stdout of the test runner may be a terminal.
+  const code = `import('${new URL('../../src/ui/terminal.js', import.meta.url).href}').then(({ terminalOf }) => {
+    const { width, paint } = terminalOf({ TERM: 'xterm' });
+    process.stdout.write(JSON.stringify([width ?? null, paint('red', 'x')]));
+  })`;
+  const { stdout } = spawnSync(process.execPath, ['-e', code], { encoding: 'utf8' });
+  assert.equal(stdout, '[null,"x"]');
+});
+
+test('disables colours with NO_COLOR', () => {
+  assert.equal(terminalOf({ NO_COLOR: '1' }).paint('red', 'x'), 'x');
+  assert.equal(terminalOf({ TERM: 'dumb' }).paint('red', 'x'), 'x');
+});
