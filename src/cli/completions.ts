@@ -4,13 +4,12 @@
  * and a description.
  */
 import { homedir } from 'node:os';
-import { type CompletionRequest, readCommandLine } from './argv.ts';
+import { readCommandLine } from './argv.ts';
 import { listSubcommands } from './commands.ts';
+import { type CompletionRequest, flagCandidates, printWords } from '../ui/completion.ts';
 import { type Flags, flagText } from '../ui/flags.ts';
 import { writeOut } from '../ui/output.ts';
 import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
-
-type Candidate = readonly [word: string, description?: string];
 
 /** Prints the candidates for the current word. `runProgram` runs the command line that lists keys. */
 export async function printCompletions(
@@ -48,19 +47,4 @@ export async function printCompletions(
     (values ?? []).map((value) => [value]),
     current,
   );
-}
-
-export function flagCandidates(flags: Flags): Candidate[] {
-  return Object.entries(flags).flatMap(([name, { short, text, isHidden }]): Candidate[] => {
-    if (isHidden) return [];
-    const spellings = short ? [flagText(name), `-${short}`] : [flagText(name)];
-    return spellings.map((spelling) => [spelling, text]);
-  });
-}
-
-export function printWords(candidates: readonly Candidate[], current: string): void {
-  const lines = candidates
-    .filter(([word]) => word.startsWith(current))
-    .map((parts) => `${parts.join('\t')}\n`);
-  writeOut(`words\n${lines.join('')}`);
 }

@@ -6,7 +6,8 @@ import { type ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { localPathOf, streamSourceOf } from '../input/sources.ts';
-import { type CommandLine, isSpelledOut, readCommandLine, readCompletionRequest } from './argv.ts';
+import { type CommandLine, isSpelledOut, readCommandLine } from './argv.ts';
+import { readCompletionRequest } from '../ui/completion.ts';
 import type { Command, CommandCall, Invocation } from '../ui/command.ts';
 import {
   COMPARISON_EXIT_CODES,

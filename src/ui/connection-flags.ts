@@ -3,7 +3,7 @@ import { assertExactLogin, userOf } from '../client/user.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNoLogin } from '../format/urls.ts';
 import type { Context } from '../context.ts';
-import type { EndpointOptions } from '../commands/save/fetch.ts';
+import type { EndpointOptions } from '../client/with-client.ts';
 import { flagText, type FlagValues } from './flags.ts';
 import { environmentForHost, type HostCall, readHostConnection } from './host-flags.ts';
 import type { CONNECTION_FLAGS } from './shared-flags.ts';

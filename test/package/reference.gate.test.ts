@@ -10,7 +10,7 @@ import { type ExitStatus, EXIT_CODES } from '../../src/ui/exit.ts';
 import { CAUSES } from '../../src/host/doctor/causes.ts';
 import { CODES } from '../../src/errors.ts';
 import { type Flags, flagText } from '../../src/ui/flags.ts';
-import { type DescribedCommand, helpParagraphs } from '../../src/cli/help.ts';
+import { type DescribedCommand, helpParagraphs } from '../../src/ui/help.ts';
 import { GLOBAL_FLAGS } from '../../src/ui/shared-flags.ts';
 import { VERSION } from '../../src/version.ts';
 import { GOLDEN_VARIABLE } from '../support/golden.ts';

@@ -2,7 +2,7 @@
 import { CONVERT_FLAGS, convertEntry, runConvert } from './options.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import { writeReport } from '../../ui/output.ts';
-import { convertText } from '../../ui/print/maintenance.ts';
+import { convertText } from './print.ts';
 import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
 
 export const convert = defineCommand({

@@ -1,7 +1,6 @@
 /** Help and shell completion of `ctl`. */
-import type { CompletionRequest } from '../../cli/argv.ts';
-import { flagCandidates, printWords } from '../../cli/completions.ts';
-import { describeCommand, describeFlags, exampleText, helpParser } from '../../cli/help.ts';
+import { type CompletionRequest, flagCandidates, printWords } from '../../ui/completion.ts';
+import { describeCommand, describeFlags, exampleText, helpParser } from '../../ui/help.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { writeOut } from '../../ui/output.ts';
 import { CTL_FLAGS } from './global-flags.ts';

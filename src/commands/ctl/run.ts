@@ -4,7 +4,7 @@ import { ToolError, UsageError } from '../../errors.ts';
 import type { Message } from '../../format/proto/field.ts';
 import { API } from '../../rpc/api.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
-import { readCompletionRequest } from '../../cli/argv.ts';
+import { readCompletionRequest } from '../../ui/completion.ts';
 import type { Invocation } from '../../ui/command.ts';
 import { describeError, exitStatusOf, EXIT_CODES } from '../../ui/exit.ts';
 import { flagText } from '../../ui/flags.ts';

@@ -5,7 +5,7 @@ import type { DefragTarget } from './defrag.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { writeReport } from '../../ui/output.ts';
-import { defragText } from '../../ui/print/maintenance.ts';
+import { defragText } from './print.ts';
 import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 

@@ -10,8 +10,9 @@ import { type OpenedInput, openInput } from '../../input/input.ts';
 import { inPlacePathOf } from '../../input/operand.ts';
 import { runningMember } from '../../datadir/assert-stopped.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
-import { type Defragmented } from './level.ts';
-import { engineOf } from '../../output/rewrite/engines.ts';
+import { engineAt } from '../../store/backend/engine-name.ts';
+import { defragmentFile } from './bolt.ts';
+import { type Defragmented, defragmentLevel } from './level.ts';
 import { assertDatabase, lockDatabase } from '../../output/rewrite/exclusive.ts';
 
 /** Input and target of a defragmentation. */
@@ -83,6 +84,7 @@ async function defragmentOpened(
   if (isInPlace) assertDatabase(path);
   using _lock = isInPlace && !isDryRun ? await lockDatabase(path, options, context) : undefined;
   const freeBytes = freeSpace(dirname(isInPlace ? (input.archivePath ?? output) : output));
-  const result = await engineOf(path).defragment({ path, output, isDryRun }, pacer, context);
+  const defragmentWith = engineAt(path) === 'level' ? defragmentLevel : defragmentFile;
+  const result = await defragmentWith({ path, output, isDryRun }, pacer, context);
   return { path, output, ...result, freeBytes, isDryRun, tookMs: performance.now() - began };
 }

@@ -5,7 +5,7 @@ import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { writeReport } from '../../ui/output.ts';
 import { readPassword } from '../../ui/password.ts';
-import { editText } from '../../ui/print/maintenance.ts';
+import { editText } from './print.ts';
 import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
 
 const FLAGS = {

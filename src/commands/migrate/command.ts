@@ -3,7 +3,7 @@ import { MIGRATE_FLAGS, migrateEntry, runMigrate } from './options.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { writeReport } from '../../ui/output.ts';
-import { migrateText } from '../../ui/print/maintenance.ts';
+import { migrateText } from './print.ts';
 import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 

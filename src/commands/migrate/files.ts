@@ -16,15 +16,9 @@ import { readSegments } from '../../datadir/reader.ts';
 import { committedRecords } from '../../datadir/start.ts';
 import type { Fix } from '../../datadir/upgrade-fix.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
-import { assertUnchanged, openDatabase } from '../../store/database.ts';
-import {
-  editFile,
-  fillWithCopy,
-  readBackMismatch,
-  verifyWritten,
-  verifyWrittenEdits,
-} from '../../store/new-file.ts';
-import { boltSource, NO_TARGET, type Edits, rewrite } from '../../store/rewrite.ts';
+import { openDatabase } from '../../store/database.ts';
+import { editFile, fillWithCopy, readBackMismatch, verifyWrittenEdits } from '../../store/new-file.ts';
+import { type Edits } from '../../store/rewrite.ts';
 import { type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { replacementOptions } from '../../output/rewrite/replacement.ts';
 
@@ -87,32 +81,6 @@ function readsBack(path: string, writes: readonly Written[], edits: Edits): bool
     );
   } catch (error) {
     return ignoreDamage(error) ?? false;
-  }
-}
-
-/** Stages a copy of the database with the edits applied. All other pages keep their positions. */
-export async function stageDatabase(
-  disk: Disk,
-  path: string,
-  edits: Edits,
-  pacer: Pacer,
-): Promise<StagedFile> {
-  using database = openDatabase(path);
-  let staged: StagedFile | undefined;
-  try {
-    staged = stageFile(disk, path, replacementOptions(disk, path));
-    // A dry run checks the old file and computes the hash that the edited copy must have.
-    const expected = await rewrite(boltSource(database.bolt), edits, NO_TARGET, pacer);
-    const { file } = staged;
-    await fillWithCopy(file, database.source, database.bolt.sizeBytes, pacer);
-    await editFile(file, edits, { pacer });
-    await verifyWritten(file, expected, pacer);
-    staged.seal();
-    assertUnchanged(database);
-    return staged;
-  } catch (error) {
-    staged?.discard();
-    throw error;
   }
 }
 

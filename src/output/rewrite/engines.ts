@@ -1,5 +1,5 @@
 /**
- * The steps of defrag, migrate and convert that differ between bbolt and LevelDB. A command selects the engine once.
+ * The steps of migrate and convert that differ between bbolt and LevelDB. A command selects the engine once.
  */
 import { type Disk, type Owner } from '../../base/fs/disk.ts';
 import type { LockOptions } from '../../base/fs/lock.ts';
@@ -8,19 +8,23 @@ import { openFile } from '../../base/fs/source.ts';
 import { stageDirectory, type StagedDirectory, type StagedFile, stageFile } from '../../base/fs/staging.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
-import type { Context } from '../../context.ts';
 import { engineAt, type EngineName } from '../../store/backend/engine-name.ts';
 import { LevelView } from '../../store/backend/level-files.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
 import { levelSource, levelTarget } from '../../store/level-copy.ts';
 import { hashKv, type RevisionHash } from '../../store/mvcc/hash.ts';
-import { boltTarget, createFile } from '../../store/new-file.ts';
-import type { Edits, RewriteTarget, RowSource } from '../../store/rewrite.ts';
-import { defragmentFile } from '../../commands/defrag/bolt.ts';
-import { type Defragmented, defragmentLevel, type DefragPlan } from '../../commands/defrag/level.ts';
-import { stageDatabase } from '../../commands/migrate/files.ts';
+import { boltTarget, createFile, editFile, fillWithCopy, verifyWritten } from '../../store/new-file.ts';
+import {
+  boltSource,
+  type Edits,
+  NO_TARGET,
+  rewrite,
+  type RewriteTarget,
+  type RowSource,
+} from '../../store/rewrite.ts';
 import { checkedSource } from './checked-copy.ts';
 import { rebuildLevel } from './level-rebuild.ts';
+import { replacementOptions } from './replacement.ts';
 
 export type DatabaseTarget = RewriteTarget<{ sizeBytes: number; sha256?: Uint8Array | undefined }>;
 
@@ -50,7 +54,6 @@ export interface MaintenanceEngine {
     path: string,
     options: { edits: Edits; pacer: Pacer; lock: LockOptions },
   ): Promise<StagedFile>;
-  defragment(plan: DefragPlan, pacer: Pacer, context: Context): Promise<Defragmented>;
 }
 
 const LEVEL_DIRECTORY_MODE = 0o700;
@@ -85,7 +88,6 @@ const BOLT: MaintenanceEngine = {
       throw error;
     }
   },
-  defragment: defragmentFile,
 };
 
 const LEVEL: MaintenanceEngine = {
@@ -110,7 +112,6 @@ const LEVEL: MaintenanceEngine = {
   },
   // No new lock is needed: the caller has locked the LevelDB directory, and the rebuild does not replace it.
   stageEdited: async (disk, path, options) => (await rebuildLevel(disk, path, options)).current,
-  defragment: defragmentLevel,
 };
 
 export const ENGINES: Readonly<Record<EngineName, MaintenanceEngine>> = { bolt: BOLT, level: LEVEL };
@@ -126,4 +127,25 @@ export function engineOf(path: string): MaintenanceEngine {
 async function hashOfFile(path: string, pacer: Pacer): Promise<RevisionHash> {
   using source = openFile(path);
   return await hashKv(new BoltFile(source), { revision: 0, pacer });
+}
+
+/** Stages a copy of the database with the edits applied. All other pages keep their positions. */
+async function stageDatabase(disk: Disk, path: string, edits: Edits, pacer: Pacer): Promise<StagedFile> {
+  using database = openDatabase(path);
+  let staged: StagedFile | undefined;
+  try {
+    staged = stageFile(disk, path, replacementOptions(disk, path));
+    // A dry run checks the old file and computes the hash that the edited copy must have.
+    const expected = await rewrite(boltSource(database.bolt), edits, NO_TARGET, pacer);
+    const { file } = staged;
+    await fillWithCopy(file, database.source, database.bolt.sizeBytes, pacer);
+    await editFile(file, edits, { pacer });
+    await verifyWritten(file, expected, pacer);
+    staged.seal();
+    assertUnchanged(database);
+    return staged;
+  } catch (error) {
+    staged?.discard();
+    throw error;
+  }
 }

@@ -1,0 +1,18 @@
+/** The text of `convert`. */
+import { escapeControls } from '../../base/text/go-text.ts';
+import { humanizeBytes } from '../../base/text/humanize.ts';
+import { labeledLine, tookLine } from '../../ui/print/text.ts';
+import type { ConvertReport } from './convert.ts';
+
+export function convertText(report: ConvertReport): string {
+  const { path, output, from, to, sizeBeforeBytes, sizeBytes, recordCount, hashKv } = report;
+  return (
+    `converted ${escapeControls(path)} from ${from} to ${to} as ${escapeControls(output)}\n` +
+    labeledLine('size', `${humanizeBytes(sizeBeforeBytes)} → ${humanizeBytes(sizeBytes)}`) +
+    labeledLine(
+      'holds',
+      `${recordCount} records, hashKV ${hashKv.hash} at revision ${hashKv.hashRevision}, as before`,
+    ) +
+    tookLine(report.tookMs)
+  );
+}
