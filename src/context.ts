@@ -1,6 +1,7 @@
 /** The environment of an operation: logger, disk, keys, cancellation and progress. All else is passed as options. */
 import { type Disk, realDisk } from './base/fs/disk.ts';
-import { type ShellText } from './base/text/shell.ts';
+import { DisplayNames } from './base/text/display-names.ts';
+import type { ShellText } from './base/text/shell.ts';
 import type { ProgressSink } from './base/work/pacer.ts';
 import type { ToolError } from './errors.ts';
 import type { AgeIdentity } from './format/archive/archive.ts';
@@ -15,6 +16,10 @@ export interface Log {
 export interface Context {
   log: Log;
   disk: Disk;
+  /** The names of inputs that were unpacked to temporary paths. */
+  names: DisplayNames;
+  /** The variables that may supply settings. Empty for a library function. */
+  environment: Readonly<Record<string, string | undefined>>;
   /** Aborted on Ctrl-C; operations then clean up and throw `interrupted`. */
   signal?: AbortSignal;
   /** Starts a phase, and returns a sink for its done and total amounts. A preparation, such as a download, counts bytes and is not a phase. */
@@ -41,5 +46,19 @@ const silent = (): void => {};
 
 /** Returns a context that uses the real disk and has no logging or progress reporting. */
 export function plainContext(over: Partial<Context> = {}): Context {
-  return { log: { debug: silent, info: silent, warn: silent }, disk: realDisk(), ...over };
+  const log = { debug: silent, info: silent, warn: silent };
+  return { log, disk: realDisk(), names: new DisplayNames(), environment: {}, ...over };
+}
+
+/** Returns a context whose log, progress labels and notices use display names. */
+export function withDisplayNames(context: Context): Context {
+  const { log, progress, notice, names } = context;
+  const at = (level: keyof Log) => (fields: object, message: string) =>
+    log[level](names.withDisplayPaths(fields), names.withDisplayPaths(message));
+  return {
+    ...context,
+    log: { debug: at('debug'), info: at('info'), warn: at('warn') },
+    ...(progress && { progress: (label, options) => progress(names.withDisplayPaths(label), options) }),
+    ...(notice && { notice: names.withDisplayPaths(notice) }),
+  };
 }

@@ -1,7 +1,7 @@
 /** The library API. docs/reference/library.md has the conventions and an example for each main operation. */
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
-export type { DamageOptions, RunOptions } from './ui/options.ts';
+export type { DamageOptions, ProgressEvent, RunOptions } from './ui/options.ts';
 export type { StoredKey } from './ui/stored-key.ts';
 
 export { backup, type BackupOptions, type BackupResult } from './commands/backup/options.ts';
@@ -13,7 +13,8 @@ export {
 export { checkV2store, type CheckV2storeResult } from './commands/check-v2store/options.ts';
 export { compare, type CompareResult } from './commands/compare/options.ts';
 export { convert, type ConvertOptions, type ConvertResult } from './commands/convert/options.ts';
-export { defrag, type DefragOptions, type DefragResult } from './commands/defrag/options.ts';
+export { defrag } from './commands/defrag/command.ts';
+export type { DefragOptions, DefragResult } from './commands/defrag/defrag.ts';
 export { diff, type ChangedKey, type DiffOptions } from './commands/diff/options.ts';
 export { doctor, type DoctorOptions, type DoctorResult } from './commands/doctor/options.ts';
 export { drill, type DrillOptions, type DrillResult } from './commands/drill/options.ts';

@@ -16,7 +16,7 @@ export async function explainFailure(
   if (!command || !(error instanceof ToolError)) return error;
   const { explainInputError } = await import('../check/input-error.ts');
   const inputs = { operands: inputsOf(line), walDir: namedWalDir(command.flags, given) };
-  const explained = await explainInputError(error, inputs, { fileCauses });
+  const explained = 'call' in command ? error : await explainInputError(error, inputs, { fileCauses });
   const mayBeFolder = explained instanceof ToolError && explained.code === 'kind.unknown';
   if (!command.operands.isOneBackup || !mayBeFolder) return explained;
   return await (await import('./backup-directory.ts')).withNewestBackup(explained, line);

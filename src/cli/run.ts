@@ -151,7 +151,11 @@ async function openContext(command: Command, call: CommandCall): ReturnType<Comm
   const { inputAccessOf } = await import('../ui/input-access.ts');
   const access = inputAccessOf(call);
   setInputFlags(access.inputFlags ?? sh``);
-  return { ...makeContext({ ...call, caller: command.name.replace(' ', '/') }), ...access };
+  return {
+    ...makeContext({ ...call, caller: command.name.replace(' ', '/') }),
+    ...access,
+    environment: call.environment,
+  };
 }
 
 function checkOperands(command: Command, operands: readonly string[], style: Style): void {

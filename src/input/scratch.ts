@@ -6,12 +6,12 @@ import { type Finding, ToolError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { levelDatabaseOf } from '../datadir/locate.ts';
 import { archiveOf, type PackedPath } from './archive.ts';
-import type { Context } from '../context.ts';
+import { type Context, withDisplayNames } from '../context.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { assertNotGardenerFolder } from './gardener.ts';
 import type { LevelCopy } from './level.ts';
 import type { Manifest } from './manifest.ts';
-import { DisplayNames } from '../base/text/display-names.ts';
+import type { DisplayNames } from '../base/text/display-names.ts';
 import { ScratchDirectory } from './scratch-directory.ts';
 
 const DIRECTORY_MODE = 0o700;
@@ -28,7 +28,7 @@ type PrepareOptions = { limits?: Partial<ArchiveLimits> | undefined };
 export class Scratch implements Disposable {
   /** The name of the input in messages. */
   readonly name: string;
-  readonly names = new DisplayNames();
+  readonly names: DisplayNames;
   readonly context: Context;
   /** Findings from unpacking archives. */
   readonly damage: Finding[] = [];
@@ -46,7 +46,8 @@ export class Scratch implements Disposable {
   constructor(name: string, context: Context) {
     this.name = name;
     this.path = name;
-    this.context = this.names.contextFor(context);
+    this.names = context.names;
+    this.context = withDisplayNames(context);
     this.#directory = new ScratchDirectory(name);
   }
 

@@ -1,5 +1,6 @@
-/** Runs a library function: validates its arguments, creates its context, and applies the contract for bad inputs. */
+/** Calls an operation, for a command or for the library. This is the one place for all that surrounds an operation. */
 import { Pacer } from '../base/work/pacer.ts';
+import { type Context, plainContext, withDisplayNames } from '../context.ts';
 import {
   affectedBy,
   CorruptError,
@@ -8,110 +9,129 @@ import {
   ToolError,
   UsageError,
 } from '../errors.ts';
-import { type Context, plainContext } from '../context.ts';
 import { assertOutputName } from '../output/name.ts';
-import { type FlagCall, type Flags, flagValues } from './flags.ts';
-import { inputAccessOf, namedWalDir } from './input-access.ts';
-import { iterate } from './iterate.ts';
-import { asGivenFlags, type RunOptions, type DamageOptions, optionName } from './options.ts';
-import { ACCESS_FLAGS } from './shared-flags.ts';
+import type { Command } from './command.ts';
+import { type Flags, flagValues } from './flags.ts';
+import { inputAccessOf } from './input-access.ts';
+import {
+  asGivenFlags,
+  optionName,
+  type RunOptions,
+  selectOptionFlags,
+  toOptions,
+  withOptionNames,
+} from './options.ts';
 
-/** The arguments of one call. */
-interface Request<F extends Flags, Options = RunOptions> {
-  flags: F;
-  /** The arguments that name inputs. */
-  inputs: readonly string[];
-  /** The other arguments before the options, such as a key. */
-  words?: readonly string[];
-  options: Options | undefined;
+export interface CallDefinition extends Pick<Command, 'flags' | 'operands' | 'isComparison'> {
+  load(): Promise<(...parameters: never[]) => Promise<unknown>>;
 }
 
-/** Calls `run` with the options as flags. Throws `usage` for an invalid argument. */
-export async function callFunction<F extends Flags, Report>(
-  request: Request<F>,
-  run: (call: FlagCall<F>, context: Context) => Promise<Report>,
-): Promise<Report> {
-  const { inputs, words = [], options = {} } = request;
-  if ([...inputs, ...words].some((one) => typeof one !== 'string'))
-    throw new UsageError('usage', 'an input or a key is missing, or is not a string');
-  if (typeof options !== 'object' || options === null)
-    throw new UsageError('usage', 'the options must be an object');
-  const { signal, log, notice, progress, ...flagOptions } = options;
-  if (signal !== undefined && !(signal instanceof AbortSignal))
-    throw new UsageError('usage', 'the option signal takes an AbortSignal');
-  const call = readCall({ ...ACCESS_FLAGS, ...request.flags }, flagOptions);
-  const context = plainContext({
-    ...inputAccessOf(call),
-    ...(signal && { signal }),
-    ...(log && { log }),
-    ...(notice && { notice }),
-    ...(progress && { progress }),
-    fileCauses: new Map(),
-  });
-  new Pacer({ signal }).check();
+interface CallRequest {
+  /** The arguments before the options. */
+  inputs: readonly unknown[];
+  options: Readonly<Record<string, unknown>>;
+  /** Whether an error of a bad input is replaced by the one that every command gives for that input. */
+  explainsErrors: boolean;
+}
+
+/** The options and the context follow the inputs. */
+const TRAILING_PARAMETER_COUNT = 2;
+
+/** Runs an operation. Its result, errors, findings and log name each input as it was given, even if it was unpacked. */
+export async function callOperation(
+  definition: CallDefinition,
+  { inputs, options, explainsErrors }: CallRequest,
+  context: Context,
+): Promise<unknown> {
+  const { names } = context;
+  const operation = (await definition.load()) as (...parameters: unknown[]) => Promise<unknown>;
+  const { onFinding } = options;
+  const named = onFinding ? { ...options, onFinding: names.withDisplayPaths(onFinding) } : options;
   try {
-    return await run(call as FlagCall<F>, context);
+    return await names.withDisplayPaths(operation(...inputs, named, withDisplayNames(context)));
   } catch (error) {
+    if (!explainsErrors) throw error;
     const { explainInputError } = await import('../check/input-error.ts');
-    throw await explainInputError(
-      error,
-      { operands: inputs, walDir: namedWalDir(request.flags, call.given) },
-      context,
-    );
+    // In `restore`, the option `walDir` names an output.
+    const walDir = options['source-wal-dir' in definition.flags ? 'sourceWalDir' : 'walDir'] as
+      | string
+      | undefined;
+    throw await explainInputError(error, { operands: selectPaths(definition, inputs), walDir }, context);
   }
 }
 
-function readCall(
-  flags: Flags & typeof ACCESS_FLAGS,
-  options: Record<string, unknown>,
-): FlagCall<typeof ACCESS_FLAGS> {
-  const given = asGivenFlags(flags, options);
+/** Returns the arguments that name inputs. Others, such as a key, follow them. */
+function selectPaths({ operands, isComparison }: CallDefinition, inputs: readonly unknown[]): string[] {
+  if (operands.isNotInput) return [];
+  const paths = operands.areInputs || isComparison ? inputs.flat() : inputs.slice(0, 1);
+  return paths.filter((path) => typeof path === 'string');
+}
+
+/**
+ * Runs an operation with the arguments of a library function. They are validated like a command line, because
+ * JavaScript has no compiler that would. `callbacks` apply unless the caller gives its own. Throws `usage`.
+ */
+export async function callFromLibrary(
+  definition: CallDefinition,
+  parameters: readonly unknown[],
+  callbacks: object,
+): Promise<unknown> {
+  const inputCount = (await definition.load()).length - TRAILING_PARAMETER_COUNT;
+  const inputs = Array.from({ length: inputCount }, (_, index) => parameters[index]);
+  if (!inputs.every(isText))
+    throw new UsageError('usage', 'an input or a key is missing, or is not a string');
+  const given = parameters[inputCount] ?? {};
+  if (typeof given !== 'object') throw new UsageError('usage', 'the options must be an object');
+  const { signal, log, onNotice, onProgress, ...own } = given as RunOptions & Record<string, unknown>;
+  if (signal !== undefined && !(signal instanceof AbortSignal))
+    throw new UsageError('usage', 'the option signal takes an AbortSignal');
+  const flags = selectOptionFlags(definition.flags);
+  const { options, access } = readOptions(flags, own);
+  const context = plainContext({
+    ...access,
+    ...(signal && { signal }),
+    ...(log && { log }),
+    ...(onNotice && { notice: onNotice }),
+    ...(onProgress && { progress: (phase) => (done, total) => onProgress({ phase, done, total }) }),
+    fileCauses: new Map(),
+  });
+  new Pacer({ signal }).check();
+  const request = { inputs, options: { ...callbacks, ...options }, explainsErrors: true };
+  return await callOperation(definition, request, context).catch((error: unknown) => {
+    throw withOptionNames(error, flags);
+  });
+}
+
+/** Returns whether an argument is a string, or a list of at least one. */
+function isText(value: unknown): boolean {
+  const items: unknown[] = [value].flat();
+  return items.length > 0 && items.every((item) => typeof item === 'string');
+}
+
+/** Returns the options with their defaults and callbacks, and the part of the context that they determine. */
+function readOptions(flags: Flags, own: Readonly<Record<string, unknown>>) {
+  const entries = Object.entries(own).filter(([, value]) => value !== undefined);
+  const isCallback = ([name, value]: [string, unknown]): boolean =>
+    /^on[A-Z]/.test(name) && typeof value === 'function';
+  const given = asGivenFlags(flags, Object.fromEntries(entries.filter((entry) => !isCallback(entry))));
   for (const { name, value } of given) {
     const kind = flags[name]?.writes;
     if (kind) assertOutputName(value, kind, `the option ${optionName(name)}`);
   }
+  const values = flagValues(flags, given, optionName) as Parameters<typeof inputAccessOf>[0]['flags'];
   return {
-    flags: flagValues(flags, given, optionName),
-    given: new Map(given.map(({ name, value }) => [name, value])),
-    environment: {},
+    options: { ...toOptions(flags, values), ...Object.fromEntries(entries.filter(isCallback)) },
+    access: inputAccessOf({ flags: values, given: new Map(given.map(({ name, value }) => [name, value])) }),
   };
 }
 
-/** Like {@link callFunction}, for an operation that skips damage and reports it to `sink`. See {@link DamageOptions}. */
-export async function callLenient<F extends Flags, Report>(
-  request: Request<F, RunOptions & DamageOptions>,
-  run: (call: FlagCall<F>, context: Context, sink: FindingSink) => Promise<Report>,
-): Promise<Report> {
-  const { onFinding, ...options } = request.options ?? {};
-  return await callFunction({ ...request, options }, async (call, context) => {
-    let first: Finding | undefined;
-    const keepFirst: FindingSink = (finding) => {
-      if (finding.severity !== 'note') first ??= finding;
-    };
-    const report = await run(call, context, onFinding ?? keepFirst);
-    if (!first) return report;
-    const { code, message, where } = first;
-    throw new (affectedBy(first) === 'call' ? ToolError : CorruptError)(code, message, { where });
+/** Calls `run` with a sink, and afterwards throws the first damage that the sink has received. */
+export async function throwingOnDamage<T>(run: (onFinding: FindingSink) => Promise<T>): Promise<T> {
+  let first: Finding | undefined;
+  const result = await run((finding) => {
+    if (finding.severity !== 'note') first ??= finding;
   });
-}
-
-/** Receivers of a listing. `give` resolves with false once the reader has left its loop. */
-interface Listing<Item> {
-  give: (item: Item) => Promise<boolean>;
-  sink: FindingSink;
-}
-
-/** Like {@link callLenient}, for an operation that lists items. The input stays open until the loop ends. */
-export function callListing<F extends Flags, Item>(
-  request: Request<F, RunOptions & DamageOptions>,
-  run: (call: FlagCall<F>, context: Context, listing: Listing<Item>) => Promise<unknown>,
-): AsyncIterable<Item> {
-  return iterate((give) =>
-    callLenient(request, async (call, context, sink) => void (await run(call, context, { give, sink }))),
-  );
-}
-
-/** Returns one input or several as a list. An empty list becomes a missing input. */
-export function inputListOf(inputs: string | readonly string[]): readonly string[] {
-  return Array.isArray(inputs) && inputs.length > 0 ? inputs : [inputs as string];
+  if (!first) return result;
+  const { code, message, where } = first;
+  throw new (affectedBy(first) === 'call' ? ToolError : CorruptError)(code, message, { where });
 }

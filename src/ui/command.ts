@@ -20,7 +20,7 @@ export interface Invocation {
 export interface CommandCall<F extends Flags = typeof GLOBAL_FLAGS> {
   /** Positional arguments. Their number has been validated. */
   operands: readonly string[];
-  flags: FlagValues<F> & FlagValues<typeof GLOBAL_FLAGS>;
+  flags: FlagValues<F> & FlagValues<typeof GLOBAL_FLAGS> & { quiet?: boolean };
   /** Unparsed values of the flags on the command line, by name. The last value of a repeated flag wins. */
   given: ReadonlyMap<string, string>;
   environment: Readonly<Record<string, string | undefined>>;
@@ -58,8 +58,8 @@ export interface Command {
   name: string;
   /** One line that starts with an imperative verb. */
   summary: string;
-  /** Additional paragraph for `--help`. */
-  detail?: string;
+  /** Further paragraphs for `--help`, each of a few sentences. */
+  detail?: string | readonly string[];
   operands: Operands;
   /** Flags in addition to the global ones. A flag with the name of a global flag overrides it. */
   flags: Flags;

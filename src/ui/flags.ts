@@ -19,6 +19,8 @@ interface FlagBase {
   isOperand?: boolean;
   /** Values that help and completion offer. */
   words?: readonly string[];
+  /** Whether only the command reads the flag, for example to print. The operation has no such option. */
+  isCommandOnly?: true;
   /** Default value, written as on the command line. */
   default?: string;
   /** Value if no number follows the flag. Without it, the flag requires a value. */

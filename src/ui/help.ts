@@ -31,7 +31,7 @@ export function helpParagraphs(command: DescribedCommand, program: string): stri
   return [
     usage.join(' '),
     command.summary,
-    command.detail,
+    ...[command.detail].flat(),
     hasInputPath(command) ? ARCHIVE_NOTE : undefined,
   ].filter((text) => text !== undefined);
 }

@@ -1,14 +1,41 @@
 /**
- * The options of a library function. They are the flags of its command in camel case, so one table of flags yields the
- * command line, the help, the type of the options and their validation.
+ * The options of an operation. They are the flags of its command in camel case, so one table of flags yields the
+ * command line, the help, the defaults and the validation.
  */
-import { type Finding, UsageError } from '../errors.ts';
-import type { Context } from '../context.ts';
+import type { Log } from '../context.ts';
+import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { Flag, Flags, GivenFlag } from './flags.ts';
-import type { ACCESS_FLAGS } from './shared-flags.ts';
+import { ACCESS_FLAGS } from './shared-flags.ts';
 
-/** Cancellation, logging and progress of one call. By default a call prints nothing. */
-export type RunOptions = Partial<Pick<Context, 'signal' | 'log' | 'notice' | 'progress'>>;
+/** The options of every function. By default a call prints nothing. */
+export interface RunOptions {
+  /** Signal that ends the call with `interrupted`, after it has cleaned up. */
+  signal?: AbortSignal | undefined;
+  /** A logger such as pino's. */
+  log?: Log | undefined;
+  /** Receives lines for the operator, such as a note that an archive was unpacked. */
+  onNotice?: ((line: string) => void) | undefined;
+  /** Receives the progress of long phases, up to fifty times a second. */
+  onProgress?: ((progress: ProgressEvent) => void) | undefined;
+  /** Milliseconds to wait for a lock (10 s by default) and for S3 (30 s). 0 waits forever. */
+  timeout?: number | undefined;
+  /** Files with the secret keys of age, for encrypted inputs. */
+  identity?: readonly string[] | undefined;
+}
+
+/** The state of one phase of a call. */
+export interface ProgressEvent {
+  /** Name of the phase, such as `defragmenting`. */
+  phase: string;
+  /** Amounts in the unit of the phase, usually bytes. `total` is 0 if it is unknown. */
+  done: number;
+  total: number;
+}
+
+/** Options as their operation receives them: the flags `Names` have a default, so they are never undefined. */
+export type Filled<Options, Names extends keyof Options> = Options & {
+  [Name in Names]-?: Exclude<Options[Name], undefined>;
+};
 
 /** The treatment of damage by functions that return only the readable data. */
 export interface DamageOptions {
@@ -16,7 +43,7 @@ export interface DamageOptions {
   onFinding?: ((finding: Finding) => void) | undefined;
 }
 
-type CamelCase<Name> = Name extends `${infer Head}-${infer Rest}`
+export type CamelCase<Name> = Name extends `${infer Head}-${infer Rest}`
   ? `${Head}${Capitalize<CamelCase<Rest>>}`
   : Name;
 
@@ -52,7 +79,7 @@ type FlagOptions<F extends Flags> = {
 /** The options of a function whose command has the flags `F`. */
 export type OptionsOf<F extends Flags> = FlagOptions<F> &
   FlagOptions<Omit<typeof ACCESS_FLAGS, keyof F>> &
-  RunOptions;
+  Omit<RunOptions, 'timeout' | 'identity'>;
 
 const KIND_TYPES: Readonly<Record<Flag['kind'], readonly string[]>> = {
   text: ['string'],
@@ -66,6 +93,31 @@ const KIND_TYPES: Readonly<Record<Flag['kind'], readonly string[]>> = {
 /** Returns the name of the option for a flag: `dataDir` for `data-dir`. */
 export function optionName(flag: string): string {
   return flag.replaceAll(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/** Returns the flags of a command that its operation receives. */
+export function selectOptionFlags(flags: Flags): Flags {
+  const own = Object.entries(flags).filter(([, flag]) => !flag.isCommandOnly);
+  return { ...ACCESS_FLAGS, ...Object.fromEntries(own) };
+}
+
+/** Returns the options for the values of a command's flags. */
+export function toOptions(flags: Flags, values: object): Record<string, unknown> {
+  const names = Object.keys(selectOptionFlags(flags));
+  return Object.fromEntries(names.map((name) => [optionName(name), Reflect.get(values, name)]));
+}
+
+/** A flag in a sentence, or a suggested command up to the end of its line. */
+const FLAG_OR_COMMAND = /(?<![\w-])--([a-z][a-z\d-]*)|\b(?:etcdkit|etcdctl|etcdutl|kubectl) .*/g;
+
+/** Makes an error name the options instead of these flags. A suggested command stays as it is. */
+export function withOptionNames(error: unknown, flags: Flags): unknown {
+  if (!(error instanceof ToolError)) return error;
+  const rename = (text: string): string =>
+    text.replace(FLAG_OR_COMMAND, (match, name?: string) =>
+      name !== undefined && Object.hasOwn(flags, name) ? optionName(name) : match,
+    );
+  return Object.assign(error, { message: rename(error.message) }, error.hint && { hint: rename(error.hint) });
 }
 
 /**

@@ -29,7 +29,7 @@ const STDERR = 2;
 let isHangupIgnored = false;
 
 export interface ContextOptions {
-  flags: Pick<CommandCall['flags'], 'log-level' | 'log-format'>;
+  flags: Pick<CommandCall['flags'], 'log-level' | 'log-format' | 'quiet'>;
   style: Style;
   /** Source of the log messages, such as `snapshot/status`. */
   caller: string;
@@ -37,12 +37,20 @@ export interface ContextOptions {
 
 export function makeContext(options: ContextOptions): Context {
   removeAbandonedDirectories();
-  const level = options.flags['log-level'] ?? (options.style.compat ? 'info' : 'warn');
+  const { quiet } = options.flags;
+  const usualLevel = options.style.compat ? 'info' : 'warn';
+  const level = options.flags['log-level'] ?? (quiet ? 'error' : usualLevel);
   const logOptions = { level, caller: options.caller };
   const log = options.flags['log-format'] === 'json' ? jsonLog(logOptions) : consoleLog(logOptions);
   // Under --compat, notices go to the log, as in etcdutl.
-  const notice = options.style.compat ? (line: string) => log.info({}, line) : writeNotice;
-  return plainContext({ log, signal: stopSignal(), notice, stdout: writeData, ...progressOnTerminal() });
+  const notice = options.style.compat || quiet ? (line: string) => log.info({}, line) : writeNotice;
+  return plainContext({
+    log,
+    signal: stopSignal(),
+    notice,
+    stdout: writeData,
+    ...(quiet ? {} : progressOnTerminal()),
+  });
 }
 
 interface LogOptions {

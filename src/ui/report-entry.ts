@@ -48,6 +48,12 @@ export function documentOf<Entry extends ReportEntry>(entry: Entry): DocumentOf<
   return fields as DocumentOf<Entry>;
 }
 
+/** Returns the fields of a result or an item, under their own names in `json` and `fields`. */
+export function toEntry(document: object): ReportEntry {
+  const fields = Object.entries(document) as Array<[string, ReportValue | undefined]>;
+  return fields.flatMap(([name, value]) => (value === undefined ? [] : { json: name, field: name, value }));
+}
+
 /** Returns the value of a size in bytes, and its text for a table. */
 export const sizeItem = (bytes: number): { value: number; cell: string } => ({
   value: bytes,

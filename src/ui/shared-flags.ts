@@ -101,7 +101,11 @@ export const SHARED_FLAGS = {
     text: "Decrypt objects with the API server's EncryptionConfiguration file",
   },
   quick: { kind: 'boolean', text: 'Check only the SHA-256 and the meta pages' },
-  verbose: { kind: 'boolean', text: 'Also print the details, such as codes and sums of bytes' },
+  verbose: {
+    kind: 'boolean',
+    isCommandOnly: true,
+    text: 'Also print the details, such as codes and sums of bytes',
+  },
   'wal-dir': { kind: 'text', text: 'Use this WAL directory instead of the one in the data directory' },
   'data-dir': { kind: 'text', text: 'Use this data directory (the one that contains member/)' },
   output: {
@@ -136,7 +140,7 @@ export const SHARED_FLAGS = {
   prefix: { kind: 'boolean', text: 'Select all keys with this prefix; an empty prefix selects all keys' },
   'from-key': { kind: 'boolean', text: 'Select this key and all keys after it in byte order' },
   limit: { kind: 'integer', min: 0, default: '0', text: 'Print at most this many results; 0 means no limit' },
-  hex: { kind: 'boolean', text: 'Print bytes and ids in hex, as etcdctl does' },
+  hex: { kind: 'boolean', isCommandOnly: true, text: 'Print bytes and ids in hex, as etcdctl does' },
   'from-rev': { kind: 'integer', min: 0, text: 'Start at this revision (default: the oldest retained)' },
   'to-rev': { kind: 'integer', min: 0, text: 'End at this revision (default: the latest)' },
 } as const satisfies Flags;

@@ -8,7 +8,7 @@ import { isFreelistDamage } from '../../src/format/bolt/freelist.ts';
 import { HEADER_SIZE, PAGE_FREELIST, PAGE_HEADER } from '../../src/format/bolt/layout.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
 import { plainContext } from '../../src/context.ts';
-import { defragment } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { buildDatabase, openBytes, put, sealed } from '../store/database-builder.ts';
 import { readDatabaseRows } from '../support/database-rows.ts';
 import { databaseOf } from '../support/migration.ts';
@@ -75,7 +75,7 @@ for (const [title, spec] of Object.entries(DAMAGE)) {
     const { findings, next } = await verify(path);
     assert.ok(findings.every(isFreelistDamage));
     assert.match(adviceText(next), /no key is affected.*etcdkit defrag/);
-    await defragment({ dataDir }, { timeoutMs: 10_000 }, plainContext());
+    await defrag(dataDir, { timeout: 10_000 }, plainContext());
     assert.equal((await verify(path)).verdict, 'GOOD');
     assert.deepEqual(readDatabaseRows(path), rows);
   });

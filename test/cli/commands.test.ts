@@ -51,7 +51,7 @@ test('every command has golden cases', () => {
 
 test('every shared flag is used by several commands', () => {
   for (const [name, shared] of Object.entries(SHARED_FLAGS)) {
-    assert.ok(allFlags.filter(([, flag]) => flag === shared).length > 1, name);
+    assert.ok(allFlags.filter(([, flag]) => flag.text === shared.text).length > 1, name);
   }
 });
 

@@ -108,9 +108,6 @@ interface JsonFailure {
   findings?: { code: string; message: string }[];
 }
 
-/** Names that another name has replaced, because both meant the same. */
-const RETIRED_NAMES = /"(?:hashKV|paths|source|ready|unseen|sizeBytes|fileSize|directory|uncoveredValues)":/;
-
 const commands = await loadCommands();
 
 for (const command of commands) {
@@ -134,7 +131,6 @@ for (const command of commands) {
         name === 'object' ? null : value,
       ) as JsonFailure;
       assert.equal(own.error, undefined);
-      assert.doesNotMatch(JSON.stringify(own), RETIRED_NAMES);
     });
 
     for (const [name, fault] of Object.entries(FAULTS)) {

@@ -127,7 +127,7 @@ test('a function returns what its command prints with --json', async (t) => {
   const settled = (json: string): unknown => {
     for (const path of [output, folder]) rmSync(path, { recursive: true, force: true });
     return JSON.parse(json, (name, value: unknown) =>
-      ['tookMs', 'diskFree', 'takenAt'].includes(name) ? 0 : value,
+      ['tookMs', 'diskFree', 'diskFreeBytes', 'takenAt'].includes(name) ? 0 : value,
     );
   };
   for (const [argv, call] of calls) {

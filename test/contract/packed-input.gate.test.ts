@@ -156,7 +156,7 @@ function textOf({ raw, stderr, exitCode }: CommandResult): unknown {
     text
       .replaceAll(TOLD, '')
       .replaceAll(/state-[23]/g, PLAIN)
-      .replaceAll(/(took +|"(?:tookMs|diskFree)":)[\d.]+/g, '$1'),
+      .replaceAll(/(took +|"(?:tookMs|diskFree\w*)":)[\d.]+/g, '$1'),
   );
   return { exitCode, output, errors };
 }

@@ -6,7 +6,7 @@ import type { Context } from '../../src/context.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
 import { extractObjects } from '../../src/commands/k8s/extract.ts';
 import { convert } from '../../src/commands/convert/convert.ts';
-import { defragment } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { editDatabase } from '../../src/commands/edit/edit.ts';
 import { OutputFile } from '../../src/output/file.ts';
 import { recover } from '../../src/recovery/recover.ts';
@@ -54,7 +54,7 @@ const DEFRAGS: Case[] = [
     isInGate: true,
     args: (root) => ['defrag', '--data-dir', join(root, 'data')],
     before: dataDirectory('datadir/datadir-3.6.tar.gz', 'd3.6'),
-    run: (root, context) => defragment({ dataDir: join(root, 'data') }, { timeoutMs: TIMEOUT_MS }, context),
+    run: (root, context) => defrag(join(root, 'data'), { timeout: TIMEOUT_MS }, context),
     checked: [{ path: 'data' }],
     swapped: DATA_DATABASE,
   },
@@ -66,19 +66,14 @@ const DEFRAGS: Case[] = [
         ['in/backup.db', file(readFixture('snap/snap-3.5.db'))],
       ]),
     run: (root, context) =>
-      defragment(
-        { file: join(root, 'in/backup.db'), output: join(root, 'in/out.db') },
-        { timeoutMs: TIMEOUT_MS },
-        context,
-      ),
+      defrag(join(root, 'in/backup.db'), { timeout: TIMEOUT_MS, output: join(root, 'in/out.db') }, context),
     checked: [{ path: 'in/backup.db' }, { path: 'in/out.db' }],
     isRefusedOnceDone: true,
   },
   {
     name: 'defrag of a backup in place',
     before: () => new Map([['backup.db', file(readFixture('snap/snap-3.7.db'), 0o640)]]),
-    run: (root, context) =>
-      defragment({ file: join(root, 'backup.db'), inPlace: true }, { timeoutMs: TIMEOUT_MS }, context),
+    run: (root, context) => defrag(join(root, 'backup.db'), { timeout: TIMEOUT_MS, inPlace: true }, context),
     checked: [{ path: 'backup.db' }],
     swapped: 'backup.db',
   },

@@ -11,7 +11,7 @@ import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/context.ts';
-import { defragment } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { newestRevision } from '../../src/store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
@@ -101,7 +101,7 @@ export const LARGE_CASES: readonly Case[] = [
     name: 'defrag, large',
     before: once(() => largeMember('3.6')),
     args: (root) => ['defrag', '--data-dir', join(root, 'data')],
-    run: (root, context) => defragment({ dataDir: join(root, 'data') }, { timeoutMs: TIMEOUT_MS }, context),
+    run: (root, context) => defrag(join(root, 'data'), { timeout: TIMEOUT_MS }, context),
     checked: [{ path: 'data' }],
     swapped: DATA_DATABASE,
   },

@@ -9,7 +9,7 @@ import { describe, test } from 'node:test';
 import type { Disk } from '../../src/base/fs/disk.ts';
 import { plainContext } from '../../src/context.ts';
 import { convert } from '../../src/commands/convert/convert.ts';
-import { defragment } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { migrate } from '../../src/commands/migrate/migrate.ts';
 import { LevelBackend } from '../../src/server/backend/level.ts';
 import { type Content } from '../support/database-content.ts';
@@ -29,10 +29,7 @@ const DATABASE = join('data', 'member', 'snap', 'db');
 
 type Run = (root: string, disk: Disk) => Promise<unknown>;
 const RUNS: ReadonlyArray<[name: string, run: Run]> = [
-  [
-    'defrag',
-    (root, disk) => defragment({ dataDir: join(root, 'data') }, { timeoutMs: 1000 }, plainContext({ disk })),
-  ],
+  ['defrag', (root, disk) => defrag(join(root, 'data'), { timeout: 1000 }, plainContext({ disk }))],
   [
     'migrate',
     (root, disk) =>

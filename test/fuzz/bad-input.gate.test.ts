@@ -20,7 +20,7 @@ import type { ErrorCode } from '../../src/errors.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
 import { plainContext } from '../../src/context.ts';
 import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
-import { defragment } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { readFixture } from '../support/fixtures.ts';
@@ -252,9 +252,7 @@ describe('bad input', () => {
       const ends = {
         status: await endOf('status', () => snapshotStatus(path, CONTEXT).catch(explain)),
         hashkv: await endOf('hashkv', () => hashKV(path, { revision: 0 }, CONTEXT).catch(explain)),
-        defrag: await endOf('defrag', () =>
-          defragment({ file: path, output }, { timeoutMs: 1 }, CONTEXT).catch(explain),
-        ),
+        defrag: await endOf('defrag', () => defrag(path, { timeout: 1, output }, CONTEXT).catch(explain)),
       };
       for (const [verb, { error }] of Object.entries(ends)) {
         assert.equal(

@@ -9,7 +9,7 @@ import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
 import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
-import { defragment } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
 import { cpuMs, isFull } from '../support/tier.ts';
@@ -83,8 +83,8 @@ export async function probe(
     watchdog.step(`hashkv: ${name}`);
     await endOf('hashkv', () => hashKV(path, { revision: 0 }, CONTEXT));
     watchdog.step(`defrag: ${name}`);
-    const defrag = await endOf('defrag', () => defragment({ file: path, output }, { timeoutMs: 1 }, CONTEXT));
-    isDefragmented = defrag.value !== undefined;
+    const defragged = await endOf('defrag', () => defrag(path, { timeout: 1, output }, CONTEXT));
+    isDefragmented = defragged.value !== undefined;
     rmSync(output, { force: true });
   }
   if (bytes) {

@@ -11,7 +11,7 @@ import { plainContext } from '../../src/context.ts';
 import { readFolder } from '../../src/input/folder.ts';
 import { timeInName } from '../../src/input/layouts.ts';
 import { drill } from '../../src/commands/drill/drill.ts';
-import { defragment } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { verifySnapshot } from '../../src/commands/verify/verify.ts';
@@ -201,7 +201,7 @@ test('defrag in place does not take the backup in a folder for a member', async 
   const files = await LAYOUTS['Kubespray']!(BACKUP, 1);
   const backup = join(writeFiles(scratch(t), files), Object.keys(files)[0]!);
   rmSync(join(backup, '../member'), { recursive: true });
-  const run = (): Promise<unknown> => defragment({ dataDir: dirname(backup) }, { timeoutMs: 1000 }, context);
+  const run = (): Promise<unknown> => defrag(dirname(backup), { timeout: 1000 }, context);
   await unchanged(backup, () => assert.rejects(run, { code: 'io.not-found' }));
 });
 

@@ -12,7 +12,7 @@ import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
 import { convert } from '../../src/commands/convert/convert.ts';
-import { defragment, type DefragOptions } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { invalidateAfter } from '../../src/store/backend/replaced-file.ts';
 import { memberDir } from '../support/fixtures.ts';
@@ -40,7 +40,7 @@ import type { EtcdServer, Ports, Version } from './etcd.ts';
 import { databaseIn, defragOffline, killUnderLoad, restoreSingle, serve, startQuick } from './healthy.ts';
 import { isTestedInFull } from './subject.ts';
 
-const OPTIONS: DefragOptions = { timeoutMs: 300 };
+const OPTIONS = { timeout: 300 };
 /** Maximum ratio of our result's size to etcdutl's. */
 const EXCESS_MAX = 1.02;
 
@@ -128,12 +128,12 @@ for (const version of VERSIONS) {
       await defragOffline(version, join(folder, 'theirs'));
 
       const predicted = await unchanged(database, () =>
-        defragment({ dataDir }, { ...OPTIONS, isDryRun: true }, plainContext()),
+        defrag(dataDir, { ...OPTIONS, dryRun: true }, plainContext()),
       );
-      const report = await defragment({ dataDir }, OPTIONS, plainContext());
+      const report = await defrag(dataDir, OPTIONS, plainContext());
       const after = statSync(database);
-      assert.equal(after.size, predicted.sizeAfterBytes);
-      assert.equal(after.size, report.sizeAfterBytes);
+      assert.equal(after.size, predicted.sizeBytes);
+      assert.equal(after.size, report.sizeBytes);
       assert.equal(after.mode, mode);
       assert.notEqual(after.ino, ino, 'it was written in place');
       assert.deepEqual(
@@ -172,14 +172,10 @@ async function compareBackup(
 ): Promise<void> {
   const { folder, backup, content } = made;
   const output = join(folder, 'packed.db');
-  const predicted = await defragment(
-    { file: backup, output },
-    { ...OPTIONS, isDryRun: true },
-    plainContext(),
-  );
-  const report = await unchanged(backup, () => defragment({ file: backup, output }, OPTIONS, plainContext()));
-  assert.equal(statSync(output).size, report.sizeAfterBytes);
-  assert.equal(report.sizeAfterBytes, predicted.sizeAfterBytes);
+  const predicted = await defrag(backup, { ...OPTIONS, dryRun: true, output }, plainContext());
+  const report = await unchanged(backup, () => defrag(backup, { ...OPTIONS, output }, plainContext()));
+  assert.equal(statSync(output).size, report.sizeBytes);
+  assert.equal(report.sizeBytes, predicted.sizeBytes);
   const status = await snapshotStatus(output, plainContext());
   assert.equal(status.digest, 'good');
   assert.equal(status.hash, (await statusBy(version, backup)).hash);
@@ -206,8 +202,8 @@ for (const version of VERSIONS.filter(isTestedInFull)) {
       await runLoad(server, { kind: 'mixed', operations: 40 });
       const isHeld = (error: unknown): boolean => error instanceof ToolError && error.code === 'lock.held';
       const { ino } = statSync(database);
-      await assert.rejects(defragment({ dataDir }, OPTIONS, plainContext()), isHeld);
-      await assert.rejects(defragment({ file: database, inPlace: true }, OPTIONS, plainContext()), isHeld);
+      await assert.rejects(defrag(dataDir, OPTIONS, plainContext()), isHeld);
+      await assert.rejects(defrag(database, { ...OPTIONS, inPlace: true }, plainContext()), isHeld);
       assert.equal(statSync(database).ino, ino);
       assert.deepEqual(
         readdirSync(dirname(database)).filter((name) => name !== 'db'),
@@ -218,7 +214,7 @@ for (const version of VERSIONS.filter(isTestedInFull)) {
       const copy = `${database}-copy`;
       copyFileSync(database, copy);
       const { hash } = await statusBy(version, copy);
-      assert.equal((await defragment({ file: copy, inPlace: true }, OPTIONS, plainContext())).hash, hash);
+      assert.equal((await defrag(copy, { ...OPTIONS, inPlace: true }, plainContext())).hash, hash);
       assert.equal((await statusBy(version, copy)).hash, hash);
     },
   );
@@ -234,7 +230,7 @@ for (const version of VERSIONS.filter(isTestedInFull)) {
       await killUnderLoad(server, 400);
       const copy = `${dataDir}-copy`;
       cpSync(dataDir, copy, { recursive: true });
-      await defragment({ dataDir }, OPTIONS, plainContext());
+      await defrag(dataDir, OPTIONS, plainContext());
       const [level, back] = [`${dataDir}-level`, `${dataDir}-back`];
       await convert({ path: copy, output: level, to: 'level' }, plainContext());
       await convert({ path: level, output: back, to: 'bolt' }, plainContext());
@@ -309,7 +305,7 @@ test(
     const dataDir = join(scratch(t), 'data');
     await serve('3.6', { dataDir }, (server) => ask(server, ['put', 'k', 'v']));
     const path = databaseIn(dataDir);
-    const lock = await lockExclusive(path, OPTIONS);
+    const lock = await lockExclusive(path, { timeoutMs: OPTIONS.timeout });
     const waiting = assert.rejects(
       startQuick('3.6', { dataDir }),
       /exited before it was healthy[^]*invalid database/,

@@ -4,8 +4,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
-import { plainContext } from '../../src/context.ts';
-import { defragment, type DefragTarget } from '../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../src/commands/defrag/command.ts';
 import type { MigrateOptions } from '../../src/commands/migrate/migrate.ts';
 import { editRows, treeOf } from '../support/member-copy.ts';
 import { databaseOf, runMigrate } from '../support/migration.ts';
@@ -38,13 +37,10 @@ async function assertSafe(cluster: BusyCluster): Promise<void> {
   await cluster.assertAgreement();
 }
 
-const defrag = (target: DefragTarget): Promise<unknown> =>
-  defragment(target, { timeoutMs: 1000 }, plainContext());
-
 /** Defragments as in the runbook disk-full. */
 async function defragElsewhere(dataDir: string): Promise<void> {
   const output = `${dataDir}.small.db`;
-  await defrag({ file: databaseOf(dataDir), output });
+  await defrag(databaseOf(dataDir), { output });
   copyFileSync(output, databaseOf(dataDir));
   rmSync(output);
 }
@@ -58,10 +54,10 @@ async function assertRefused(dataDir: string, to: Version, options: Partial<Migr
 for (const version of BUILT_VERSIONS) {
   test(`defrag is safe on ${version}`, { skip }, async (t) => {
     const cluster = await BusyCluster.start(t, version, SNAPSHOTS);
-    await changeOne(cluster, 'SIGTERM', version, (dataDir) => defrag({ dataDir }));
-    await changeOne(cluster, 'SIGKILL', version, (dataDir) => defrag({ dataDir }));
+    await changeOne(cluster, 'SIGTERM', version, (dataDir) => defrag(dataDir));
+    await changeOne(cluster, 'SIGKILL', version, (dataDir) => defrag(dataDir));
     await changeOne(cluster, 'SIGKILL', version, async (dataDir) => {
-      await defrag({ file: databaseOf(dataDir), inPlace: true });
+      await defrag(databaseOf(dataDir), { inPlace: true });
       await defragElsewhere(dataDir);
     });
     await assertSafe(cluster);

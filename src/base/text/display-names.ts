@@ -1,17 +1,21 @@
 /** Replaces temporary paths with the paths that the user gave (display names) in results, errors and log lines. */
+import { join } from 'node:path';
 import { argument } from './shell.ts';
-import type { Context } from '../../context.ts';
-import { childOf } from '../../input/folder-entry.ts';
 
 export class DisplayNames {
   readonly #names = new Map<string, string>();
+  /** Text that all paths begin with. It spares most texts a search for each of many paths. */
+  #prefix = '';
 
   /**
    * Registers `name` as the display name of `path`, including the paths below it. If `path` contains a space, it is
    * always quoted in a shell command, and the quotes mark the places where `name` may need quoting too.
    */
   add(path: string, name: string): void {
-    this.#names.set(path, this.#text(name));
+    const shown = this.#text(name);
+    if (this.#names.size === 0) this.#prefix = path.split("'", 1)[0]!;
+    while (!path.startsWith(this.#prefix)) this.#prefix = this.#prefix.slice(0, -1);
+    this.#names.set(path, shown);
   }
 
   /**
@@ -19,24 +23,10 @@ export class DisplayNames {
    * errors are modified in place. For a promise, this applies to its result or error; for a callback, to its argument.
    */
   withDisplayPaths<T>(value: T): T {
-    if (this.#names.size === 0) return value;
-    const replace = (one: unknown): unknown => this.#copy(one, new Map());
+    const replace = (item: unknown): unknown => (this.#names.size === 0 ? item : this.#copy(item, new Map()));
     if (value instanceof Promise) return value.then(replace, (error) => Promise.reject(replace(error))) as T;
     if (typeof value === 'function') return ((argument: unknown) => value(replace(argument))) as T;
     return replace(value) as T;
-  }
-
-  /** Returns a context whose log, progress labels and notes use display names. */
-  contextFor(context: Context): Context {
-    const { log, progress, notice } = context;
-    const at = (level: keyof Context['log']) => (fields: object, message: string) =>
-      log[level](this.withDisplayPaths(fields), this.#text(message));
-    return {
-      ...context,
-      log: { debug: at('debug'), info: at('info'), warn: at('warn') },
-      ...(progress && { progress: (label, options) => progress(this.#text(label), options) }),
-      ...(notice && { notice: (line) => notice(this.#text(line)) }),
-    };
   }
 
   /**
@@ -60,11 +50,12 @@ export class DisplayNames {
   }
 
   #text(text: string): string {
+    if (!text.includes(this.#prefix)) return text;
     for (const [path, name] of this.#names) {
       const quoted = argument(path);
       if (!text.includes(path) && !text.includes(quoted.slice(0, -1))) continue;
-      // `childOf` normalizes the name, as it does for the files of a plain directory.
-      const directory = childOf(name, 'x').slice(0, -1);
+      // A path is normalized, as it is for the files of a plain directory.
+      const directory = name.includes('://') ? name.replace(/\/?$/, '/') : join(name, 'x').slice(0, -1);
       if (quoted === path) {
         text = text.replaceAll(`${path}/`, () => directory).replaceAll(path, () => name);
         continue;

@@ -4,7 +4,7 @@ import { UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../context.ts';
 import type { BackupReport } from './backup.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { askedOrHostCluster } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';

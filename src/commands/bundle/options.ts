@@ -7,7 +7,7 @@ import type { Container, CreateReport } from './bundle.ts';
 import type { Destination } from '../../output/delivery.ts';
 import { formOf } from '../../output/name.ts';
 import { VERSION } from '../../version.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { askedServer } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';

@@ -1,6 +1,6 @@
 /** The options of `check v2store`, and its library function. */
 import type { V2StoreReport } from './check-v2store.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import type { Flags } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry } from '../../ui/report-entry.ts';

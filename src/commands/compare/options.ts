@@ -2,7 +2,7 @@
 import { formatId } from '../../format/ids.ts';
 import type { CompareReport, MemberDivergence } from './compare.ts';
 import type { ComparedMember } from './member.ts';
-import { callFunction, inputListOf } from '../../ui/call.ts';
+import { callFunction, inputListOf } from '../../ui/old-call.ts';
 import { keyDocument } from '../../ui/key-items.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 

@@ -1,7 +1,7 @@
 /** The options of `convert`, and its library function. */
 import type { Context } from '../../context.ts';
 import type { ConvertReport } from './convert.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import type { FlagCall, Flags } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry, sizeItem } from '../../ui/report-entry.ts';

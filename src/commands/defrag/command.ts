@@ -1,26 +1,26 @@
 /** The `defrag` command. */
 import { ToolError, UsageError } from '../../errors.ts';
-import { DEFRAG_FLAGS, defragEntry, defragTargetOf, runDefrag } from './options.ts';
-import type { DefragTarget } from './defrag.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { writeReport } from '../../ui/output.ts';
-import { defragText } from './print.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { defragText } from './print.ts';
 
 const FLAGS = {
-  'data-dir': SHARED_FLAGS['data-dir'],
-  ...DEFRAG_FLAGS,
+  'data-dir': { ...SHARED_FLAGS['data-dir'], isCommandOnly: true },
+  output: SHARED_FLAGS.output,
+  'in-place': { kind: 'boolean', text: 'Replace the input after the result has been verified' },
+  'dry-run': SHARED_FLAGS['dry-run'],
+  'no-lock': SHARED_FLAGS['no-lock'],
 } as const satisfies Flags;
 
-type DefragCall = CommandCall<typeof FLAGS>;
-
-export const defrag = defineCommand({
+export const defragCommand = defineOperation({
   name: 'defrag',
   summary: 'Rewrite a database without its free space',
-  detail:
-    'A data directory is defragmented in place, unless --output is given. Checks the data while copying it, and verifies the result before it replaces the old file. Needs as much free disk space as the result; --dry-run prints that size. Checks the pages and the history while it copies; only verify checks the WAL and the other buckets.',
+  detail: [
+    'A data directory is defragmented in place, unless --output is given. That needs as much free disk space as the result; --dry-run prints that size.',
+    'Checks the pages and the history while it copies them, and verifies the result before it replaces the old file. Only verify checks the WAL and the other buckets.',
+  ],
   operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
   examples: [
@@ -28,36 +28,35 @@ export const defrag = defineCommand({
     ['defrag backup.db -o small.db', 'defragment a backup and append a new SHA-256'],
     ['defrag /var/lib/etcd --dry-run', 'show how much space would be freed'],
   ],
-  run,
+  load: async () => (await import('./defrag.ts')).defrag,
+  inputs: (call) => [readPath(call)],
+  text: defragText,
+  async run(call, { perform, print }) {
+    if (!call.style.compat) return print(await perform());
+    const result = await perform().catch((error: unknown) => {
+      throw inUpstreamWords(error, readPath(call));
+    });
+    // etcdutl prints nothing to stdout.
+    return result.dryRun ? print(result) : 'good';
+  },
 });
 
-async function run(call: DefragCall): Promise<void> {
-  const print = choosePrinter(call);
-  const target = readTarget(call);
-  const report = await runDefrag(target, call, await call.context()).catch((error: unknown) => {
-    throw call.style.compat ? inUpstreamWords(error, call.flags['data-dir']) : error;
+/**
+ * Rewrites a database without its free space. A data directory is replaced by default, and a file needs `output` or
+ * `inPlace`. Throws `CorruptError`, and `RefusedError` if etcd runs on it.
+ */
+export const defrag = defragCommand.call;
+
+function readPath({ flags }: CommandCall<typeof FLAGS>): string {
+  if (flags['data-dir'] !== undefined) return flags['data-dir'];
+  throw new UsageError('usage', 'defrag needs a data directory or a file', {
+    upstream: 'required flag(s) "data-dir" not set',
   });
-  // etcdutl prints nothing to stdout.
-  if (call.style.compat && !report.isDryRun) return;
-  if (formatOf(call) === 'simple') writeReport(defragText(report));
-  else print({ entries: [defragEntry(call.flags['data-dir']!, report)] });
 }
 
 /** Wraps an error in the message that etcdutl uses for every failure on a data directory. */
-function inUpstreamWords(error: unknown, dataDir: string | undefined): unknown {
-  if (!(error instanceof ToolError) || dataDir === undefined || error.code === 'interrupted') return error;
+function inUpstreamWords(error: unknown, dataDir: string): unknown {
+  if (!(error instanceof ToolError) || error.code === 'interrupted') return error;
   const text = `Failed to defragment etcd data[${dataDir}] (${error.upstream ?? error.message})`;
   return new ToolError(error.code, text, { cause: error });
-}
-
-function readTarget(call: DefragCall): DefragTarget {
-  const { flags, style } = call;
-  const { 'data-dir': path, 'in-place': isInPlace, output } = flags;
-  if (path === undefined) {
-    throw new UsageError('usage', 'defrag needs a data directory or a file', {
-      upstream: 'required flag(s) "data-dir" not set',
-    });
-  }
-  if (style.compat && output === undefined && !isInPlace) return { dataDir: path };
-  return defragTargetOf(path, call);
 }

@@ -2,20 +2,28 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { labeledLine, tookLine } from '../../ui/print/text.ts';
-import type { DefragReport } from './defrag.ts';
+import type { DefragResult } from './defrag.ts';
 
-export function defragText(report: DefragReport): string {
-  const { path, output, sizeBeforeBytes, sizeAfterBytes, freeBytes, isDryRun } = report;
-  const freed = Math.max(0, sizeBeforeBytes - sizeAfterBytes);
-  const sizes = `${humanizeBytes(sizeBeforeBytes)} → ${humanizeBytes(sizeAfterBytes)}`;
-  const { historyBytes = 0 } = report;
-  const compaction = `a compaction would free about ${humanizeBytes(historyBytes)} more: etcdctl compaction REVISION`;
-  const room = `${humanizeBytes(sizeAfterBytes)} needed, of ${humanizeBytes(freeBytes)} free`;
+export function defragText(result: DefragResult): string {
+  const { database, output, dryRun, sizeBeforeBytes, sizeBytes } = result;
+  const verb = dryRun ? 'would defragment' : 'defragmented';
+  const target = output === database ? '' : ` as ${escapeControls(output)}`;
+  const sizes = `${humanizeBytes(sizeBeforeBytes)} → ${humanizeBytes(sizeBytes)}`;
+  const freed = humanizeBytes(Math.max(0, sizeBeforeBytes - sizeBytes));
   return (
-    `${isDryRun ? 'would defragment' : 'defragmented'} ${escapeControls(path)}${output === path ? '' : ` as ${escapeControls(output)}`}\n` +
-    labeledLine('size', `${sizes}, ${humanizeBytes(freed)} less`) +
-    (isDryRun ? labeledLine('space', room) : '') +
-    (isDryRun && historyBytes ? labeledLine('history', compaction) : '') +
-    tookLine(report.tookMs)
+    `${verb} ${escapeControls(database)}${target}\n` +
+    labeledLine('size', `${sizes}, ${freed} less`) +
+    (dryRun ? forecastLines(result) : '') +
+    tookLine(result.tookMs)
   );
+}
+
+function forecastLines({ sizeBytes, diskFreeBytes, historyBytes }: DefragResult): string {
+  const space = labeledLine(
+    'space',
+    `${humanizeBytes(sizeBytes)} needed, of ${humanizeBytes(diskFreeBytes)} free`,
+  );
+  if (!historyBytes) return space;
+  const saving = `a compaction would free about ${humanizeBytes(historyBytes)} more`;
+  return space + labeledLine('history', `${saving}: etcdctl compaction REVISION`);
 }

@@ -2,7 +2,7 @@
 import type { FindingSink } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import type { DiffOptions as DiffJob, KeyDifference } from './diff.ts';
-import { callListing } from '../../ui/call.ts';
+import { callListing } from '../../ui/old-call.ts';
 import type { FlagCall, Flags } from '../../ui/flags.ts';
 import type { DamageOptions, OptionsOf } from '../../ui/options.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';

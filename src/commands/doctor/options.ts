@@ -5,7 +5,7 @@ import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
 import type { Cause, DoctorReport } from '../../host/doctor/report.ts';
 import type { Context } from '../../context.ts';
 import type { DiagnosisOptions } from './doctor.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import { hostOptionsOf } from '../../ui/host-flags.ts';
 import { contradiction } from '../../ui/key-range.ts';

@@ -2,7 +2,7 @@
 import { UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import type { DrillReport } from './drill.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import type { FlagCall, Flags } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry } from '../../ui/report-entry.ts';

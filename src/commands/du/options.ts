@@ -4,7 +4,7 @@ import type { Context } from '../../context.ts';
 import type { SpaceReport, TopOptions } from './du.ts';
 import type { SpacePart } from './parts.ts';
 import { bytesOf, type SpaceSums } from './rows.ts';
-import { callLenient } from '../../ui/call.ts';
+import { callLenient } from '../../ui/old-call.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import { keyText } from '../../ui/key-text.ts';
 import type { DamageOptions, OptionsOf } from '../../ui/options.ts';

@@ -2,7 +2,7 @@
 import { UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import type { EditReport } from './edit.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import type { FlagCall, Flags } from '../../ui/flags.ts';
 import { keyDocument } from '../../ui/key-items.ts';
 import type { OptionsOf } from '../../ui/options.ts';

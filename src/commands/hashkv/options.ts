@@ -1,6 +1,6 @@
 /** The options of `hashkv`, and its library function. */
 import type { HashKVReport } from './hashkv.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import type { Flags } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 

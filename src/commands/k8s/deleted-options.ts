@@ -1,7 +1,7 @@
 /** The options of `k8s deleted`, and its library function. */
 import type { Incident } from './deleted.ts';
 import { parseSince } from '../../replay/until-text.ts';
-import { callListing } from '../../ui/call.ts';
+import { callListing } from '../../ui/old-call.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { OBJECT_OPERANDS, objectsOptions } from './flags.ts';
 import type { DamageOptions, OptionsOf } from '../../ui/options.ts';

@@ -4,7 +4,7 @@ import { countsAsDamage } from '../../check/outcome.ts';
 import { type FindingSink, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import type { ExtractOptions, ExtractReport } from './extract.ts';
-import { callLenient } from '../../ui/call.ts';
+import { callLenient } from '../../ui/old-call.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import { OBJECT_OPERANDS, objectsOptions } from './flags.ts';
 import type { DamageOptions, OptionsOf } from '../../ui/options.ts';

@@ -1,6 +1,6 @@
 /** The options of `k8s get`, and its library function. */
 import type { JsonObject } from '../../format/proto/json-ids.ts';
-import { callListing } from '../../ui/call.ts';
+import { callListing } from '../../ui/old-call.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { OBJECT_OPERANDS, objectsOptions } from './flags.ts';
 import type { DamageOptions, OptionsOf } from '../../ui/options.ts';

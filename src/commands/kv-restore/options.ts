@@ -5,7 +5,7 @@ import type { Context } from '../../context.ts';
 import type { RestoreKeysOptions, RestoreKeysReport } from './kv-restore.ts';
 import type { KeyAction } from './plan.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { askedCluster, askedOrHostCluster } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import { assertHostFlag } from '../../ui/host-flags.ts';

@@ -2,7 +2,7 @@
 import { type FindingSink, UsageError } from '../../errors.ts';
 import type { EventOptions } from './events.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import { callListing } from '../../ui/call.ts';
+import { callListing } from '../../ui/old-call.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import { keyRangeOf } from '../../ui/key-range.ts';
 import type { DamageOptions, OptionsOf } from '../../ui/options.ts';

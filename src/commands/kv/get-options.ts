@@ -1,7 +1,7 @@
 /** The options of `kv get`, and its library function. */
 import { Pacer } from '../../base/work/pacer.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import { callListing } from '../../ui/call.ts';
+import { callListing } from '../../ui/old-call.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { keyRangeOf } from '../../ui/key-range.ts';
 import type { DamageOptions, OptionsOf } from '../../ui/options.ts';

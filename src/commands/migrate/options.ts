@@ -2,7 +2,7 @@
 import type { Context } from '../../context.ts';
 import type { MigrateReport } from './migrate.ts';
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import type { FlagCall, Flags } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry } from '../../ui/report-entry.ts';

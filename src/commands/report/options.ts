@@ -2,7 +2,7 @@
 import type { VerifyReport } from '../../check/report.ts';
 import type { Context } from '../../context.ts';
 import type { HtmlReport } from './report.ts';
-import { callFunction, inputListOf } from '../../ui/call.ts';
+import { callFunction, inputListOf } from '../../ui/old-call.ts';
 import type { FlagCall, Flags } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry } from '../../ui/report-entry.ts';

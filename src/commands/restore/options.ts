@@ -5,7 +5,7 @@ import type { Context } from '../../context.ts';
 import { parseOwner } from './owner.ts';
 import type { RestoreReport } from './report.ts';
 import { targetOf } from './target-flags.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { type FlagCall, type Flags, flagText, invalidValue } from '../../ui/flags.ts';
 import { hostOptionsOf } from '../../ui/host-flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';

@@ -4,7 +4,7 @@ import { UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import type { FetchReport } from './fetch.ts';
 import type { SaveReport } from './save.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { askedOrHostCluster, onlyMember } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';

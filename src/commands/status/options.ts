@@ -1,6 +1,6 @@
 /** The options of `status`, and its library function. */
 import type { StatusReport } from './status.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 
 /**

@@ -5,7 +5,7 @@ import type { ConfigVerdict } from '../../host/settings/version-check.ts';
 import type { Context } from '../../context.ts';
 import type { UpgradeReport } from './upgrade-check.ts';
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import { hostOptionsOf } from '../../ui/host-flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';

@@ -3,7 +3,7 @@ import { adviceText } from '../../check/advice.ts';
 import { type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import type { verifySnapshot, VerifySnapshotOptions } from './verify.ts';
-import { callFunction } from '../../ui/call.ts';
+import { callFunction } from '../../ui/old-call.ts';
 import { askedCluster } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';

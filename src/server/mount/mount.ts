@@ -10,6 +10,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { advised } from '../../check/advice.ts';
 import { checkSize } from '../../check/database.ts';
 import { RefusedError, UsageError, throwDamage } from '../../errors.ts';
+import { plainContext } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { walOwnerOf } from '../../datadir/identity.ts';
 import { assertUndamaged, type Base, openBase } from '../../replay/base.ts';
@@ -62,7 +63,7 @@ export async function openMountable(
   const input = await openInput(
     path,
     { walDir },
-    { log, disk, signal, notice, identities, networkTimeoutMs },
+    plainContext({ log, disk, signal, notice, identities, networkTimeoutMs }),
   );
   const pacer = new Pacer({ signal });
   try {

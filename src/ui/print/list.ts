@@ -9,7 +9,7 @@ import { Columns } from './columns.ts';
 import { printFields } from './fields.ts';
 import { encodeJson } from './json.ts';
 import { type Format, formatOf } from './printer.ts';
-import { documentOf, type ReportEntry } from '../report-entry.ts';
+import { documentOf, type ReportEntry, toEntry } from '../report-entry.ts';
 import { printSimple } from './simple.ts';
 import { type TableLayout, TextTable } from './table.ts';
 
@@ -52,6 +52,14 @@ export function openLabeledList(
     (first) => new Columns(first),
     () => writeNotice(emptyText()),
   );
+}
+
+/** Returns a printer of items that are their own JSON. `columns` returns an item's cells for `simple` and `table`. */
+export function printItems<Listed extends object>(
+  list: ListPrinter,
+  columns: (item: Listed) => ReportEntry,
+): { add(item: Listed): boolean; end(): void } {
+  return { add: (item) => list.add([...toEntry(item), ...columns(item)]), end: () => list.end() };
 }
 
 type Opener = (call: Pick<CommandCall, 'style' | 'environment'>) => ListPrinter;

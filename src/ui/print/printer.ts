@@ -7,10 +7,11 @@ import { GLOBAL_FLAGS } from '../shared-flags.ts';
 import type { Style } from '../style.ts';
 import { terminalOf } from '../terminal.ts';
 import { printFields } from './fields.ts';
-import { printJson, printJsonLines } from './json.ts';
-import type { Report } from '../report-entry.ts';
+import { encodeJson, printJson, printJsonLines } from './json.ts';
+import { plainText, type Report, type ReportEntry, type ReportValue, toEntry } from '../report-entry.ts';
 import { printLabeled, printSimple } from './simple.ts';
 import { printTable } from './table.ts';
+import { writeVerdicts } from './verdict-colours.ts';
 
 export type Format = (typeof GLOBAL_FLAGS)['write-out']['words'][number];
 
@@ -33,6 +34,37 @@ export function choosePrinter(
   // etcdutl ignores the terminal width.
   const width = call.style.compat ? undefined : terminalOf(call.environment).width;
   return (report) => write(FORMATS[format](report, call.style, width));
+}
+
+/** The forms of a result besides its JSON. */
+export interface ResultText<Result, Call> {
+  /** Returns the text of the format `simple`. Without it, that format is made from `entries`. */
+  text?(result: Result, call: Call): string;
+  /** Returns the rows of `table` and `fields` where those must equal etcdutl's. By default they have the JSON's fields. */
+  entries?(result: Result, call: Call): ReportEntry[];
+}
+
+/** Prints a result in the requested format. The result is its own JSON. */
+export function writeResult<Result, Call extends Pick<CommandCall, 'flags' | 'style' | 'environment'>>(
+  call: Call,
+  result: Result,
+  forms: ResultText<Result, Call>,
+): void {
+  const format = formatOf(call);
+  if (format === 'json' || format === 'jsonl') return writeReport(`${encodeJson(result as ReportValue)}\n`);
+  if (format === 'simple' && forms.text) return writeVerdicts(call, forms.text(result, call));
+  const entries = forms.entries?.(result, call) ?? deriveEntries(result as object, format);
+  choosePrinter(call)({ entries, isLabeled: true });
+}
+
+/** A table has one row for each field, because all of them would not fit side by side. */
+function deriveEntries(result: object, format: Format): ReportEntry[] {
+  const entry = toEntry(result);
+  if (format === 'fields') return [entry];
+  return entry.map(({ field = '', value }) => [
+    { column: 'field', value: field },
+    { column: 'value', value: plainText(value) },
+  ]);
 }
 
 /** Returns the requested output format. Throws `usage.format` for an unknown format. */

@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test';
 import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
 import { readResolved, withResolved, withResolvedParent } from '../../../src/base/fs/resolution.ts';
 import { plainContext } from '../../../src/context.ts';
-import { defragment } from '../../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { NOBODY } from '../../support/as-nobody.ts';
@@ -90,7 +90,7 @@ test('reads through a link that the operator names, but not through one below it
 });
 
 const OPERATIONS: Record<string, (dataDir: string, disk: Disk) => Promise<unknown>> = {
-  defrag: (dataDir, disk) => defragment({ dataDir }, { timeoutMs: 1 }, plainContext({ disk })),
+  defrag: (dataDir, disk) => defrag(dataDir, { timeout: 1 }, plainContext({ disk })),
   migrate: (dataDir, disk) =>
     migrate(
       { dataDir, target: { major: 3, minor: 5 }, fixClusterVersion: true, timeoutMs: 1 },

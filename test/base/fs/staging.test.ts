@@ -22,7 +22,7 @@ import {
 import { temporaryPath } from '../../../src/base/fs/temporary-name.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { defragment } from '../../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
 import { type Fault, faultyDisk, hastyDisk, recordingDisk } from '../../support/faulty-disk.ts';
 import { copyFixture } from '../../support/member-copy.ts';
@@ -239,7 +239,7 @@ describe('a staged directory', () => {
 test('makes the link to the old database durable before the new one replaces it', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const { disk, calls } = recordingDisk(hastyDisk());
-  await defragment({ dataDir }, { timeoutMs: 1000, noLock: true }, plainContext({ disk }));
+  await defrag(dataDir, { timeout: 1000, noLock: true }, plainContext({ disk }));
   const steps = calls
     .filter(({ operation }) => ['link', 'rename', 'syncDirectory'].includes(operation))
     .map(({ operation, path, to }) => `${operation} ${basename(to ?? path)}`);

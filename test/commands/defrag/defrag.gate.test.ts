@@ -18,7 +18,7 @@ import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
 import { RefusedError, ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
 import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
-import { defragment, type DefragTarget } from '../../../src/commands/defrag/defrag.ts';
+import { defrag, type DefragOptions, type DefragResult } from '../../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../../src/commands/status/status.ts';
 import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
 import { memberOf, unpackSparsely } from '../../check/directories.ts';
@@ -33,7 +33,7 @@ import { unchanged } from '../../support/unchanged.ts';
 type Scope = Parameters<typeof scratch>[0];
 
 const context = plainContext();
-const OPTIONS = { timeoutMs: 200 };
+const OPTIONS = { timeout: 200 };
 const UNPRIVILEGED_UID = 65534;
 const K8S = (): string => unpackSparsely('kubernetes/k8s-small-after-3.6.db.gz');
 
@@ -70,7 +70,7 @@ describe('to a new file', () => {
     test(what, async (t) => {
       const file = input();
       const output = join(scratch(t), 'new.db');
-      const report = await unchanged(file, () => defragment({ file, output }, OPTIONS, context));
+      const report = await unchanged(file, () => defrag(file, { ...OPTIONS, output }, context));
       assert.deepEqual(differingRows(readDatabaseRows(file), readDatabaseRows(output)), []);
       await assertSound(output);
       const [before, after] = [await snapshotStatus(file, context), await snapshotStatus(output, context)];
@@ -83,20 +83,19 @@ describe('to a new file', () => {
         await hashKV(file, { revision: 0 }, context),
       );
       assert.deepEqual(
-        [report.hash, report.recordCount, report.isDryRun],
+        [report.hash, report.recordCount, report.dryRun],
         [after.hash, after.totalRecords, false],
       );
       assert.deepEqual([report.path, report.output], [file, output]);
       assert.equal(report.sizeBeforeBytes, statSync(file).size);
-      assert.equal(report.sizeAfterBytes, statSync(output).size);
-      assert.equal(report.sizeInUseBytes, after.totalSize);
+      assert.equal(report.sizeBytes, statSync(output).size);
       assert.ok(after.totalSize <= before.totalSize);
     });
   }
 
   test('writes a new trailer for a backup', async (t) => {
     const output = join(scratch(t), 'new.db');
-    await defragment({ file: K8S(), output }, OPTIONS, context);
+    await defrag(K8S(), { ...OPTIONS, output }, context);
     const bytes = readFileSync(output);
     assert.equal(bytes.length % 512, 32);
     assert.deepEqual(bytes.subarray(-32), createHash('sha256').update(bytes.subarray(0, -32)).digest());
@@ -106,7 +105,7 @@ describe('to a new file', () => {
     const file = fileOf(t, buildDatabase());
     chmodSync(file, 0o640);
     const folder = scratch(t);
-    await defragment({ file, output: join(folder, 'new.db') }, OPTIONS, context);
+    await defrag(file, { ...OPTIONS, output: join(folder, 'new.db') }, context);
     assert.equal(statSync(join(folder, 'new.db')).mode & 0o777, 0o640);
     assert.deepEqual(readdirSync(folder), ['new.db']);
   });
@@ -117,7 +116,7 @@ describe('to a new file', () => {
     symlinkSync(file, join(folder, 'latest.db'));
     chmodSync(file, 0o640);
     const output = join(folder, 'new.db');
-    await unchanged(file, () => defragment({ file: join(folder, 'latest.db'), output }, OPTIONS, context));
+    await unchanged(file, () => defrag(join(folder, 'latest.db'), { ...OPTIONS, output }, context));
     assert.equal(statSync(output).mode & 0o777, 0o640);
   });
 
@@ -127,7 +126,7 @@ describe('to a new file', () => {
     for (const path of [file, output]) chmodSync(dirname(path), 0o777);
     process.seteuid!(UNPRIVILEGED_UID);
     try {
-      await defragment({ file, output }, OPTIONS, context);
+      await defrag(file, { ...OPTIONS, output }, context);
     } finally {
       process.seteuid!(0);
     }
@@ -136,15 +135,20 @@ describe('to a new file', () => {
 
   test('does not lock a backup', async (t) => {
     const file = fileOf(t, sealed(buildDatabase()));
-    await withLockOn(file, () => defragment({ file, output: join(scratch(t), 'new.db') }, OPTIONS, context));
+    await withLockOn(file, () => defrag(file, { ...OPTIONS, output: join(scratch(t), 'new.db') }, context));
   });
 });
 
+type DefragTarget = DefragOptions & { path: string };
+
+const run = ({ path, ...options }: DefragTarget, given = context): Promise<DefragResult> =>
+  defrag(path, { ...options, ...OPTIONS }, given);
+
 describe('in place', () => {
   const targets: Array<[what: string, targetOf: (at: { dir: string; db: string }) => DefragTarget]> = [
-    ['a data directory', ({ dir }) => ({ dataDir: dir })],
-    ['a file', ({ db }) => ({ file: db, inPlace: true })],
-    ['the database of a directory', ({ dir }) => ({ file: dir, inPlace: true })],
+    ['a data directory', ({ dir }) => ({ path: dir })],
+    ['a file', ({ db }) => ({ path: db, inPlace: true })],
+    ['the database of a directory', ({ dir }) => ({ path: dir, inPlace: true })],
   ];
   for (const [what, targetOf] of targets) {
     test(what, async (t) => {
@@ -152,13 +156,13 @@ describe('in place', () => {
       chmodSync(at.db, 0o600);
       const before = readDatabaseRows(at.db);
       const { ino, size } = statSync(at.db);
-      const report = await defragment(targetOf(at), OPTIONS, context);
-      assert.deepEqual([report.path, report.output], [at.db, at.db]);
+      const report = await run(targetOf(at));
+      assert.deepEqual([report.database, report.output], [at.db, at.db]);
       assert.deepEqual(differingRows(before, readDatabaseRows(at.db)), []);
       const after = statSync(at.db);
       assert.notEqual(after.ino, ino, 'a new file took its place');
       assert.ok(after.size < size / 100, `${after.size} of ${size}`);
-      assert.deepEqual([after.mode & 0o777, after.size], [0o600, report.sizeAfterBytes]);
+      assert.deepEqual([after.mode & 0o777, after.size], [0o600, report.sizeBytes]);
       assert.deepEqual(readdirSync(join(at.dir, 'member', 'snap')), ['db']);
       await assertSound(at.db);
     });
@@ -168,48 +172,46 @@ describe('in place', () => {
     const { dir, db } = dataDir(t);
     const before = readDatabaseRows(db);
     const dying = plainContext({ disk: faultyDisk({ kind: 'go dead', at: 5 }) });
-    await assert.rejects(defragment({ dataDir: dir }, OPTIONS, dying), { code: 'io.failed' });
+    await assert.rejects(defrag(dir, OPTIONS, dying), { code: 'io.failed' });
     const snapDir = join(dir, 'member', 'snap');
     assert.equal(readdirSync(snapDir).length, 2);
     writeFileSync(join(snapDir, 'db.tmp.etcdkit-7-0badcafe.old'), 'of a swap that did not end');
-    await defragment({ dataDir: dir }, OPTIONS, context);
+    await defrag(dir, OPTIONS, context);
     assert.deepEqual(differingRows(before, readDatabaseRows(db)), []);
     assert.deepEqual(readdirSync(snapDir), ['db', 'db.tmp.etcdkit-7-0badcafe.old']);
   });
 
   test('is idempotent', async (t) => {
     const { dir, db } = dataDir(t);
-    await defragment({ dataDir: dir }, OPTIONS, context);
+    await defrag(dir, OPTIONS, context);
     const once = readFileSync(db);
-    const report = await defragment({ dataDir: dir }, OPTIONS, context);
+    const report = await defrag(dir, OPTIONS, context);
     assert.deepEqual(readFileSync(db), once);
-    assert.equal(report.sizeBeforeBytes, report.sizeAfterBytes);
+    assert.equal(report.sizeBeforeBytes, report.sizeBytes);
   });
 });
 
 describe('a dry run', () => {
   test('reports the result and changes nothing', async (t) => {
     const { dir, db } = dataDir(t, K8S());
-    const predicted = await unchanged(db, () =>
-      defragment({ dataDir: dir }, { ...OPTIONS, isDryRun: true }, context),
-    );
+    const predicted = await unchanged(db, () => defrag(dir, { ...OPTIONS, dryRun: true }, context));
     assert.deepEqual(readdirSync(join(dir, 'member', 'snap')), ['db']);
-    const done = await defragment({ dataDir: dir }, OPTIONS, context);
-    const { isDryRun, tookMs: _, freeBytes, historyBytes = 0, ...same } = predicted;
-    assert.deepEqual([isDryRun, freeBytes > 0, historyBytes > 0], [true, true, true]);
+    const done = await defrag(dir, OPTIONS, context);
+    const { dryRun, tookMs: _, diskFreeBytes, historyBytes, ...same } = predicted;
+    assert.deepEqual([dryRun, diskFreeBytes > 0, historyBytes! > 0], [true, true, true]);
     for (const [name, value] of Object.entries(same))
       assert.equal(done[name as keyof typeof same], value, name);
   });
 
   test('does not wait for the lock', async (t) => {
     const { dir, db } = dataDir(t);
-    await withLockOn(db, () => defragment({ dataDir: dir }, { ...OPTIONS, isDryRun: true }, context));
+    await withLockOn(db, () => defrag(dir, { ...OPTIONS, dryRun: true }, context));
   });
 
   test('fails where a real run would', async (t) => {
     const file = fileOf(t, sealed(buildDatabase()).fill(0, -1));
     const output = join(scratch(t), 'new.db');
-    await assert.rejects(defragment({ file, output }, { ...OPTIONS, isDryRun: true }, context), {
+    await assert.rejects(defrag(file, { ...OPTIONS, dryRun: true, output }, context), {
       code: 'backup.digest',
     });
   });
@@ -238,7 +240,7 @@ async function refusalOf(
   isDryRun = false,
 ): Promise<ToolError> {
   return unchanged(path, async () => {
-    const error = await defragment(target, { ...OPTIONS, isDryRun }, of).then(
+    const error = await run({ ...target, dryRun: isDryRun }, of).then(
       () => undefined,
       (reason: unknown) => reason,
     );
@@ -251,14 +253,14 @@ describe('changes nothing and rejects', () => {
   test('a database that a running etcd has locked', async (t) => {
     const { dir, db } = dataDir(t);
     await withLockOn(db, async () => {
-      for (const target of [{ dataDir: dir }, { file: db, inPlace: true } as const]) {
+      for (const target of [{ path: dir }, { path: db, inPlace: true } as const]) {
         const error = await refusalOf(db, target);
         assert.ok(error instanceof RefusedError);
         assert.equal(error.code, 'lock.held');
         assert.match(error.message, /is locked by process \d+: a running etcd\?/);
       }
     });
-    await defragment({ dataDir: dir }, OPTIONS, context);
+    await defrag(dir, OPTIONS, context);
   });
 
   test('a target that is an existing file, directory or link', async (t) => {
@@ -268,7 +270,7 @@ describe('changes nothing and rejects', () => {
     mkdirSync(join(folder, 'directory'));
     symlinkSync('/nonexistent', join(folder, 'link'));
     for (const name of readdirSync(folder)) {
-      const run = defragment({ file, output: join(folder, name) }, OPTIONS, context);
+      const run = defrag(file, { ...OPTIONS, output: join(folder, name) }, context);
       await assert.rejects(
         run,
         (error: unknown) => error instanceof RefusedError && error.code === 'restore.target-exists',
@@ -279,7 +281,7 @@ describe('changes nothing and rejects', () => {
 
   test('a target inside the input directory', async (t) => {
     const { dir, db } = dataDir(t);
-    assert.equal((await refusalOf(db, { file: dir, output: join(dir, 'new.db') })).code, 'usage');
+    assert.equal((await refusalOf(db, { path: dir, output: join(dir, 'new.db') })).code, 'usage');
     assert.deepEqual(readdirSync(dir), ['member']);
   });
 
@@ -302,7 +304,7 @@ describe('changes nothing and rejects', () => {
     test(`damage: ${what}`, async (t) => {
       const { dir, db } = dataDir(t, fileOf(t, bytes));
       const output = join(scratch(t), 'new.db');
-      const targets: DefragTarget[] = [{ dataDir: dir }, { file: db, output }, { file: db, inPlace: true }];
+      const targets: DefragTarget[] = [{ path: dir }, { path: db, output }, { path: db, inPlace: true }];
       for (const target of targets) {
         for (const isDryRun of [true, false]) {
           const error = await refusalOf(db, target, context, isDryRun);
@@ -315,24 +317,24 @@ describe('changes nothing and rejects', () => {
   }
 
   const paths: Array<[what: string, code: string, targetOf: (root: string) => DefragTarget]> = [
-    ['a directory without database', 'io.not-found', (dataDir) => ({ dataDir })],
-    ['the same, given as a file', 'kind.unknown', (file) => ({ file, inPlace: true })],
-    ['a backup in its place', 'io.not-found', () => ({ dataDir: fixture('snap/snap-3.6.db') })],
+    ['a directory without database', 'io.not-found', (path) => ({ path })],
+    ['the same, given as a file', 'kind.unknown', (path) => ({ path, inPlace: true })],
+    ['a backup in its place', 'io.not-a-directory', () => ({ path: fixture('snap/snap-3.6.db') })],
     [
       'a file that is not there',
       'io.not-found',
-      (root) => ({ file: join(root, 'none'), output: join(root, 'new') }),
+      (root) => ({ path: join(root, 'none'), output: join(root, 'new') }),
     ],
     [
       'an output in a directory that is not there',
       'io.not-found',
-      (root) => ({ file: fixture('snap/snap-3.6.db'), output: join(root, 'a/b') }),
+      (root) => ({ path: fixture('snap/snap-3.6.db'), output: join(root, 'a/b') }),
     ],
   ];
   for (const [what, code, targetOf] of paths) {
     test(what, async (t) => {
       const root = scratch(t);
-      await assert.rejects(defragment(targetOf(root), OPTIONS, context), { code });
+      await assert.rejects(run(targetOf(root)), { code });
       assert.deepEqual(readdirSync(root), []);
     });
   }
@@ -345,7 +347,7 @@ describe('changes nothing and rejects', () => {
       const at = Buffer.from(bytes).indexOf('again');
       return real.write(fd, at < 0 ? bytes : bytes.slice().with(at, 0x41), position);
     };
-    const error = await refusalOf(db, { dataDir: dir }, plainContext({ disk: { ...real, write } }));
+    const error = await refusalOf(db, { path: dir }, plainContext({ disk: { ...real, write } }));
     assert.equal(error.code, 'defrag.failed');
     assert.deepEqual(readdirSync(join(dir, 'member', 'snap')), ['db']);
   });
@@ -359,7 +361,7 @@ describe('changes nothing and rejects', () => {
       controller.abort();
     };
     const stopped = plainContext({ disk: { ...real, sync }, signal: controller.signal });
-    assert.equal((await refusalOf(db, { dataDir: dir }, stopped)).code, 'interrupted');
+    assert.equal((await refusalOf(db, { path: dir }, stopped)).code, 'interrupted');
     assert.deepEqual(readdirSync(join(dir, 'member', 'snap')), ['db']);
   });
 
@@ -367,7 +369,7 @@ describe('changes nothing and rejects', () => {
     const { dir, db } = dataDir(t);
     const controller = new AbortController();
     controller.abort();
-    const error = await refusalOf(db, { dataDir: dir }, plainContext({ signal: controller.signal }));
+    const error = await refusalOf(db, { path: dir }, plainContext({ signal: controller.signal }));
     assert.equal(error.code, 'interrupted');
     assert.deepEqual(readdirSync(join(dir, 'member', 'snap')), ['db']);
   });

@@ -9,7 +9,7 @@ import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { plainContext } from '../../../src/context.ts';
 import { type DuOptions, measureSpace, type SpaceReport } from '../../../src/commands/du/du.ts';
 import { bytesOf, type SpaceSums } from '../../../src/commands/du/rows.ts';
-import { defragment } from '../../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
 import { MvccStore } from '../../../src/store/mvcc/store.ts';
@@ -199,9 +199,9 @@ describe('the defragmentation forecast', () => {
       const bytes = generateDatabase(new Random(SEED), options);
       const { forecast, revision, compactRevision } = await measure(bytes);
       const file = join(folder, 'test.db');
-      const { sizeAfterBytes } = await defragment(
-        { file, inPlace: true },
-        { timeoutMs: 0, isDryRun: true },
+      const { sizeBytes: sizeAfterBytes } = await defrag(
+        file,
+        { timeout: 0, dryRun: true, inPlace: true },
         context,
       );
       assert.equal(forecast?.defragmented.ours, sizeAfterBytes);

@@ -41,10 +41,10 @@ test('only the gated start and the gated advice of doctor have the commands that
     sources
       .flatMap((path) => Array.from(readFileSync(join(folder, path), 'utf8').matchAll(pattern), () => path))
       .sort();
-  assert.deepEqual(usesOf(/\bstartCommands\(/g), ['host/doctor/steps.ts', 'commands/member/local-member.ts']);
+  assert.deepEqual(usesOf(/\bstartCommands\(/g), ['commands/member/local-member.ts', 'host/doctor/steps.ts']);
   assert.deepEqual(
     [...new Set(usesOf(/\brunServiceCommands\(/g))],
-    ['host/api-server.ts', 'host/service.ts', 'commands/member/local-member.ts'],
+    ['commands/member/local-member.ts', 'host/api-server.ts', 'host/service.ts'],
   );
 });
 

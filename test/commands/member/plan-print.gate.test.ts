@@ -12,7 +12,7 @@ import { until } from '../../support/wait.ts';
 import { BIN } from '../../cli/program.ts';
 
 const moduleOf = (path: string): string =>
-  JSON.stringify(new URL(`../../../../src/${path}`, import.meta.url).href);
+  JSON.stringify(new URL(`../../../src/${path}`, import.meta.url).href);
 
 /** Writes `plan.mjs`, a command with the context and the confirmation of the `member` commands. Returns its directory. */
 function writeProgram(t: TestContext, body: string): string {

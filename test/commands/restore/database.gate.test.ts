@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { defragment } from '../../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import { type RestoreOptions, restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import type { RestoreReport } from '../../../src/commands/restore/report.ts';
 import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
@@ -68,6 +68,6 @@ test('fails if a sync in the background fails, although all later ones succeed',
   }
   const output = `${path}.small`;
   const context = plainContext({ disk: failingOnce() });
-  await assert.rejects(defragment({ file: path, output }, { timeoutMs: 1000 }, context), failure);
+  await assert.rejects(defrag(path, { timeout: 1000, output }, context), failure);
   assert.equal(existsSync(output), false);
 });

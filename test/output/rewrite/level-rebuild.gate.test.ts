@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { Pacer } from '../../../src/base/work/pacer.ts';
 import { plainContext } from '../../../src/context.ts';
 import { convert } from '../../../src/commands/convert/convert.ts';
-import { defragment } from '../../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
 import { rebuildLevel } from '../../../src/output/rewrite/level-rebuild.ts';
 import { LevelBackend } from '../../../src/server/backend/level.ts';
@@ -16,7 +16,7 @@ import { NEEDS_LEVELDB } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const context = plainContext({ disk: hastyDisk() });
-const OPTIONS = { timeoutMs: 200 };
+const OPTIONS = { timeout: 200, timeoutMs: 200 };
 
 /** Creates a data directory whose LevelDB has obsolete rows. */
 async function member(
@@ -42,11 +42,11 @@ test('defrag keeps the rows and drops obsolete data', NEEDS_LEVELDB, async (t) =
   const { dataDir, database } = await member(t, '3.6');
   const content = contentOfLevel(database);
   const before = treeOf(dataDir);
-  const dry = await defragment({ dataDir }, { ...OPTIONS, isDryRun: true }, context);
+  const dry = await defrag(dataDir, { ...OPTIONS, dryRun: true }, context);
   assert.deepEqual(treeOf(dataDir), before);
-  const report = await defragment({ dataDir }, OPTIONS, context);
-  assert.deepEqual([dry.sizeAfterBytes, dry.hash], [report.sizeAfterBytes, report.hash]);
-  assert.ok(report.sizeAfterBytes < report.sizeBeforeBytes / 10, JSON.stringify(report));
+  const report = await defrag(dataDir, OPTIONS, context);
+  assert.deepEqual([dry.sizeBytes, dry.hash], [report.sizeBytes, report.hash]);
+  assert.ok(report.sizeBytes < report.sizeBeforeBytes / 10, JSON.stringify(report));
   assert.deepEqual(contentOfLevel(database), content);
   const kinds = readdirSync(database).filter((name) => /^\d+\.|MANIFEST/.test(name));
   assert.deepEqual(kinds.map((name) => name.replaceAll(/\d/g, '')).sort(), ['.ldb', '.log', 'MANIFEST-']);
@@ -60,7 +60,7 @@ test('defrag to a new directory does not change the input', NEEDS_LEVELDB, async
   const { database } = await member(t, '3.6');
   const before = treeOf(database);
   const output = join(scratch(t), 'new');
-  await defragment({ file: database, output }, OPTIONS, context);
+  await defrag(database, { ...OPTIONS, output }, context);
   assert.deepEqual(treeOf(database), before);
   assert.deepEqual(contentOfLevel(output), contentOfLevel(database));
 });
@@ -83,11 +83,11 @@ test('does not rewrite a directory that a server has open', NEEDS_LEVELDB, async
     lock: (path) => lockExclusive(path, { timeoutMs: 1 }),
   });
   const before = contentOfLevel(database);
-  await assert.rejects(defragment({ dataDir }, { timeoutMs: 1 }, context), { code: 'lock.held' });
+  await assert.rejects(defrag(dataDir, { timeout: 1 }, context), { code: 'lock.held' });
   assert.deepEqual(contentOfLevel(database), before);
   await backend.close();
   const withoutOurs = await LevelBackend.open(hastyDisk(), database);
-  await assert.rejects(defragment({ dataDir }, { timeoutMs: 1 }, context), { code: 'lock.held' });
+  await assert.rejects(defrag(dataDir, { timeout: 1 }, context), { code: 'lock.held' });
   await assert.rejects(convert({ path: dataDir, output: `${dataDir}.bolt`, to: 'bolt' }, context), {
     code: 'lock.held',
   });
@@ -98,7 +98,7 @@ test('reports a damaged LevelDB as damaged', NEEDS_LEVELDB, async (t) => {
   const { dataDir, database } = await member(t, '3.6');
   rmSync(join(database, 'CURRENT'));
   const damage = { name: 'CorruptError', code: 'level.current' };
-  await assert.rejects(defragment({ dataDir }, OPTIONS, context), damage);
+  await assert.rejects(defrag(dataDir, OPTIONS, context), damage);
   await assert.rejects(migrate({ dataDir, ...OPTIONS, target: { major: 3, minor: 5 } }, context), damage);
   await assert.rejects(convert({ path: dataDir, output: `${dataDir}.bolt`, to: 'bolt' }, context), damage);
 });
@@ -133,12 +133,12 @@ test('does not reuse the leftovers of a killed run', NEEDS_LEVELDB, async (t) =>
     },
     { disk: hastyDisk() },
   );
-  await assert.rejects(defragment({ dataDir }, OPTIONS, plainContext({ disk: dying })));
+  await assert.rejects(defrag(dataDir, OPTIONS, plainContext({ disk: dying })));
   const backend = await LevelBackend.open(hastyDisk(), database);
   backend.put('lease', Buffer.from('written'), Buffer.from('between the two'));
   await backend.close();
   const content = contentOfLevel(database);
-  await defragment({ dataDir }, OPTIONS, context);
+  await defrag(dataDir, OPTIONS, context);
   assert.deepEqual(contentOfLevel(database), content);
 });
 
@@ -147,8 +147,8 @@ test('gives new files the modes of the old ones', NEEDS_LEVELDB, async (t) => {
   const output = join(scratch(t), 'new');
   chmodSync(database, 0o750);
   chmodSync(join(database, 'CURRENT'), 0o640);
-  await defragment({ file: database, output }, OPTIONS, context);
-  await defragment({ file: database, inPlace: true }, OPTIONS, context);
+  await defrag(database, { ...OPTIONS, output }, context);
+  await defrag(database, { ...OPTIONS, inPlace: true }, context);
   for (const directory of [database, output]) {
     assert.equal(statSync(directory).mode & 0o777, 0o750);
     for (const name of readdirSync(directory).filter((file) => /CURRENT|^\d/.test(file)))

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { realDisk } from '../../../src/base/fs/disk.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/context.ts';
-import { defragment } from '../../../src/commands/defrag/defrag.ts';
+import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
 import { BoltBackend } from '../../../src/server/backend/bolt.ts';
 import { invalidateAfter } from '../../../src/store/backend/replaced-file.ts';
@@ -15,7 +15,7 @@ import { scratch } from '../../support/scratch.ts';
 import { databasePath } from '../../support/simulated-member.ts';
 
 const REPLACEMENTS: Record<string, (dataDir: string) => Promise<unknown>> = {
-  defrag: (dataDir) => defragment({ dataDir }, { timeoutMs: 1000 }, plainContext()),
+  defrag: (dataDir) => defrag(dataDir, { timeout: 1000 }, plainContext()),
   'migrate with a fix': (dataDir) =>
     migrate(
       { dataDir, target: { major: 3, minor: 5 }, fixClusterVersion: true, timeoutMs: 1000 },

@@ -1,0 +1,189 @@
+/**
+ * Defines a command and its library function from one operation. The options of the operation are the flags in camel
+ * case, and its result is the JSON. The compiler checks that flags and options agree.
+ */
+import type { Context } from '../context.ts';
+import type { FindingSink } from '../errors.ts';
+import { callFromLibrary, callOperation, throwingOnDamage } from './call.ts';
+import { type Command, type CommandCall, defineCommand } from './command.ts';
+import type { ExitStatus } from './exit.ts';
+import type { Flags, FlagValues } from './flags.ts';
+import { iterate } from './iterate.ts';
+import { type CamelCase, type RunOptions, toOptions } from './options.ts';
+import { DamageReport } from './print/damage.ts';
+import { formatOf, type ResultText, writeResult } from './print/printer.ts';
+
+/** An operation: `(...inputs, options, context)`. No parameter may have a default, because their number is counted. */
+type Operation = (...parameters: never[]) => Promise<unknown>;
+
+type Inputs<Op extends Operation> = Parameters<Op> extends [...infer Head, unknown, Context] ? Head : never;
+type Options<Op extends Operation> = Parameters<Op> extends [...unknown[], infer Own, Context] ? Own : never;
+type Result<Op extends Operation> = Awaited<ReturnType<Op>>;
+type Item<Op extends Operation> = Options<Op> extends ItemOptions<infer Listed> ? Listed : never;
+
+/** The option through which a listing passes on its items. It stops once `onItem` returns false. */
+export interface ItemOptions<Listed> {
+  onItem: (item: Listed) => boolean | Promise<boolean>;
+}
+
+/** Options whose names have no flag: the callbacks, and those of every function. */
+type Unflagged = `on${Capitalize<string>}` | keyof RunOptions;
+
+type FlagOptions<F extends Flags> = {
+  [Name in keyof F as F[Name] extends { isCommandOnly: true } ? never : CamelCase<Name>]: FlagValues<F>[Name];
+};
+
+type Unmatched<F extends Flags, Own> = Exclude<
+  Exclude<keyof FlagOptions<F>, keyof Own> | Exclude<keyof Own, keyof FlagOptions<F>>,
+  Unflagged
+>;
+
+/** Makes a definition invalid, and names the reason, unless each flag has an option of its type and vice versa. */
+type Agreement<F extends Flags, Own> = [Unmatched<F, Own>] extends [never]
+  ? FlagOptions<F> extends Omit<Own, Unflagged>
+    ? unknown
+    : { 'a flag has another type than its option': never }
+  : { 'only one of the flags and the options has': Unmatched<F, Own> };
+
+type RequiredNames<F extends Flags> = {
+  [Name in keyof F]: F[Name] extends { isRequired: true } ? CamelCase<Name> : never;
+}[keyof F];
+
+/** The options as a caller gives them. Flags supply the defaults. */
+type Given<F extends Flags, Own> = Omit<Partial<Own>, 'onItem'> & Pick<Own, RequiredNames<F> & keyof Own>;
+
+type LibraryParameters<F extends Flags, Op extends Operation> =
+  {} extends Given<F, Options<Op>>
+    ? [...Inputs<Op>, options?: Given<F, Options<Op>>]
+    : [...Inputs<Op>, options: Given<F, Options<Op>>];
+
+interface Definition<F extends Flags, Op extends Operation> extends Omit<
+  Command,
+  'flags' | 'required' | 'run'
+> {
+  flags: F;
+  /** Imports the operation. */
+  load(): Promise<Op>;
+  /** Returns the arguments before the options. Defaults to the first operand, if the operation takes one. */
+  inputs?(call: CommandCall<NoInfer<F>>): ReadonlyArray<string | readonly string[]>;
+  /** Whether the operation passes findings to its option `onFinding` and continues. They decide the exit code. */
+  skipsDamage?: boolean;
+}
+
+/** The steps of a command, for a definition that adds its own. */
+export interface CommandSteps<Own, Outcome> {
+  /** Runs the operation. `more` adds to the options from the flags, or replaces some. */
+  perform: (more?: Partial<Own>) => Promise<Outcome>;
+  /** Prints the result in the requested format, and returns the exit status. */
+  print: (result: Outcome) => ExitStatus;
+}
+
+interface OperationDefinition<F extends Flags, Op extends Operation>
+  extends Definition<F, Op>, ResultText<Result<NoInfer<Op>>, CommandCall<NoInfer<F>>> {
+  /** Returns the exit status. Defaults to `good`. */
+  status?(result: Result<NoInfer<Op>>): ExitStatus;
+  /** Replaces `print(await perform())`, for example to behave like etcdutl. */
+  run?(
+    call: CommandCall<NoInfer<F>>,
+    steps: CommandSteps<Options<NoInfer<Op>>, Result<NoInfer<Op>>>,
+  ): Promise<ExitStatus | void>;
+}
+
+/** Prints the items of a listing while they arrive. */
+export interface ItemPrinter<Listed, Summary = unknown> {
+  /** Returns false once stdout is closed. */
+  add(item: Listed): boolean;
+  /** Ends the output. May return an exit status, which damage overrides. */
+  end(summary: Summary): ExitStatus | void;
+}
+
+interface ListingDefinition<F extends Flags, Op extends Operation> extends Definition<F, Op> {
+  /** Returns the printer for the requested format. It is called before the input is opened. */
+  printer(
+    call: CommandCall<NoInfer<F>>,
+    damage: DamageReport,
+  ): ItemPrinter<Item<NoInfer<Op>>, Result<NoInfer<Op>>>;
+}
+
+/** A command with its library function. */
+export interface Defined<Parameters extends unknown[], Returned> extends Command {
+  readonly call: (...parameters: Parameters) => Returned;
+}
+
+const QUIET = { quiet: { kind: 'boolean', isCommandOnly: true, text: 'Print only failures' } } as const;
+
+/** Defines a command that has one result. It also gets `--quiet`. */
+export function defineOperation<const F extends Flags, Op extends Operation>(
+  definition: OperationDefinition<F, Op> & Agreement<NoInfer<F>, Options<NoInfer<Op>>>,
+): Defined<LibraryParameters<F, Op>, Promise<Result<Op>>> {
+  const command = defineCommand<F>({
+    ...definition,
+    flags: { ...definition.flags, ...QUIET },
+    async run(call) {
+      // An unknown format fails before the work. A command with formats of its own checks them itself.
+      if (!('write-out' in definition.flags)) formatOf(call);
+      const { perform, finish } = startCommand(definition, call);
+      const print = (result: Result<Op>): ExitStatus => {
+        const status = definition.status?.(result) ?? 'good';
+        if (status !== 'good' || !call.flags.quiet) writeResult(call, result, definition);
+        return status;
+      };
+      return finish(definition.run ? await definition.run(call, { perform, print }) : print(await perform()));
+    },
+  });
+  return { ...command, call: (...parameters) => callLibrary(definition, parameters) };
+}
+
+/** Defines a command that prints items while it reads. Its library function yields them, and keeps the input open meanwhile. */
+export function defineListing<const F extends Flags, Op extends Operation>(
+  definition: ListingDefinition<F, Op> & Agreement<NoInfer<F>, Options<NoInfer<Op>>>,
+): Defined<LibraryParameters<F, Op>, AsyncIterable<Item<Op>>> {
+  const command = defineCommand<F>({
+    ...definition,
+    async run(call) {
+      const { perform, finish, damage } = startCommand(definition, call);
+      const printer = definition.printer(call, damage);
+      const onItem = (item: Item<Op>): boolean => printer.add(item);
+      return finish(printer.end(await perform({ onItem })));
+    },
+  });
+  const call = (...parameters: unknown[]): AsyncIterable<Item<Op>> =>
+    iterate((onItem) => callLibrary(definition, parameters, { onItem }));
+  return { ...command, call };
+}
+
+function startCommand<F extends Flags, Op extends Operation>(
+  definition: Definition<F, Op>,
+  call: CommandCall<F>,
+) {
+  const { flags, skipsDamage } = definition;
+  const inputs: readonly unknown[] = definition.inputs?.(call) ?? call.operands.slice(0, 1);
+  const damage = new DamageReport();
+  return {
+    damage,
+    perform: async (more: object = {}): Promise<Result<Op>> => {
+      const options = {
+        ...toOptions(flags, call.flags),
+        ...(skipsDamage && { onFinding: damage.sink }),
+        ...more,
+      };
+      // etcdutl reports the first error as it is.
+      const request = { inputs, options, explainsErrors: !call.style.compat };
+      return (await callOperation(definition, request, await call.context())) as Result<Op>;
+    },
+    finish: (status: ExitStatus | void): ExitStatus => {
+      const found = damage.finish(String(inputs[0]));
+      return found === 'good' ? (status ?? 'good') : found;
+    },
+  };
+}
+
+async function callLibrary<F extends Flags, Op extends Operation>(
+  definition: Definition<F, Op>,
+  parameters: readonly unknown[],
+  more: object = {},
+): Promise<Result<Op>> {
+  const run = (onFinding?: FindingSink): Promise<unknown> =>
+    callFromLibrary(definition, parameters, { ...(onFinding && { onFinding }), ...more });
+  return (await (definition.skipsDamage ? throwingOnDamage(run) : run())) as Result<Op>;
+}
