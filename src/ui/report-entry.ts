@@ -1,7 +1,7 @@
 /** The format-independent report that commands pass to a printer, and that the library returns as JSON. */
 import { humanizeBytes } from '../base/text/humanize.ts';
 import type { Layer } from '../check/report.ts';
-import { type Finding, labelWhere } from '../errors.ts';
+import { type Finding, labelWhere, type Severity, type Where } from '../errors.ts';
 
 /** A value that `encodeJson` accepts. */
 export type ReportValue =
@@ -74,7 +74,39 @@ export function cellText(item: Item): string {
   return item.cell ?? plainText(item.value);
 }
 
-/** Returns a finding as JSON has it. */
-export function findingJson({ code, severity, where, message, hint, layer }: Finding & { layer?: Layer }) {
-  return { code, severity, where: labelWhere(where), message, hint, layer };
+/** The location of a finding or an error. */
+export type WhereJson = {
+  /** Path of the file. */
+  file: string | null;
+  /** Position in the file, in bytes. */
+  offset: number | null;
+  /** A page, such as `page 7`, or a part of an archive. */
+  unit: string | null;
+  /** A bucket, row or field, such as `bucket key`. */
+  field: string | null;
+};
+
+/** A problem or a note that a check has reported. */
+export type FindingJson = {
+  /** A stable code, such as `bolt.page.id`. */
+  code: string;
+  /** `fatal`: the data is unusable. `lossy`: some data is lost or wrong. `note`: information only. */
+  severity: Severity;
+  /** The location. */
+  where: WhereJson;
+  /** The fault in words. The wording may change. */
+  message: string;
+  /** What the operator can do next. */
+  hint: string | null;
+  /** The layer of `verify` that has found it. */
+  layer: Layer | null;
+};
+
+export function whereJson(where: Where): WhereJson {
+  return { file: null, offset: null, unit: null, field: null, ...labelWhere(where) };
+}
+
+export function findingJson(finding: Finding & { layer?: Layer }): FindingJson {
+  const { code, severity, where, message, hint = null, layer = null } = finding;
+  return { code, severity, where: whereJson(where), message, hint, layer };
 }
