@@ -2,6 +2,8 @@
 export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from './errors.ts';
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export type { DamageOptions, ProgressEvent, RunOptions } from './ui/options.ts';
+export type { ConnectionOptions } from './ui/connection-flags.ts';
+export type { HostOptions, OptionalHostOptions } from './ui/host-flags.ts';
 export type { StoredKey } from './ui/stored-key.ts';
 
 export { backup, type BackupOptions, type BackupResult } from './commands/backup/options.ts';

@@ -15,8 +15,9 @@ import { isUnitMasked, launcherOfUnit, readUnits } from './readers/unit.ts';
 import { defaultRootPath, Root } from './root.ts';
 import { settingText } from './settings/launch.ts';
 
+/** The options that select the etcd of a host. */
 export interface HostOptions {
-  /** Directory below which the files of the host lie. Defaults to `ETCDKIT_ROOT`, or `/`. */
+  /** Directory below which the files of the host lie. Defaults to `/`. */
   root?: string | undefined;
   /** Selects one of several installations, by its kind, its data directory, the path that defines it, or its container. */
   installation?: string | undefined;

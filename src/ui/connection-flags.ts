@@ -1,22 +1,67 @@
-/** Reads connection options from flags and from etcdctl's environment variables. */
+/** Reads the options that lead to a running server. etcdctl's environment variables supply those that are missing. */
 import { assertExactLogin, userOf } from '../client/user.ts';
+import type { EndpointOptions } from '../client/with-client.ts';
+import type { Context } from '../context.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNoLogin } from '../format/urls.ts';
-import type { Context } from '../context.ts';
-import type { EndpointOptions } from '../client/with-client.ts';
 import { flagText, type FlagValues } from './flags.ts';
-import { environmentForHost, type HostCall, readHostConnection } from './host-flags.ts';
-import type { CONNECTION_FLAGS } from './shared-flags.ts';
+import { environmentForHost, type OptionalHostOptions, readHostConnection } from './host-flags.ts';
+import { toOptions } from './options.ts';
+import { CONNECTION_FLAGS } from './shared-flags.ts';
 
-/** Like `askedCluster`, for commands that need one particular member. */
-export function askedServer(
-  flags: FlagValues<typeof CONNECTION_FLAGS>,
-  environment: Readonly<Record<string, string | undefined>>,
-): EndpointOptions | undefined {
-  return onlyMember(askedCluster(flags, environment));
+/** The options for connecting to a running server, named as in etcdctl. */
+export interface ConnectionOptions {
+  /** Client URLs, such as `https://10.0.0.1:2379`. */
+  endpoints?: readonly string[] | undefined;
+  /** PEM file with the CA certificates that verify the server. */
+  cacert?: string | undefined;
+  /** PEM file with the client certificate. */
+  cert?: string | undefined;
+  /** PEM file with the client key. */
+  key?: string | undefined;
+  /** Accepts any server certificate. */
+  insecureSkipTlsVerify?: boolean | undefined;
+  /** Login as `name` or `name:password`. The user needs the root role. */
+  user?: string | undefined;
+  /** Password of that user. */
+  password?: string | undefined;
+  /** Milliseconds to wait for a connection. Defaults to 5 s. */
+  dialTimeout?: number | undefined;
 }
 
-/** Throws `usage.arguments` if there are several endpoints. */
+export function askedCluster(
+  flags: FlagValues<typeof CONNECTION_FLAGS>,
+  environment: Context['environment'],
+): EndpointOptions | undefined {
+  return readConnection(toOptions(CONNECTION_FLAGS, flags), environment);
+}
+
+/** Returns the settings of the connection, or undefined if no endpoint is set. Options override variables. */
+export function readConnection(
+  options: ConnectionOptions,
+  environment: Context['environment'],
+): EndpointOptions | undefined {
+  const variable = (name: string): string | undefined => environment[`ETCDCTL_${name}`] || undefined;
+  const listed = options.endpoints?.length ? options.endpoints : (variable('ENDPOINTS')?.split(',') ?? []);
+  const endpoints = listed.filter((url) => url !== '');
+  const [endpoint, ...fallbacks] = endpoints;
+  if (endpoint === undefined) return undefined;
+  endpoints.forEach(assertNoLogin);
+  const user = userOf(options.user ?? variable('USER'), options.password ?? variable('PASSWORD'));
+  if (user) assertExactLogin(user.name + user.password);
+  return {
+    endpoint,
+    ...(fallbacks.length > 0 ? { fallbacks } : {}),
+    dialTimeoutMs: options.dialTimeout,
+    caFile: options.cacert ?? variable('CACERT'),
+    certFile: options.cert ?? variable('CERT'),
+    keyFile: options.key ?? variable('KEY'),
+    user,
+    skipsVerify: options.insecureSkipTlsVerify || variable('INSECURE_SKIP_TLS_VERIFY') === 'true',
+  };
+}
+
+/** Returns the settings for a command that needs one particular member. Throws `usage.arguments` for several. */
 export function onlyMember(server: EndpointOptions | undefined): EndpointOptions | undefined {
   if (!server?.fallbacks) return server;
   const endpoints = [server.endpoint, ...server.fallbacks].join(' ');
@@ -24,58 +69,32 @@ export function onlyMember(server: EndpointOptions | undefined): EndpointOptions
   throw new UsageError('usage.arguments', text);
 }
 
-/** Returns the connection options, or undefined if no endpoint is set. Flags override variables. */
-export function askedCluster(
-  flags: FlagValues<typeof CONNECTION_FLAGS>,
-  environment: Readonly<Record<string, string | undefined>>,
-): EndpointOptions | undefined {
-  const variable = (name: string): string | undefined => environment[`ETCDCTL_${name}`] || undefined;
-  const listed = flags.endpoints.length > 0 ? flags.endpoints : (variable('ENDPOINTS')?.split(',') ?? []);
-  const endpoints = listed.filter((one) => one !== '');
-  const [endpoint, ...fallbacks] = endpoints;
-  if (endpoint === undefined) return undefined;
-  endpoints.forEach(assertNoLogin);
-  const user = userOf(flags.user ?? variable('USER'), flags.password ?? variable('PASSWORD'));
-  if (user) assertExactLogin(user.name + user.password);
-  return {
-    endpoint,
-    ...(fallbacks.length > 0 ? { fallbacks } : {}),
-    dialTimeoutMs: flags['dial-timeout'],
-    caFile: flags.cacert ?? variable('CACERT'),
-    certFile: flags.cert ?? variable('CERT'),
-    keyFile: flags.key ?? variable('KEY'),
-    user,
-    skipsVerify: flags['insecure-skip-tls-verify'] || variable('INSECURE_SKIP_TLS_VERIFY') === 'true',
-  };
-}
-
 /**
- * Like `askedCluster`, but takes what is not given from the host's etcd, and says so. Returns undefined if there is no
- * endpoint and no such etcd. A flag that selects the host comes before `ETCDCTL_ENDPOINTS`.
+ * Like {@link readConnection}, but takes the missing settings from the host's etcd, and reports that. Returns undefined
+ * if there is no endpoint and no such etcd. An option that selects the host comes before `ETCDCTL_ENDPOINTS`.
  */
-export async function askedOrHostCluster(
-  call: HostCall & {
-    given: ReadonlyMap<string, string>;
-    flags: FlagValues<typeof CONNECTION_FLAGS> & { host?: boolean };
-  },
-  { notice }: Pick<Context, 'notice'>,
+export async function readConnectionOrHost(
+  options: ConnectionOptions & OptionalHostOptions,
+  { notice, environment }: Pick<Context, 'notice' | 'environment'>,
 ): Promise<EndpointOptions | undefined> {
-  const { flags, environment } = call;
-  const isSelected = flags.host === true || flags.root !== undefined || flags.installation !== undefined;
-  const isAsked = flags.endpoints.length > 0;
-  const asked = askedCluster(flags, environment);
+  const { endpoints: listed = [], host } = options;
+  const isSelected = host === true || options.root !== undefined || options.installation !== undefined;
+  const isAsked = listed.length > 0;
   // An unset variable of a script must not select another cluster.
-  if (call.given.has('endpoints') && flags.endpoints.every((one) => one === ''))
+  if (isAsked && listed.every((url) => url === ''))
     throw new UsageError('usage.arguments', `${flagText('endpoints')} is empty`);
-  if (asked && (isAsked ? !flags.host : !isSelected)) return asked;
-  const own = await readHostConnection(call, { needsEndpoint: !isAsked }).catch((error: unknown) => {
-    if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;
-  });
+  const asked = readConnection(options, environment);
+  if (asked && (isAsked ? !host : !isSelected)) return asked;
+  const own = await readHostConnection(options, environment, { needsEndpoint: !isAsked }).catch(
+    (error: unknown) => {
+      if (isSelected || !(error instanceof ToolError) || error.code !== 'host.none') throw error;
+    },
+  );
   if (!own) return undefined;
   const login = own.certFile === undefined ? '' : ` with ${own.certFile}`;
   if (!isAsked) notice?.(`using ${own.endpoint}${login}, from ${own.source}`);
-  const endpoints = isAsked ? flags.endpoints : [own.endpoint];
-  const given = askedCluster({ ...flags, endpoints }, environmentForHost(environment, own))!;
+  const endpoints = isAsked ? listed : [own.endpoint];
+  const given = readConnection({ ...options, endpoints }, environmentForHost(environment, own))!;
   const { certFile, keyFile } = given.certFile === undefined && given.keyFile === undefined ? own : given;
   return {
     ...given,

@@ -27,6 +27,8 @@ interface FlagBase {
   bare?: string;
   /** Whether the items of a list may contain commas. The flag is then repeated for each item. */
   isVerbatim?: boolean;
+  /** Whether an empty value stays in a list, so that the operation can reject an unset variable of a script. */
+  keepsEmpty?: boolean;
   /** Whether the command fails without the flag. */
   isRequired?: true;
   /** Types that the library accepts for a text flag besides a string. `true` stands for `bare`. */
@@ -108,8 +110,8 @@ export function flagValues<F extends Flags>(
   return values as FlagValues<F>;
 }
 
-function readList(texts: readonly string[], { isVerbatim }: Flag): readonly string[] {
-  return isVerbatim ? texts : texts.flatMap((text) => (text === '' ? [] : text.split(',')));
+function readList(texts: readonly string[], { isVerbatim, keepsEmpty }: Flag): readonly string[] {
+  return isVerbatim ? texts : texts.flatMap((text) => (text === '' && !keepsEmpty ? [] : text.split(',')));
 }
 
 function readValue(label: string, flag: Flag, text: string): string | number {

@@ -1,25 +1,35 @@
-/** Reads the flags that select the etcd of a host, and takes connection settings from it. */
+/** Reads the options that select the etcd of a host, and takes connection settings from it. */
 import { basename } from 'node:path';
+import type { Context } from '../context.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import type { hostConnectionOf } from '../host/certificates.ts';
 import type { MachineFacts } from '../host/machine.ts';
 import type { HostOptions } from '../host/find.ts';
-import { flagText, type FlagValues } from './flags.ts';
-import type { HOST_FLAGS } from './shared-flags.ts';
+import { flagText } from './flags.ts';
 
-export interface HostCall {
-  flags: FlagValues<typeof HOST_FLAGS>;
-  environment: Readonly<Record<string, string | undefined>>;
+export type { HostOptions };
+
+/** The options of a function that writes to a cluster. It uses the host's etcd only on request. */
+export interface OptionalHostOptions extends HostOptions {
+  /** Takes the endpoint and the TLS files from the etcd of this host. */
+  host?: boolean | undefined;
 }
 
-export function hostOptionsOf({ flags, environment }: HostCall): HostOptions {
-  return { root: flags.root ?? (environment['ETCDKIT_ROOT'] || undefined), installation: flags.installation };
+type Environment = Context['environment'];
+
+export function hostOptionsOf(call: { flags: HostOptions; environment: Environment }): HostOptions {
+  return readHostOptions(call.flags, call.environment);
 }
 
-/** Rejects the flags that select a host, for a command that writes to its etcd only with `--host`. */
-export function assertHostFlag(flags: HostCall['flags'] & { host: boolean }): void {
-  const name = (['root', 'installation'] as const).find((one) => flags[one] !== undefined);
-  if (name && !flags.host) throw new UsageError('usage', `${flagText(name)} needs ${flagText('host')}`);
+/** Returns the options that select the host. `ETCDKIT_ROOT` supplies a missing root. */
+export function readHostOptions({ root, installation }: HostOptions, environment: Environment): HostOptions {
+  return { root: root ?? (environment['ETCDKIT_ROOT'] || undefined), installation };
+}
+
+/** Rejects the options that select a host, unless `host` is set. */
+export function assertHostFlag(options: OptionalHostOptions): void {
+  const name = (['root', 'installation'] as const).find((option) => options[option] !== undefined);
+  if (name && !options.host) throw new UsageError('usage', `${flagText(name)} needs ${flagText('host')}`);
 }
 
 export type HostConnection = ReturnType<typeof hostConnectionOf> & { source: string };
@@ -29,12 +39,13 @@ export type HostConnection = ReturnType<typeof hostConnectionOf> & { source: str
  * leads to the process of that etcd. Throws `host.` and `io.` errors.
  */
 export async function readHostConnection(
-  call: HostCall,
+  options: HostOptions,
+  environment: Environment,
   { needsEndpoint = true } = {},
 ): Promise<HostConnection> {
   const { findHost } = await import('../host/find.ts');
   const { hostConnectionOf: connectionOf, readPairFiles } = await import('../host/certificates.ts');
-  const host = findHost(hostOptionsOf(call), { isClient: true });
+  const host = findHost(readHostOptions(options, environment), { isClient: true });
   // Its endpoint, such as 127.0.0.1, would lead to the etcd of this machine.
   if (host.root.isForeign)
     throw new UsageError(
@@ -77,10 +88,7 @@ function describeObstacle(machine: MachineFacts | undefined, pid: number | undef
  * another cluster. It is dropped, and so are its TLS files if the host has its own. The output format is dropped too,
  * because the commands that `doctor` prints depend on the default.
  */
-export function environmentForHost(
-  environment: HostCall['environment'],
-  { certFile }: HostConnection,
-): HostCall['environment'] {
+export function environmentForHost(environment: Environment, { certFile }: HostConnection): Environment {
   const targets = ['ETCDCTL_ENDPOINTS', 'ETCDCTL_DISCOVERY_SRV'];
   const hasTarget = targets.some((name) => environment[name]);
   const files = hasTarget && certFile !== undefined ? ['ETCDCTL_CACERT', 'ETCDCTL_CERT', 'ETCDCTL_KEY'] : [];

@@ -50,6 +50,7 @@ export const GLOBAL_FLAGS = {
 export const CONNECTION_FLAGS = {
   endpoints: {
     kind: 'list',
+    keepsEmpty: true,
     text: 'Connect to this server, http://host:port (env ETCDCTL_ENDPOINTS)',
   },
   cacert: { kind: 'text', text: 'Verify the server with the CA certificates in this PEM file' },

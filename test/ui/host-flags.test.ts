@@ -6,15 +6,11 @@ import { hostTree } from '../support/host-trees.ts';
 
 test('takes no endpoint from the files of another machine', async (t) => {
   const read = (files: Record<string, string>): ReturnType<typeof readHostConnection> =>
-    readHostConnection(
-      { flags: { root: hostTree(t, files), installation: undefined }, environment: {} },
-      { needsEndpoint: false },
-    );
+    readHostConnection({ root: hostTree(t, files) }, {}, { needsEndpoint: false });
   assert.match((await read(pod())).endpoint, /:2379$/);
   await assert.rejects(read({ ...pod(), 'etc/machine-id': 'another' }), { code: 'usage' });
 });
 
 test('takes no endpoint from an etcd whose process it cannot find', async (t) => {
-  const flags = { root: hostTree(t, pod()), installation: undefined };
-  await assert.rejects(readHostConnection({ flags, environment: {} }), { code: 'host.unresolved' });
+  await assert.rejects(readHostConnection({ root: hostTree(t, pod()) }, {}), { code: 'host.unresolved' });
 });

@@ -5,7 +5,8 @@ import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../context.ts';
 import type { BackupReport } from './backup.ts';
 import { callFunction } from '../../ui/old-call.ts';
-import { askedOrHostCluster } from '../../ui/connection-flags.ts';
+import { toOptions } from '../../ui/options.ts';
+import { readConnectionOrHost } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry } from '../../ui/report-entry.ts';
@@ -16,7 +17,10 @@ export const BACKUP_FLAGS = {
   'encrypt-to': { kind: 'list', text: 'Encrypt to this public key of age, age1…; may be repeated' },
   ...HOST_FLAGS,
   ...CONNECTION_FLAGS,
-  endpoints: { kind: 'list', text: 'Use a healthy one of these members (env ETCDCTL_ENDPOINTS)' },
+  endpoints: {
+    ...CONNECTION_FLAGS.endpoints,
+    text: 'Use a healthy one of these members (env ETCDCTL_ENDPOINTS)',
+  },
 } as const satisfies Flags;
 
 /** The options of {@link backup}. */
@@ -38,7 +42,7 @@ export async function runBackup(
   call: FlagCall<typeof BACKUP_FLAGS>,
   context: Context,
 ): Promise<BackupReport> {
-  const server = await askedOrHostCluster(call, context);
+  const server = await readConnectionOrHost(toOptions(BACKUP_FLAGS, call.flags), context);
   if (!server)
     throw new UsageError(
       'usage.arguments',

@@ -8,7 +8,7 @@ import type { Destination } from '../../output/delivery.ts';
 import { formOf } from '../../output/name.ts';
 import { VERSION } from '../../version.ts';
 import { callFunction } from '../../ui/old-call.ts';
-import { askedServer } from '../../ui/connection-flags.ts';
+import { askedCluster, onlyMember } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry } from '../../ui/report-entry.ts';
@@ -65,7 +65,9 @@ export async function runBundleCreate(
   const target = readTarget(call, context);
   // If a path is given without --endpoints, no server is contacted, even if ETCDCTL_ENDPOINTS is set.
   const server =
-    paths.length === 0 || flags.endpoints.length > 0 ? askedServer(flags, environment) : undefined;
+    paths.length === 0 || flags.endpoints.length > 0
+      ? onlyMember(askedCluster(flags, environment))
+      : undefined;
   if (paths.length === 0 && server === undefined)
     throw new UsageError('usage.arguments', `give a directory or a file, or ${flagText('endpoints')}`);
   const options = {

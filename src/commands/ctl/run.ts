@@ -68,7 +68,7 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
     const { flags, given } = own;
     assertHostFlag(flags);
     const needsEndpoint = !given.has('endpoints');
-    const host = flags.host ? await readHostConnection({ flags, environment }, { needsEndpoint }) : undefined;
+    const host = flags.host ? await readHostConnection(flags, environment, { needsEndpoint }) : undefined;
     const variables = variablesAsFlags(host ? environmentForHost(environment, host) : environment, given);
     const words = [...variables, ...argv];
     const added = host ? hostAsFlags(host, read(words).given) : [];

@@ -6,7 +6,8 @@ import type { RestoreKeysOptions, RestoreKeysReport } from './kv-restore.ts';
 import type { KeyAction } from './plan.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { callFunction } from '../../ui/old-call.ts';
-import { askedCluster, askedOrHostCluster } from '../../ui/connection-flags.ts';
+import { toOptions } from '../../ui/options.ts';
+import { askedCluster, readConnectionOrHost } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import { assertHostFlag } from '../../ui/host-flags.ts';
 import { keyRangeOf } from '../../ui/key-range.ts';
@@ -69,7 +70,9 @@ export async function readRestoreKeysOptions(
 ): Promise<RestoreKeysOptions> {
   const { flags } = call;
   assertHostFlag(flags);
-  const server = flags.host ? await askedOrHostCluster(call, context) : askedCluster(flags, call.environment);
+  const server = flags.host
+    ? await readConnectionOrHost(toOptions(KV_RESTORE_FLAGS, flags), context)
+    : askedCluster(flags, call.environment);
   if (!server)
     throw new UsageError(
       'usage.arguments',

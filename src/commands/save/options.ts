@@ -5,7 +5,8 @@ import type { Context } from '../../context.ts';
 import type { FetchReport } from './fetch.ts';
 import type { SaveReport } from './save.ts';
 import { callFunction } from '../../ui/old-call.ts';
-import { askedOrHostCluster, onlyMember } from '../../ui/connection-flags.ts';
+import { toOptions } from '../../ui/options.ts';
+import { readConnectionOrHost, onlyMember } from '../../ui/connection-flags.ts';
 import { type FlagCall, type Flags, flagText } from '../../ui/flags.ts';
 import type { OptionsOf } from '../../ui/options.ts';
 import { type DocumentOf, documentOf, type ReportEntry } from '../../ui/report-entry.ts';
@@ -72,7 +73,10 @@ export async function runSave(
     const { saveSnapshot } = await import('./save.ts');
     return await saveSnapshot(options, context);
   }
-  const server = dataDir === undefined ? onlyMember(await askedOrHostCluster(call, context)) : undefined;
+  const server =
+    dataDir === undefined
+      ? onlyMember(await readConnectionOrHost(toOptions(SAVE_FLAGS, flags), context))
+      : undefined;
   if (server === undefined) {
     throw new UsageError(
       'usage.arguments',
