@@ -90,12 +90,12 @@ function isDerivedBackup({ schema, rows, wal }: Subject): boolean {
 
 /**
  * Checks that the database and the WAL agree, and throws the first disagreement as `CorruptError`. Throws
- * `RefusedError` if the WAL belongs to another cluster. If `isClusterIdIgnored` is set, the function accepts a WAL of
+ * `RefusedError` if the WAL belongs to another cluster. If `ignoreClusterId` is set, the function accepts a WAL of
  * another cluster and returns a warning for the operator.
  */
 export async function assertAgreement(
   subject: Omit<Subject, 'sink'>,
-  { isClusterIdIgnored = false }: { isClusterIdIgnored?: boolean | undefined } = {},
+  { ignoreClusterId = false }: { ignoreClusterId?: boolean | undefined } = {},
 ): Promise<string | undefined> {
   try {
     await checkAgreement({ ...subject, sink: throwDamage });
@@ -103,7 +103,7 @@ export async function assertAgreement(
   } catch (error) {
     if (!(error instanceof CorruptError) || !isForeignWal(subject)) throw error;
     const refusal = foreignWal(subject);
-    if (!isClusterIdIgnored) throw refusal;
+    if (!ignoreClusterId) throw refusal;
     await checkRemaining({ ...subject, sink: throwDamage });
     return `${refusal.message}; the result can mix the data of two clusters`;
   }

@@ -52,8 +52,6 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
   isStrict?: boolean | undefined;
   /** Whether the input is known to be a backup. It is then damaged if it has no SHA-256. */
   needsDigest?: boolean;
-  /** Whether the input is a temporary copy. No other process writes to a copy. */
-  isScratchCopy?: boolean;
   /** Findings from unpacking the input. */
   damage?: readonly Finding[] | undefined;
   /**
@@ -103,10 +101,8 @@ async function verifyUntilUnchanged(
 ): Promise<VerifyReport> {
   const attempt = async (): Promise<VerifyReport | typeof CHANGED> => {
     // A concurrent writer causes false findings, so they are held back until the input is known to be unchanged.
-    // Backups and scratch copies have no writer.
-    const findings = new Findings(
-      input.kind === 'backup' || options.isScratchCopy ? options.onFinding : undefined,
-    );
+    // A backup has no writer.
+    const findings = new Findings(input.kind === 'backup' ? options.onFinding : undefined);
     try {
       return await new Pass({ path, input, options, findings }).run();
     } catch (error) {

@@ -18,7 +18,7 @@ export interface RecoveryClaim {
   searched?: Pick<RecoveryClaim, 'rows' | 'source'> | undefined;
   keepsHistory?: boolean | undefined;
   /** Whether the operator accepts entries that are not known to be committed. */
-  keepsTail?: boolean | undefined;
+  keepTail?: boolean | undefined;
   /** The etcd version whose rules apply the WAL. Defaults to the version of the data. */
   targetVersion?: Version | undefined;
 }

@@ -39,11 +39,11 @@ export interface RecoveryOptions {
   /** The point at which to stop. By default everything is recovered. */
   until?: Until | undefined;
   /** Applies entries that are not known to be committed. */
-  keepsTail?: boolean | undefined;
+  keepTail?: boolean | undefined;
   /** The etcd version whose rules apply the WAL. Defaults to the version of the data. */
   targetVersion?: Version | undefined;
   /** Accepts a WAL even if it belongs to a different cluster than the database. */
-  isClusterIdIgnored?: boolean | undefined;
+  ignoreClusterId?: boolean | undefined;
 }
 
 export interface RecoveryPlan extends LossReport {
@@ -157,7 +157,7 @@ async function planOrUseRestore(
 
 async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pacer): Promise<RecoveryPlan> {
   const planning = await startPlanning(inputs, options, pacer);
-  const { until, keepsTail, targetVersion } = options;
+  const { until, keepTail, targetVersion } = options;
   const { goal, message, searched } = await findGoal(until, planning);
   const reached = until ? await bestAttempt(goal, planning) : await furthestAttempt(planning);
   const attempt = until && 'deletedKey' in until ? await untilNextRevision(reached, planning) : reached;
@@ -186,7 +186,7 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
       salvagedFrom: attempt.salvaged && !attempt.behindGap ? base.path : undefined,
       searched: searched && claimOf(searched),
       until,
-      keepsTail,
+      keepTail,
       targetVersion,
     },
   };
@@ -296,13 +296,13 @@ async function startPlanning(
   // An undamaged file needs a recovery only together with another input, or to go back in time.
   if (databases.length === 1 && wals.length === 0 && !options.until) databases[0]!.isSuspect = true;
   const foreign = await findForeignWal({ databases, wals, pacer });
-  if (foreign && !options.isClusterIdIgnored) throw foreign;
+  if (foreign && !options.ignoreClusterId) throw foreign;
   if (foreign) warnings.push(`${foreign.message}; the result can mix the data of two clusters`);
   const applied = trees.map((tree) => ({ index: tree!.index!, term: tree!.schema.term }));
   const version = dataVersionOf(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
-  const { targetVersion = version, keepsTail = false } = options;
-  return { ...readable, candidates: await listCandidates(readable), targetVersion, keepsTail, derived };
+  const { targetVersion = version, keepTail = false } = options;
+  return { ...readable, candidates: await listCandidates(readable), targetVersion, keepTail, derived };
 }
 
 /** Finds a deletion or a time in the newest state. If that is compacted, searches the histories of older states. */
@@ -415,8 +415,8 @@ async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undef
     if (best && !isLater && !(isDetached(best, wal) && wal.continues(candidate.point))) continue;
     if (goal.revision < candidate.compactRevision) continue;
     const base = await candidate.open();
-    if (base && best?.point && !isLater && job.keepsTail && wal.isOverwrittenBy(best.point)) {
-      const committed = await replayTo(base, { ...job, keepsTail: false });
+    if (base && best?.point && !isLater && job.keepTail && wal.isOverwrittenBy(best.point)) {
+      const committed = await replayTo(base, { ...job, keepTail: false });
       if (!isFurther(committed!, best)) continue;
     }
     const attempt = base && (await replayTo(base, job).catch(postpone));

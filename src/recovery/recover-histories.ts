@@ -15,13 +15,13 @@ import { commandOfHistory, describeHistory, type InputHistory } from './recover-
 /** Plans each group of inputs on its own. Leaves out a group that leads to no state. */
 export async function planHistories(
   groups: ReadonlyArray<readonly OpenedInput[]>,
-  { keepsTail }: Pick<RecoveryOptions, 'keepsTail'>,
+  { keepTail }: Pick<RecoveryOptions, 'keepTail'>,
   pacer: Pacer,
 ): Promise<InputHistory[]> {
   const plan = async (group: readonly OpenedInput[]): Promise<InputHistory> => {
     using facts = new InputFacts(pacer);
     const inputs = await RecoveryInputs.read(group, facts);
-    const { rows, revision } = await planRecovery(inputs, { keepsTail }, pacer);
+    const { rows, revision } = await planRecovery(inputs, { keepTail }, pacer);
     const keyCount = (await MvccStore.open(new Overlay(rows), pacer)).count({
       key: new Uint8Array(1),
       end: new Uint8Array(),
@@ -55,7 +55,7 @@ function holdsFile(input: OpenedInput, path: string): boolean {
 export async function withHistories(
   error: DifferentHistories,
   inputs: readonly OpenedInput[],
-  options: Pick<RecoveryOptions, 'keepsTail'>,
+  options: Pick<RecoveryOptions, 'keepTail'>,
   pacer: Pacer,
 ): Promise<RefusedError> {
   const groups = error.paths.map((path) => inputs.filter((input) => holdsFile(input, path)));

@@ -51,7 +51,7 @@ import { writeBackup, type WrittenBackup } from '../output/write-backup.ts';
 /** A smaller file, such as the token of k3s, cannot hold a page of keys. */
 const STRAY_BYTES_MAX = 4096;
 
-export interface RecoverOptions extends RecoveryOptions, ListOptions {
+export interface RecoveryRequest extends RecoveryOptions, ListOptions {
   /** Path of the backup to create. It must not exist. If it is omitted, only the plan is made. */
   output?: string | undefined;
   /** Path of a new file that lists every loss and every affected key, one JSON object per line. */
@@ -69,7 +69,7 @@ const LOST_CHUNK_SIZE = 1 << 16;
  */
 export async function recover(
   paths: readonly string[],
-  options: RecoverOptions,
+  options: RecoveryRequest,
   context: Context,
 ): Promise<RecoverReport> {
   context.expectPhases?.(options.output === undefined ? 1 : 3);
@@ -146,7 +146,7 @@ async function assertOfEtcd(path: string, { signal }: Context): Promise<void> {
 /** Throws if the input does not exist, or is a directory without a file of etcd. */
 async function openWithFiles(
   path: string,
-  { walDir }: RecoverOptions,
+  { walDir }: RecoveryRequest,
   context: Context,
 ): Promise<OpenedInput> {
   const input = await openDamagedInput(path, { walDir, appliesWalToFile: true }, context);
@@ -178,7 +178,7 @@ function isUnreadable(error: unknown): error is ToolError {
   return error instanceof UnsupportedError || (error instanceof CorruptError && affectedBy(error) !== 'path');
 }
 
-interface OpenedOptions extends RecoverOptions {
+interface OpenedOptions extends RecoveryRequest {
   /** A sentence for each input that was not opened. */
   unreadable?: readonly string[];
   skipped?: readonly string[];

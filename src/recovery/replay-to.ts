@@ -32,7 +32,7 @@ export interface ReplayJob {
   /** The etcd version of the data, and the version whose rules apply the WAL. */
   version: Version;
   targetVersion: Version;
-  keepsTail: boolean;
+  keepTail: boolean;
   /** Leaves the records in place that a compaction in the WAL would delete. */
   keepsHistory?: boolean;
   pacer: Pacer;
@@ -67,7 +67,7 @@ export async function replayTo(
   salvaged?: IndexedRecords & Repaired,
 ): Promise<Replayed | undefined> {
   if (isPastGoal(base, job.goal)) return await rollBack(base, job);
-  const { wal, goal, version, targetVersion, keepsTail, keepsHistory, pacer } = job;
+  const { wal, goal, version, targetVersion, keepTail, keepsHistory, pacer } = job;
   const rows = new Overlay(base.rows);
   const losses: Loss[] = [];
   let { point, revision } = base;
@@ -75,7 +75,7 @@ export async function replayTo(
   function* select({ cluster, keys }: Applier): Generator<WalEntry> {
     for (const entry of wal.entriesAfter(base.point!, {
       voters: () => voterIdsOf(cluster.members()),
-      keepsTail,
+      keepTail,
     })) {
       yield salvaged ? withLostGuards(entry, salvaged) : entry;
       point = { index: entry.index, term: entry.term };

@@ -64,7 +64,7 @@ export interface Base extends Disposable {
 
 export interface BaseOptions {
   /** Accepts a WAL even if it belongs to a different cluster than the database. */
-  isClusterIdIgnored?: boolean | undefined;
+  ignoreClusterId?: boolean | undefined;
   pacer: Pacer;
 }
 
@@ -131,7 +131,7 @@ async function choose(search: Search): Promise<Choice & Pick<Base, 'commit'>> {
   if (
     stored &&
     schemaTraitsOf(stored).keepsBucketsCurrent &&
-    !search.isClusterIdIgnored &&
+    !search.ignoreClusterId &&
     isForeignWal({ schema: stored, wal })
   )
     throw foreignWal({ file: path, wal });

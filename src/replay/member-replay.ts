@@ -27,7 +27,7 @@ interface MemberReplayOptions {
    * Also applies the entries that are not known to be committed. After a kill, the last acknowledged write is among
    * them.
    */
-  keepsTail?: boolean | undefined;
+  keepTail?: boolean | undefined;
   /** The view through which the base is read. Defaults to a strict one. */
   view?: BackendView;
   pacer: Pacer;
@@ -44,10 +44,10 @@ export function isUpToDate({ schema, wal, warnings, loss }: Base): boolean {
 /** Returns the rows of the member's state. Memory grows with the entries that are applied. */
 export async function replayMember(
   base: Base,
-  { targetVersion, keepsTail, view = new BoltView(base.database.source), pacer }: MemberReplayOptions,
+  { targetVersion, keepTail, view = new BoltView(base.database.source), pacer }: MemberReplayOptions,
 ): Promise<{ rows: Overlay; replay: MemberReplay }> {
   const { kind, schema, wal } = base;
-  const commit = keepsTail ? wal.lastIndex : base.commit;
+  const commit = keepTail ? wal.lastIndex : base.commit;
   const dataVersion = dataVersionOf(schema, wal);
   const version = targetVersion ?? dataVersion;
   const rows = new Overlay(view);

@@ -72,7 +72,7 @@ export interface AuthSettings {
  */
 export interface ServerConfig {
   /** Whether to accept a WAL whose cluster id differs from that of the database. */
-  isClusterIdIgnored: boolean;
+  ignoreClusterId: boolean;
   target: Target;
   emulate: SupportedVersion | undefined;
   name: string;
@@ -161,7 +161,7 @@ const DEFAULT_URL = 'http://localhost:2379';
 export function defaultConfig(): ServerConfig {
   return {
     target: { kind: 'member', dataDir: `${DEFAULT_NAME}.etcd`, walDir: undefined, isForcedNew: false },
-    isClusterIdIgnored: false,
+    ignoreClusterId: false,
     emulate: undefined,
     name: DEFAULT_NAME,
     firstStart: { initialCluster: DEFAULT_CLUSTER, token: DEFAULT_TOKEN, state: 'new' },

@@ -36,7 +36,7 @@ export async function startMember(options: MemberOptions, context: ServerContext
     emulate: config.emulate,
     engine: config.engine,
     isForcedNew: target.isForcedNew,
-    isClusterIdIgnored: config.isClusterIdIgnored,
+    ignoreClusterId: config.ignoreClusterId,
     disk,
     pacer: new Pacer({ signal }),
     log,

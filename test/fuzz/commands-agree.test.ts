@@ -56,7 +56,7 @@ async function findDisagreements({ folder, paths: [path], result }: Recovery): P
     context,
   );
   const bundled =
-    (await bundling.catch(ignoreToolError)) && (await recover([file], { keepsTail: true }, context));
+    (await bundling.catch(ignoreToolError)) && (await recover([file], { keepTail: true }, context));
   if (bundled && bundled.verdict !== 'PARTIAL' && result?.verdict === 'PARTIAL')
     problems.push('its bundle hides a loss');
 

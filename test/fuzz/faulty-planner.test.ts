@@ -15,7 +15,7 @@ const FALSE_SUCCESS = /^(?:false-state|wrong-point|ignored-later-input|complete-
 type Fault = (t: TestContext) => { mock: { callCount(): number } };
 
 /** Returns a fault that changes the entries which the planner applies. */
-function withEntries(change: (entries: Iterable<WalEntry>) => Iterable<WalEntry>, keepsTail = false): Fault {
+function withEntries(change: (entries: Iterable<WalEntry>) => Iterable<WalEntry>, keepTail = false): Fault {
   return (t) => {
     // oxlint-disable-next-line typescript/unbound-method -- It is called with its own `this`.
     const { entriesAfter } = MergedWal.prototype;
@@ -23,7 +23,7 @@ function withEntries(change: (entries: Iterable<WalEntry>) => Iterable<WalEntry>
       MergedWal.prototype,
       'entriesAfter',
       function* (this: MergedWal, start: AppliedPoint, rule: TailRule) {
-        yield* change(entriesAfter.call(this, start, keepsTail ? { ...rule, keepsTail } : rule));
+        yield* change(entriesAfter.call(this, start, keepTail ? { ...rule, keepTail } : rule));
       },
     );
   };

@@ -91,7 +91,7 @@ for (const [number, version] of VERSIONS.entries()) {
         const output = join(site.folder, 'rescued.db');
         const report = await recover(
           paths,
-          { output, keepsTail: true },
+          { output, keepTail: true },
           plainContext({ disk: UNSYNCED_DISK }),
         ).catch((error: unknown) => {
           if (!(error instanceof ToolError) || error.code !== 'recover.nothing') throw error;

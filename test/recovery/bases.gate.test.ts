@@ -8,7 +8,7 @@ import { readMetas } from '../../src/format/bolt/meta.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { plainContext } from '../../src/context.ts';
-import type { RecoverOptions } from '../../src/recovery/recover.ts';
+import type { RecoveryRequest } from '../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { put } from '../store/apply/state-machine.ts';
 import { MEMBER, sealed } from '../store/database-builder.ts';
@@ -23,7 +23,7 @@ import { puts, swap } from '../support/workloads.ts';
 const BACKUP = fixture('snap/snap-3.6.db');
 const SHA256_SIZE = 32;
 
-function plan(inputs: string[], options: RecoverOptions = {}): Promise<GradedReport> {
+function plan(inputs: string[], options: RecoveryRequest = {}): Promise<GradedReport> {
   return recoverGraded(inputs, options, plainContext());
 }
 
@@ -218,9 +218,9 @@ test('prefers a later backup of etcd 3.4 to the tail of a deposed leader', async
   member.misapply(put('abandoned'), { authRoleAdd: { name: 'later' } });
   writeFileSync(backup, sealed(await member.commit()));
   member.append(put('abandoned too'));
-  for (const keepsTail of [false, true]) {
+  for (const keepTail of [false, true]) {
     const { base, replay } = await plan([await member.directory({ database, commit }), backup], {
-      keepsTail,
+      keepTail,
     });
     assert.deepEqual([base.path, replay], [backup, undefined]);
   }

@@ -20,7 +20,7 @@ import { ALARM_ACTION, ALARM_TYPE } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/context.ts';
 import { readDatabaseSchema } from '../../src/datadir/schema-reader.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
-import type { RecoverOptions } from '../../src/recovery/recover.ts';
+import type { RecoveryRequest } from '../../src/recovery/recover.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
 import { encodeIndex } from '../../src/store/schema/rows.ts';
 import { filesIn } from '../check/directories.ts';
@@ -50,7 +50,7 @@ interface Outcome extends GradedReport {
   named: string[];
 }
 
-async function run(t: TestContext, inputs: string[], options: RecoverOptions = {}): Promise<Outcome> {
+async function run(t: TestContext, inputs: string[], options: RecoveryRequest = {}): Promise<Outcome> {
   const folder = scratch(t);
   const [output, lost] = [join(folder, 'rescued.db'), join(folder, 'lost.jsonl')];
   const report = await recoverGraded(
@@ -467,7 +467,7 @@ test('prefers a backup of a later term to the tail that it has replaced', async 
   other.term++;
   other.apply({ authRoleList: {} }, { authRoleList: {} }, put('real'));
   const inputs = [await leader.directory({ database, commit }), fileOf(t, await backupOf(other))];
-  const { verdict, values } = await run(t, inputs, { keepsTail: true });
+  const { verdict, values } = await run(t, inputs, { keepTail: true });
   assert.deepEqual(
     [verdict, values.has('real'), values.has('ghost1')],
     ['CONSISTENT with limits', true, false],

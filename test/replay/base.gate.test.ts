@@ -226,7 +226,7 @@ test('wal-of-another-cluster: exits 4 unless --ignore-cluster-id is given', asyn
     const { stdout } = await runCommand([...args, '--ignore-cluster-id', '--accept-loss']);
     assert.match(stdout, /can mix the data of two clusters/);
   }
-  await (await serveAt(dataDir, { isClusterIdIgnored: true })).server.stop(1000);
+  await (await serveAt(dataDir, { ignoreClusterId: true })).server.stop(1000);
 });
 
 test('every command that relies on a directory reports a changed value', async (t) => {

@@ -41,7 +41,7 @@ const QUOTA_BYTES_MIN = 2 * 2 ** 30;
 export interface DrillOptions
   extends
     Pick<ListOptions, 'exclude'>,
-    Pick<RestoreOptions, 'until' | 'keepsTail' | 'acceptsLoss' | 'isHashCheckSkipped' | 'targetVersion'> {
+    Pick<RestoreOptions, 'until' | 'keepTail' | 'acceptsLoss' | 'isHashCheckSkipped' | 'targetVersion'> {
   /** Path of an etcd program. Defaults to the bundled server. */
   etcd?: string | undefined;
   /** Keeps the restored data directory at this path, which must not exist. Its authentication is off. */

@@ -48,7 +48,7 @@ export async function runDrill(
     exclude: flags.exclude,
     until: readUntil(flags, context.notice),
     targetVersion: flags['target-version'],
-    keepsTail: flags['keep-tail'],
+    keepTail: flags['keep-tail'],
     acceptsLoss: flags['accept-loss'],
     isHashCheckSkipped: flags['skip-hash-check'],
   };

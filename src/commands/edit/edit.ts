@@ -228,8 +228,8 @@ async function openMember(
   const base = await openBase(input.files, { pacer });
   try {
     assertEditable(base, input);
-    const { rows, replay } = await replayMember(base, { keepsTail: true, pacer });
-    const claim = { rows, source: claimedSource(base.kind, base.database.source.name), keepsTail: true };
+    const { rows, replay } = await replayMember(base, { keepTail: true, pacer });
+    const claim = { rows, source: claimedSource(base.kind, base.database.source.name), keepTail: true };
     using facts = new InputFacts(pacer);
     const audit = await auditResult(claim, [input], { facts, disk: input.context.disk });
     const unproven = describeLosses({ ...audit, affected: groupByUncertainty(audit.keys) });

@@ -54,9 +54,9 @@ export async function runRecover(
     exclude: flags.exclude,
     newest: flags.newest,
     until,
-    keepsTail: flags['keep-tail'],
+    keepTail: flags['keep-tail'],
     walDir: flags['wal-dir'],
-    isClusterIdIgnored: flags['ignore-cluster-id'],
+    ignoreClusterId: flags['ignore-cluster-id'],
   };
   const operation = await import('../../recovery/recover.ts');
   return await operation.recover(inputs, options, context);

@@ -30,9 +30,9 @@ export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: 
       `--preserve-layout copies the pages of a file, but ${path} has to be recovered first`,
     );
   const flags = {
-    '--ignore-cluster-id': options.isClusterIdIgnored,
+    '--ignore-cluster-id': options.ignoreClusterId,
     '--source-wal-dir': options.sourceWalDir !== undefined,
-    '--keep-tail': options.keepsTail,
+    '--keep-tail': options.keepTail,
   };
   const [flag] = Object.entries(flags).find(([, isSet]) => isSet) ?? [];
   if (flag === undefined || isDirectory) return;

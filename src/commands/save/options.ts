@@ -66,8 +66,8 @@ export async function runSave(
       output,
       walDir: flags['wal-dir'],
       targetVersion: flags['target-version'],
-      isClusterIdIgnored: flags['ignore-cluster-id'],
-      keepsTail: flags['keep-tail'],
+      ignoreClusterId: flags['ignore-cluster-id'],
+      keepTail: flags['keep-tail'],
       acceptsLoss: flags['accept-loss'],
     };
     const { saveSnapshot } = await import('./save.ts');

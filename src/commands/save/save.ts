@@ -36,9 +36,9 @@ export interface SaveOptions {
   /** The etcd version whose rules are used to apply the WAL. Defaults to the version of the data. */
   targetVersion?: Version | undefined;
   /** Accepts a WAL even if it belongs to a different cluster than the database. */
-  isClusterIdIgnored?: boolean | undefined;
+  ignoreClusterId?: boolean | undefined;
   /** Also applies the entries that are not known to be committed. */
-  keepsTail?: boolean | undefined;
+  keepTail?: boolean | undefined;
   /** Saves what is left, even if data is lost or may be lost. */
   acceptsLoss?: boolean | undefined;
 }
@@ -132,10 +132,10 @@ function isDamage(error: unknown): error is ToolError {
 /** Returns the error that any other command reports for the directory, so that damage has one code and exit status. */
 async function findDamage(
   { files, context }: OpenedInput,
-  { isClusterIdIgnored }: Pick<SaveOptions, 'isClusterIdIgnored'>,
+  { ignoreClusterId }: Pick<SaveOptions, 'ignoreClusterId'>,
 ): Promise<ToolError | undefined> {
   try {
-    (await openBase(files, { isClusterIdIgnored, pacer: new Pacer({ signal: context.signal }) })).close();
+    (await openBase(files, { ignoreClusterId, pacer: new Pacer({ signal: context.signal }) })).close();
     return undefined;
   } catch (error) {
     if (!isDamage(error)) throw error;

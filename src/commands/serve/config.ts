@@ -54,7 +54,7 @@ export function configOf(
     isLeaseCheckpointed: readGates(settings, notes),
     log: logSettings(settings),
     lockTimeoutMs,
-    isClusterIdIgnored: settings.boolean('ignore-cluster-id'),
+    ignoreClusterId: settings.boolean('ignore-cluster-id'),
     noLock: settings.boolean('no-lock'),
   };
   checkConfig(config);

@@ -28,7 +28,7 @@ import { LeafWalk } from './walk.ts';
 /** A growing file doubles in size, but grows by at most this many bytes at a time. */
 const GROWTH_MAX = 16 << 20;
 
-export interface EditOptions {
+export interface BoltEditorOptions {
   /** Paces the initial walk of the tree. */
   pacer?: Pacer | undefined;
   /** Allocates new pages only at the high-water mark. The tree is then neither walked nor checked. */
@@ -47,7 +47,7 @@ export async function editBolt(
   disk: Disk,
   path: string,
   edit: (tx: BoltTransaction) => void,
-  options: EditOptions = {},
+  options: BoltEditorOptions = {},
 ): Promise<Meta> {
   const editor = await BoltEditor.open(disk, path, options);
   // Closing can fail too, and `using` would then wrap both errors in one that is not a `ToolError`.
@@ -82,7 +82,7 @@ interface Opened {
   source: FileSource;
   file: BoltFile;
   free: FreePages;
-  options: EditOptions;
+  options: BoltEditorOptions;
 }
 
 /**
@@ -138,7 +138,7 @@ export class BoltEditor {
    * Opens a database and walks the whole tree to find free pages, unless `isAppendOnly` is set. Throws `CorruptError`
    * at the first damage.
    */
-  static async open(disk: Disk, path: string, options: EditOptions = {}): Promise<BoltEditor> {
+  static async open(disk: Disk, path: string, options: BoltEditorOptions = {}): Promise<BoltEditor> {
     const { pacer = new Pacer() } = options;
     const source = new FileSource(path);
     let fd: number | undefined;

@@ -345,7 +345,7 @@ function findTail(
     const entries = `${describeEntries(Math.max(index + 1, span.firstIndex), upTo)} with ${plural(count, 'write')}`;
     const isTail =
       span.firstIndex <= index + 1 && countWrites(span.entries({ after: index, upTo: span.commit })) === 0;
-    if (!isTail || claim.keepsTail) return { kind: 'later-writes', message: `the result lacks ${entries}` };
+    if (!isTail || claim.keepTail) return { kind: 'later-writes', message: `the result lacks ${entries}` };
     loss ??= { kind: 'uncommitted', message: `${entries} may not be committed; --keep-tail applies them` };
   }
   return loss;

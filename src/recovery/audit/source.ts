@@ -86,7 +86,7 @@ async function* followLinks(
     if (obstacle !== undefined) return obstacle;
   }
   if (last && !isCommitted(last, audit)) {
-    if (!audit.claim.keepsTail) return `entry ${audit.result.index} is not known to be committed`;
+    if (!audit.claim.keepTail) return `entry ${audit.result.index} is not known to be committed`;
     const committedIndex = Math.max(source.index, lastCommitted(last, audit));
     yield { limit: 'it includes entries that are not known to be committed', committedIndex };
   }

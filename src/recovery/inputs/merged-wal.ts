@@ -22,7 +22,7 @@ export interface TailRule {
   /** Returns the ids of the voting members in the current state. */
   voters(): readonly bigint[];
   /** Accepts entries that are not known to be committed. */
-  keepsTail: boolean;
+  keepTail: boolean;
 }
 
 interface InputSpan extends EntrySpan {
@@ -97,7 +97,7 @@ export class MergedWal {
 
   /** Returns the index of the last entry that follows a state without a gap, whether it is committed or not. */
   reach(start: AppliedPoint): number {
-    const rule = { voters: () => [], keepsTail: true };
+    const rule = { voters: () => [], keepTail: true };
     let at = start;
     for (let next = this.#next(at, rule); next; next = this.#next(at, rule))
       at = { index: next.upTo, term: next.span.termAt(next.upTo) };
@@ -107,7 +107,7 @@ export class MergedWal {
   /** Returns the last entry that is committed by the rule, whether or not a gap precedes it. */
   lastCommitted(rule: TailRule): number {
     const limitOf = (span: InputSpan): number =>
-      rule.keepsTail ? span.lastIndex : this.#lastAgreed(span, span.firstIndex - 1, rule.voters());
+      rule.keepTail ? span.lastIndex : this.#lastAgreed(span, span.firstIndex - 1, rule.voters());
     return Math.max(0, ...this.#spans.map((span) => (limitOf(span) < span.firstIndex ? 0 : limitOf(span))));
   }
 
@@ -141,7 +141,7 @@ export class MergedWal {
     const limits: Array<(span: InputSpan) => number> = [
       ({ commit }) => commit,
       (span) => this.#lastAgreed(span, point.index, rule.voters()),
-      ({ lastIndex }) => (rule.keepsTail ? lastIndex : 0),
+      ({ lastIndex }) => (rule.keepTail ? lastIndex : 0),
     ];
     for (const limitOf of limits) {
       for (const span of spans) {

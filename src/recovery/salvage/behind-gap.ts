@@ -44,14 +44,14 @@ export interface BehindGap extends EntryRange {
 export async function replayBehindGap(
   { rows, point }: { rows: Overlay; point: AppliedPoint | undefined },
   after: number,
-  job: LenientJob & { keepsTail: boolean },
+  job: LenientJob & { keepTail: boolean },
 ): Promise<BehindGap | undefined> {
-  const { wal, keepsTail } = job;
+  const { wal, keepTail } = job;
   const { members } = schemaOfView(rows, 'the result', () => {});
   // An empty or stale database does not show the voters. The result is partial anyway, so it takes all entries.
   const upTo = wal.lastCommitted({
     voters: () => voterIdsOf(members),
-    keepsTail: keepsTail || !wal.isOfAny(members.map(({ id }) => id)),
+    keepTail: keepTail || !wal.isOfAny(members.map(({ id }) => id)),
   });
   // In one log the terms never fall, so an entry of an earlier term was replaced.
   function* entries(): Generator<WalEntry> {

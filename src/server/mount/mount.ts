@@ -70,11 +70,9 @@ export async function openMountable(
     assertStopped(input);
     input.assertSound();
     for (const { message, code } of input.damage) log.warn({ path, code }, message);
-    const { isClusterIdIgnored } = config;
+    const { ignoreClusterId } = config;
     const base =
-      input.files.walDir === undefined
-        ? undefined
-        : await openBase(input.files, { isClusterIdIgnored, pacer });
+      input.files.walDir === undefined ? undefined : await openBase(input.files, { ignoreClusterId, pacer });
     const database = base?.database ?? (await openUndamaged(input.path, pacer));
     const close = (): void => {
       (base ?? database).close();

@@ -27,7 +27,7 @@ export interface OpenMemberOptions {
   /** Whether to turn the member into a single-member cluster (`--force-new-cluster`). */
   isForcedNew?: boolean | undefined;
   /** Whether to accept a WAL whose cluster id differs from that of the database. */
-  isClusterIdIgnored?: boolean | undefined;
+  ignoreClusterId?: boolean | undefined;
   disk: Disk;
   pacer: Pacer;
   log: ServerLog;

@@ -74,7 +74,7 @@ test('leaves a write that may not be committed to the operator', async (t) => {
   await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'recover.loss' });
   const report = await saveSnapshot({ dataDir, output, acceptsLoss: true }, context);
   assert.deepEqual([report.to, report.lastIndex, report.revision], [35, 36, 21]);
-  const whole = await saveSnapshot({ dataDir, output: `${output}.all`, keepsTail: true }, context);
+  const whole = await saveSnapshot({ dataDir, output: `${output}.all`, keepTail: true }, context);
   assert.deepEqual([whole.to, whole.revision], [36, 22]);
 });
 

@@ -43,10 +43,10 @@ export async function runRecovery(
   for (const [i, input] of inputs.entries()) writeInput(paths[i]!, input);
   const before = fingerprintsIn(inputFolder);
   const [output, lost] = [join(folder, 'result.db'), join(folder, 'lost.jsonl')];
-  const { isReversed, ...flags } = options;
+  const { isReversed, keepsTail, until } = options;
   const outcome = await recover(
     isReversed ? paths.toReversed() : paths,
-    { ...flags, output, lost },
+    { keepTail: keepsTail, until, output, lost },
     plainContext({ disk: UNSYNCED_DISK }),
   ).then(
     (report) => ({ result: readResult(report, { output, lost }) }),

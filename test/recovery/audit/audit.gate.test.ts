@@ -537,7 +537,7 @@ test('does not prefer an earlier result whose tail a later leader has replaced',
   const commit = deposed.lastIndex;
   for (const request of puts(5)) deposed.append(request);
   const output = join(scratch(t), 'tail.db');
-  await recoverGraded([await deposed.directory({ commit })], { output, keepsTail: true }, plainContext());
+  await recoverGraded([await deposed.directory({ commit })], { output, keepTail: true }, plainContext());
   current.term++;
   current.apply(put('acknowledged'));
   assert.equal((await plan(await current.directory(), output)).revision, current.revision);

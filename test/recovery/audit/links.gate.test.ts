@@ -50,7 +50,7 @@ describe('does not apply a replaced entry with exit code 0', () => {
           const bytes = readFileSync(file);
           damage(bytes, offset);
           writeFileSync(file, bytes);
-          for (const keepsTail of [false, true])
-            assert.equal((await recover([dataDir], { keepsTail }, plainContext())).verdict, 'PARTIAL');
+          for (const keepTail of [false, true])
+            assert.equal((await recover([dataDir], { keepTail }, plainContext())).verdict, 'PARTIAL');
         });
 });

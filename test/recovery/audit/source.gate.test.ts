@@ -95,7 +95,7 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
 
   /** Asserts that the result lacks the tail, or is PARTIAL and names its keys. */
   async function assertTailIsDoubted(...inputs: string[]): Promise<void> {
-    const { verdict, revision, affected } = await recoverGraded(inputs, { keepsTail: true }, plainContext());
+    const { verdict, revision, affected } = await recoverGraded(inputs, { keepTail: true }, plainContext());
     if (revision === 11) return;
     assert.equal(verdict, 'PARTIAL');
     assert.match(affected.flatMap(({ examples }) => examples.map(({ key }) => latin1(key))).join(), /stale/);
@@ -124,7 +124,7 @@ describe('beside a deposed leader whose tail outnumbers the entries that have re
       writeFileSync(backup, bytes);
       const { base, revision, losses } = await recoverGraded(
         [deposed, backup],
-        { keepsTail: true },
+        { keepTail: true },
         plainContext(),
       );
       assert.deepEqual([base.path, revision], [backup, 12]);
@@ -148,7 +148,7 @@ test('does not take a tail for committed because it removes the other voter', as
   member.apply(put('never'));
   const { verdict, limits } = await recoverGraded(
     [await member.directory(options)],
-    { keepsTail: true },
+    { keepTail: true },
     plainContext(),
   );
   assert.equal(verdict, 'CONSISTENT with limits');

@@ -9,7 +9,7 @@ import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../src/format/wal/writer.ts';
 import { plainContext } from '../../../src/context.ts';
-import type { RecoverOptions } from '../../../src/recovery/recover.ts';
+import type { RecoveryRequest } from '../../../src/recovery/recover.ts';
 import { recover } from '../../../src/recovery/recover.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER } from '../../store/database-builder.ts';
@@ -94,7 +94,7 @@ interface Outcome {
   losses: string[];
 }
 
-async function outcomeOf(t: TestContext, inputs: string[], options: RecoverOptions = {}): Promise<Outcome> {
+async function outcomeOf(t: TestContext, inputs: string[], options: RecoveryRequest = {}): Promise<Outcome> {
   const { output = join(scratch(t), 'rescued.db') } = options;
   const { losses } = await recover(inputs, { ...options, output }, plainContext({ disk: UNSYNCED_DISK }));
   return { keys: keysIn(output), losses: losses.map(({ kind }) => kind) };
@@ -164,7 +164,7 @@ test('keeps the tail of the latest term, even if another tail is longer', async 
     writeWal(t, THREE, 1, { entries: ['stale 1', 'stale 2'] }),
     writeWal(t, THREE, 2, { term: TERM + 1 }),
   ];
-  assert.deepEqual((await outcomeOf(t, inputs, { keepsTail: true })).keys, APPLIED.keys);
+  assert.deepEqual((await outcomeOf(t, inputs, { keepTail: true })).keys, APPLIED.keys);
 });
 
 test('does not treat an entry as committed if a database has applied another one at its index', async (t) => {
@@ -180,7 +180,7 @@ test('does not continue a database with an entry of an earlier term', async (t) 
     writeWal(t, THREE, 1, { entries: ['stale 1', 'stale 2'], firstIndex: 7 }),
     await backupOfLaterTerm(t, ['tail']),
   ];
-  assert.deepEqual((await outcomeOf(t, inputs, { keepsTail: true })).keys, APPLIED.keys);
+  assert.deepEqual((await outcomeOf(t, inputs, { keepTail: true })).keys, APPLIED.keys);
 });
 
 test('reports a committed entry that cannot be decoded as a loss', async (t) => {

@@ -28,7 +28,7 @@ async function keysAfter(
 ): Promise<string[]> {
   writeFileSync(segment, damage(readFileSync(segment)));
   const output = join(scratch(t), 'rescued.db');
-  await recover([segment], { output, keepsTail: true }, plainContext({ disk: UNSYNCED_DISK }));
+  await recover([segment], { output, keepTail: true }, plainContext({ disk: UNSYNCED_DISK }));
   return [...liveAt(versionsIn(readFileSync(output))).keys()];
 }
 
