@@ -17,6 +17,8 @@ interface FlagBase {
   alias?: string;
   /** Whether the value is passed to the command as its first operand. */
   isOperand?: boolean;
+  /** Index of the optional operand that supplies this option. The command line then has no such flag. */
+  position?: number;
   /** Values that help and completion offer. */
   words?: readonly string[];
   /** Whether only the command reads the flag, for example to print. The operation has no such option. */

@@ -26,8 +26,11 @@ export interface ItemOptions<Listed> {
   onItem: (item: Listed) => boolean | Promise<boolean>;
 }
 
+/** The methods that a listing expects in its option `printer`, which only the command sets. They receive what is not an item. */
+type PrinterHooks<Op extends Operation> = Options<Op> extends { printer?: infer Hooks } ? Hooks : unknown;
+
 /** Options whose names have no flag: the callbacks, and those of every function. */
-type Unflagged = `on${Capitalize<string>}` | keyof RunOptions;
+type Unflagged = `on${Capitalize<string>}` | 'printer' | keyof RunOptions;
 
 type FlagOptions<F extends Flags> = {
   [Name in keyof F as F[Name] extends { isCommandOnly: true } ? never : CamelCase<Name>]: FlagValues<F>[Name];
@@ -50,7 +53,8 @@ type RequiredNames<F extends Flags> = {
 }[keyof F];
 
 /** The options as a caller gives them. Flags supply the defaults. */
-type Given<F extends Flags, Own> = Omit<Partial<Own>, 'onItem'> & Pick<Own, RequiredNames<F> & keyof Own>;
+type Given<F extends Flags, Own> = Omit<Partial<Own>, 'onItem' | 'printer'> &
+  Pick<Own, RequiredNames<F> & keyof Own>;
 
 type LibraryParameters<F extends Flags, Op extends Operation> =
   {} extends Given<F, Options<Op>>
@@ -97,12 +101,14 @@ export interface ItemPrinter<Listed, Summary = unknown> {
   end(summary: Summary): ExitStatus | void;
 }
 
-interface ListingDefinition<F extends Flags, Op extends Operation> extends Definition<F, Op> {
+interface ListingDefinition<F extends Flags, Op extends Operation, Yielded> extends Definition<F, Op> {
   /** Returns the printer for the requested format. It is called before the input is opened. */
   printer(
     call: CommandCall<NoInfer<F>>,
     damage: DamageReport,
-  ): ItemPrinter<Item<NoInfer<Op>>, Result<NoInfer<Op>>>;
+  ): ItemPrinter<Item<NoInfer<Op>>, Result<NoInfer<Op>>> & PrinterHooks<NoInfer<Op>>;
+  /** Converts an item for the library, if the operation passes on borrowed bytes or other internal values. */
+  toItem?(item: Item<NoInfer<Op>>): Yielded;
 }
 
 /** A command with its library function. */
@@ -118,8 +124,9 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
 ): Defined<LibraryParameters<F, Op>, Promise<Result<Op>>> {
   const command = defineCommand<F>({
     ...definition,
-    flags: { ...definition.flags, ...QUIET },
-    async run(call) {
+    flags: { ...selectNamedFlags(definition.flags), ...QUIET },
+    async run(given) {
+      const call = withPositions(definition.flags, given);
       // An unknown format fails before the work. A command with formats of its own checks them itself.
       if (!('write-out' in definition.flags)) formatOf(call);
       const { perform, finish } = startCommand(definition, call);
@@ -135,21 +142,38 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
 }
 
 /** Defines a command that prints items while it reads. Its library function yields them, and keeps the input open meanwhile. */
-export function defineListing<const F extends Flags, Op extends Operation>(
-  definition: ListingDefinition<F, Op> & Agreement<NoInfer<F>, Options<NoInfer<Op>>>,
-): Defined<LibraryParameters<F, Op>, AsyncIterable<Item<Op>>> {
+export function defineListing<const F extends Flags, Op extends Operation, Yielded = Item<Op>>(
+  definition: ListingDefinition<F, Op, Yielded> & Agreement<NoInfer<F>, Options<NoInfer<Op>>>,
+): Defined<LibraryParameters<F, Op>, AsyncIterable<Yielded>> {
   const command = defineCommand<F>({
     ...definition,
-    async run(call) {
+    flags: selectNamedFlags(definition.flags),
+    async run(given) {
+      const call = withPositions(definition.flags, given);
       const { perform, finish, damage } = startCommand(definition, call);
       const printer = definition.printer(call, damage);
       const onItem = (item: Item<Op>): boolean => printer.add(item);
-      return finish(printer.end(await perform({ onItem })));
+      return finish(printer.end(await perform({ onItem, printer })));
     },
   });
-  const call = (...parameters: unknown[]): AsyncIterable<Item<Op>> =>
-    iterate((onItem) => callLibrary(definition, parameters, { onItem }));
+  const toItem = (item: Item<Op>): Yielded => definition.toItem?.(item) ?? (item as Yielded);
+  const call = (...parameters: unknown[]): AsyncIterable<Yielded> =>
+    iterate((give) =>
+      callLibrary(definition, parameters, { onItem: (item: Item<Op>) => give(toItem(item)) }),
+    );
   return { ...command, call };
+}
+
+function selectNamedFlags<F extends Flags>(flags: F): F {
+  return Object.fromEntries(Object.entries(flags).filter(([, flag]) => flag.position === undefined)) as F;
+}
+
+/** Adds the operands that stand for options to the flags of a call. */
+function withPositions<F extends Flags>(flags: F, call: CommandCall<F>): CommandCall<F> {
+  const values = Object.entries(flags).flatMap(([name, { position }]) =>
+    position === undefined ? [] : [[name, call.operands[position]] as const],
+  );
+  return { ...call, flags: { ...call.flags, ...Object.fromEntries(values) } };
 }
 
 function startCommand<F extends Flags, Op extends Operation>(
