@@ -147,7 +147,7 @@ export function digestHint(path: string): string {
 
 /** Returns the command that restores a whole cluster. Its revision will be above that of each `old` input. */
 export function restoreCommand(path: string, old: readonly string[] = []): ShellText {
-  const flags = old.map((one) => sh`--old-data-dir ${argument(one)}`);
+  const flags = old.map((directory) => sh`--old-data-dir ${argument(directory)}`);
   return sh`etcdkit restore ${argument(path)} --all-members ${[sh`out`, flags]}`;
 }
 

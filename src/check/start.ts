@@ -144,7 +144,9 @@ function isUnlisted({ schema, log, snaps }: MemberState, { wal }: WalScan): bool
   if (id === undefined || schema.members.length > 0 || !schema.consistentIndex) return false;
   const isAdded = log.events.some((event) => event.kind === 'change' && event.change.nodeId === id);
   const isComplete = snaps.length > 0 || wal.firstIndex <= 1;
-  return isComplete && !isAdded && snaps.every(({ store }) => store?.members.every((one) => one.id !== id));
+  return (
+    isComplete && !isAdded && snaps.every(({ store }) => store?.members.every((listed) => listed.id !== id))
+  );
 }
 
 /** Returns an obstacle if the raft snapshot at `start` lists neither this member nor one that the database knows. */

@@ -38,7 +38,7 @@ export function describeVerifyVerdict(report: VerifyReport): string {
   const alarms = facts.alarms?.map((name) => `, alarm ${name} is active`).join('') ?? '';
   const cannotStart =
     verdict === 'DAMAGED' &&
-    VERSIONS.every((one) => starts.some(({ version, obstacle }) => version === one && obstacle));
+    VERSIONS.every((known) => starts.some(({ version, obstacle }) => version === known && obstacle));
   const panics = verdict === 'DAMAGED' && isMemberKind(report) && report.findings.some(stopsBolt);
   const effect = cannotStart
     ? ', etcd cannot start from it'

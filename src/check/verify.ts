@@ -194,7 +194,7 @@ class Pass {
 
   /** Reports a damaged page although its layer was not requested, because it hides data from the requested ones. */
   #reportObstacle(finding: Finding): void {
-    const layer = LAYERS.find((one) => one !== 'SHA-256' && this.#layers.has(one));
+    const layer = LAYERS.find((name) => name !== 'SHA-256' && this.#layers.has(name));
     if (layer && damagesTree(finding)) this.#findings.layer(layer)(finding);
   }
 
@@ -286,7 +286,7 @@ class Pass {
     follower?.end?.(
       this.#findings
         .layers()
-        .every((one) => one.layer !== 'pages' || one.fatal + one.lossy + one.notes === 0),
+        .every((tally) => tally.layer !== 'pages' || tally.fatal + tally.lossy + tally.notes === 0),
     );
     const lines = level ? await this.#checkLevel(level, pacer) : accountDatabase(walk, database.contentSize);
     this.#bytes.push(...lines);
@@ -392,7 +392,7 @@ function factsOf(
   const { history, bolt } = walk;
   const isCounted = (bucket: string): boolean =>
     !walk.incomplete.has('schema') &&
-    !findings.some((one) => one.severity !== 'note' && one.where.bucket === bucket);
+    !findings.some((finding) => finding.severity !== 'note' && finding.where.bucket === bucket);
   const facts: Facts = {
     ...versionFacts(state, { isComplete: isCounted('meta') }),
     ...(isCopy ? {} : { pageSize: bolt.live.pageSize, txid: String(bolt.live.txid) }),

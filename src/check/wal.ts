@@ -119,7 +119,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
     !isForeign &&
     !others.some((name) => LOOSE_SEGMENT_NAME.test(name)) &&
     (state.consistentIndex ?? 0) <= wal.lastIndex;
-  const starts = start.starts.filter((one) => isProven || one.obstacle !== undefined);
+  const starts = start.starts.filter((attempt) => isProven || attempt.obstacle !== undefined);
   return { alarms: compared.alarms, ...start, starts };
 }
 
@@ -219,7 +219,7 @@ function checkSnapRecords({ wal, snaps }: WalScan, input: WalPaths, found: Found
   const { records } = wal;
   for (const { name, term, index } of snaps) {
     const path = join(input.memberDir!, 'snap', name);
-    const record = records.find((one) => one.index === index);
+    const record = records.find((candidate) => candidate.index === index);
     if (!record && term === RESTORE_TERM && wal.segments[0]!.sequence === 0 && wal.lastIndex > index)
       found(
         'snap.orphan',

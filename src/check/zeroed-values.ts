@@ -57,7 +57,7 @@ export class ZeroSuspects {
     const { flatten, v3RequestOf, writeOf } = await import('./agreement/writes.ts');
     const read = ({ main, sub }: ZeroedValue): Uint8Array =>
       valueOf(rows.get('key', encodeRevision(main, sub))!);
-    const damaged = new Map([...this.#byKey].filter(([, one]) => isMalformedKubeValue(read(one))));
+    const damaged = new Map([...this.#byKey].filter(([, suspect]) => isMalformedKubeValue(read(suspect))));
     const clear = ({ requestPut: put }: RequestOp): void => {
       const suspect = put && damaged.get(latin1(put.key));
       if (suspect && compareBytes(put.value, read(suspect)) === 0) damaged.delete(suspect.key);

@@ -41,7 +41,7 @@ function withOperandAsFlag(line: CommandLine): CommandLine {
   const { command, operands, given } = line;
   const names = command!.operands.flags;
   if (names === undefined || operands.length !== 1) return line;
-  const name = names.find((one) => !given.has(one));
+  const name = names.find((candidate) => !given.has(candidate));
   if (name === undefined)
     throw new UsageError(
       'usage.arguments',

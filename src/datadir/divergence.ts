@@ -26,7 +26,9 @@ export function divergenceOf(
   if (traitsOf(previous).hasStorageVersion && isOlder(clusterVersion, target))
     changes.push(`raise the storage version above the cluster version ${clusterVersion}`);
   const { schema } = member;
-  const lowered = [clusterVersion, schema.clusterVersion].find((one) => one && isNewer(one, target));
+  const lowered = [clusterVersion, schema.clusterVersion].find(
+    (version) => version && isNewer(version, target),
+  );
   if (lowered)
     changes.push(
       hasFix ? `lower the cluster version from ${lowered}` : `go below the cluster version ${lowered}`,

@@ -55,7 +55,7 @@ export interface EntrySpan {
   lastIndex: number;
   /** Index up to which the WAL shows that these entries are committed. */
   commit: number;
-  /** The search that has led to the entries. Unless it is tied, they may be bytes of a value. */
+  /** The search that has led to the entries. Unless it is confirmed, they may be bytes of a value. */
   found: FoundFrame | undefined;
   termAt(index: number): number | undefined;
   entries(range: EntryRange): Generator<WalEntry>;
@@ -151,19 +151,19 @@ export class EffectiveWal {
       }
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
-    wal.#tieByIndexes();
+    wal.#confirmByIndexes();
     return wal;
   }
 
   /**
-   * Ties the entries between two damaged places. If they were bytes of a value, the real entries with their indexes would
+   * Confirms the entries between two damaged places. If they were bytes of a value, the real entries with their indexes would
    * lie in the unreadable bytes, so a span is real if it has too many entries for that.
    */
-  #tieByIndexes(): void {
+  #confirmByIndexes(): void {
     const spans = this.spans();
     const skippedBytes = this.reader.searches.reduce((sum, search) => sum + search.skippedBytes, 0);
     for (const [i, { found, firstIndex, lastIndex }] of [...spans.entries()].reverse()) {
-      if (!found || found.isTied) continue;
+      if (!found || found.isConfirmed) continue;
       const [earlier, later] = [spans.slice(0, i), spans.slice(i + 1)];
       const isInOrder =
         earlier.every((span) => span.lastIndex < firstIndex) &&
@@ -171,7 +171,7 @@ export class EffectiveWal {
       // A raft snapshot from the leader skips indexes without any bytes, and so does a missing segment.
       const next = later.find(isCertainSpan);
       const mayBeSkipped = next?.found?.file !== found.file || next.firstIndex === this.#receivedIndex + 1;
-      found.isTied =
+      found.isConfirmed =
         isInOrder && !mayBeSkipped && (lastIndex - firstIndex + 1) * REQUEST_FRAME_SIZE_MIN > skippedBytes;
     }
   }
@@ -227,7 +227,7 @@ export class EffectiveWal {
 
   /** Returns the WAL with one of its spans as the effective entries. */
   endingWith(span: EntrySpan): EffectiveWal {
-    const found = this.#earlier.find((one) => one.span === span);
+    const found = this.#earlier.find((earlier) => earlier.span === span);
     if (!found) return this;
     const part = Object.assign(new EffectiveWal(this.segments, {}), this);
     [part.#runs, part.#runsCommit, part.#found] = [found.runs, found.span.commit, found.span.found];
@@ -280,7 +280,7 @@ export class EffectiveWal {
     const { searches } = this.reader;
     const found = searches.length > this.#searchCount ? searches.at(-1) : undefined;
     if (!found && (this.#found?.file ?? file) === file) return;
-    if (found || !this.#found!.isTied) this.#endSpan();
+    if (found || !this.#found!.isConfirmed) this.#endSpan();
     [this.#found, this.#searchCount] = [found?.file === file ? found : undefined, searches.length];
   }
 
@@ -395,7 +395,7 @@ export class EffectiveWal {
 
 /** Returns whether the entries are certainly records of the WAL. */
 export function isCertainSpan({ found }: EntrySpan): boolean {
-  return found?.isTied ?? true;
+  return found?.isConfirmed ?? true;
 }
 
 /** Yields the entries of a range from all spans that are certainly records of the WALs. */

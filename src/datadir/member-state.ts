@@ -48,7 +48,8 @@ export function snapAt(
 ): Snap | undefined {
   if (index === 0) return undefined;
   return snaps.find(
-    (snap) => snap.index === index && records.some((one) => one.index === index && one.term === snap.term),
+    (snap) =>
+      snap.index === index && records.some((record) => record.index === index && record.term === snap.term),
   );
 }
 

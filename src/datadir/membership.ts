@@ -30,7 +30,7 @@ export interface MembershipDifference {
 /** Returns how the rows of the database differ from {@link clusterOf}. */
 export function membershipDifferences(member: MemberState): MembershipDifference[] {
   const differences: MembershipDifference[] = [];
-  const stored = new Map(member.schema.members.map((one) => [one.id, one]));
+  const stored = new Map(member.schema.members.map((row) => [row.id, row]));
   for (const { id, isLearner } of clusterOf(member).members) {
     const row = stored.get(id);
     if (!row) differences.push({ id, is: 'missing' });
@@ -47,7 +47,7 @@ export function findMarkedMembers(
   store: Pick<V2Store, 'members' | 'removedMembers'> = member.schema,
 ): bigint[] {
   const marked = store.members.map(({ id }) => id).filter((id) => store.removedMembers.includes(id));
-  return marked.filter((id) => replayedCluster(member)?.members.some((one) => one.id === id));
+  return marked.filter((id) => replayedCluster(member)?.members.some((replayed) => replayed.id === id));
 }
 
 /** Formats differences as a comma-separated list, such as `4d is missing, 4e is a voter`. */
@@ -72,10 +72,11 @@ export function clusterOf(member: MemberState): V2Store {
     : { ...stored, members: correctRows(members, replayed.members) };
 }
 
-export const learnersOf = (members: readonly Member[]): Member[] => members.filter((one) => one.isLearner);
+export const learnersOf = (members: readonly Member[]): Member[] =>
+  members.filter((member) => member.isLearner);
 
 function correctRows(rows: readonly Member[], members: readonly Member[]): Member[] {
-  const right = new Map(members.map((one) => [one.id, one]));
+  const right = new Map(members.map((listed) => [listed.id, listed]));
   const kept = rows.filter(({ id }) => right.has(id));
   const missing = members.filter(({ id }) => rows.every((row) => row.id !== id));
   return [...kept.map((row) => ({ ...row, isLearner: right.get(row.id)!.isLearner })), ...missing];
@@ -107,7 +108,10 @@ function replayedCluster(member: MemberState): V2Store | undefined {
 function countedStore({ store, confState: { voters, learners } }: Snap): V2Store {
   const { members, ...rest } = store!;
   const counted = members.filter(({ id }) => voters.includes(id) || learners.includes(id));
-  return { ...rest, members: counted.map((one) => ({ ...one, isLearner: learners.includes(one.id) })) };
+  return {
+    ...rest,
+    members: counted.map((listed) => ({ ...listed, isLearner: learners.includes(listed.id) })),
+  };
 }
 
 /** Returns whether the owner of the WAL was removed. A member can stop before its database records the removal. */

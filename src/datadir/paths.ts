@@ -164,6 +164,6 @@ export function findStrayEntry(
   if (probe !== undefined) return { path: probe, obstacle: 'etcd cannot write its test file .touch' };
   const path = listNames(snapDir)
     .flatMap((name) => (name.startsWith('db.tmp') ? join(snapDir, name) : []))
-    .find((one) => isDirectory(one) && listNames(one).length > 0);
+    .find((temporary) => isDirectory(temporary) && listNames(temporary).length > 0);
   return path === undefined ? undefined : { path, obstacle: `etcd cannot remove ${basename(path)}` };
 }

@@ -53,7 +53,7 @@ export function readSnap(path: string): Snap {
 /** Reads all .snap files of a directory. A missing directory is empty. Throws `io.` errors. */
 export function readSnapDirectory(snapDir: string): SnapDirectory {
   const directory: SnapDirectory = { snapNames: listNames(snapDir).reverse(), snaps: [], brokenSnaps: [] };
-  for (const name of directory.snapNames.filter((one) => parseSnapName(one))) {
+  for (const name of directory.snapNames.filter((fileName) => parseSnapName(fileName))) {
     try {
       directory.snaps.push(readSnap(join(snapDir, name)));
     } catch (error) {

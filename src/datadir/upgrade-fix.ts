@@ -72,7 +72,7 @@ export function planFix(target: MinorVersion, member: MemberState, nodeId: bigin
   ];
   const idsOf = (isLearner: boolean): bigint[] =>
     cluster.members
-      .filter((one) => one.isLearner === isLearner)
+      .filter((listed) => listed.isLearner === isLearner)
       .map(({ id }) => id)
       .sort(ascending);
   return { point, store, voters: idsOf(false), learners: idsOf(true), commit, needsRecord, edits, changes };
@@ -124,13 +124,13 @@ function cancelDowngrade({ schema }: MemberState, edits: Edits): string[] {
 function correctMembers(member: MemberState, { members, removedMembers }: V2Store, edits: Edits): string[] {
   const differences = membershipDifferences(member);
   if (differences.length === 0) return [];
-  const stored = new Map(member.schema.members.map((one) => [one.id, one]));
-  for (const one of members) {
-    const row = stored.get(one.id);
-    stored.delete(one.id);
-    if (row?.isLearner === one.isLearner) continue;
-    const right: Member = row ? { ...row, isLearner: one.isLearner } : one;
-    setRow(edits, 'members', formatId(one.id), encodeMember(right));
+  const stored = new Map(member.schema.members.map((row) => [row.id, row]));
+  for (const wanted of members) {
+    const row = stored.get(wanted.id);
+    stored.delete(wanted.id);
+    if (row?.isLearner === wanted.isLearner) continue;
+    const right: Member = row ? { ...row, isLearner: wanted.isLearner } : wanted;
+    setRow(edits, 'members', formatId(wanted.id), encodeMember(right));
   }
   for (const id of stored.keys()) setRow(edits, 'members', formatId(id), undefined);
   for (const id of removedMembers) {
@@ -163,7 +163,7 @@ export function afterFix(target: MinorVersion, member: MemberState, fix: Fix): M
     confState: { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false },
     store: { ...store, customPaths: [], currentIndex: 0 },
   };
-  const others = member.snaps.filter((one) => one.name !== name);
+  const others = member.snaps.filter((other) => other.name !== name);
   return {
     ...member,
     schema: {

@@ -259,7 +259,7 @@ function newerInLog(
   events: readonly ClusterEvent[],
 ): Obstacle | undefined {
   const event = events.find(
-    ({ index, ...one }) => index > start && one.kind === 'version' && isNewer(one.version, target),
+    ({ index, ...change }) => index > start && change.kind === 'version' && isNewer(change.version, target),
   );
   if (event?.kind !== 'version') return undefined;
   const message = played(`the cluster version is ${event.version}`, event.index, target);
@@ -282,14 +282,14 @@ function v2Content(snap: Snap | undefined, isRead: boolean): Obstacle | undefine
 }
 
 function customRequests(start: number, { customIndexes, firstCustom }: ClusterLog): Obstacle | undefined {
-  const index = customIndexes.findLast((one) => one > start);
+  const index = customIndexes.findLast((at) => at > start);
   if (index === undefined) return undefined;
   const message = `the WAL holds requests of the v2 API (${firstCustom}) up to entry ${index}, which no etcd since 3.6 serves`;
   return { kind: 'v2-content', severity: 'fatal', index, message };
 }
 
 function v2Requests(target: MinorVersion, start: number, { v2Indexes }: ClusterLog): Obstacle | undefined {
-  const index = v2Indexes.findLast((one) => one > start);
+  const index = v2Indexes.findLast((at) => at > start);
   if (index === undefined) return undefined;
   const message = `the WAL holds v2 requests up to entry ${index}; etcd ${formatMinor(target)} cannot read them, and replays everything after entry ${start}`;
   return { kind: 'v2-request', severity: 'fatal', index, message };
@@ -320,7 +320,7 @@ export function nonUtf8Name({ users, roles }: SchemaState, target = UTF8_SINCE):
  * already applied count too, because etcd 3.7 decodes them at startup.
  */
 function nonUtf8Entry(target: MinorVersion, start: number, log: ClusterLog): Obstacle | undefined {
-  const index = log.nonUtf8Indexes.findLast((one) => one > start);
+  const index = log.nonUtf8Indexes.findLast((at) => at > start);
   if (index === undefined) return undefined;
   const message = `entry ${index} of the WAL holds a string that is not UTF-8: etcd ${formatMinor(target)} panics at startup`;
   return { kind: 'non-utf8-entry', severity: 'fatal', index, message };
@@ -341,7 +341,7 @@ function membershipObstacles(
   // etcd 3.6 first promotes the learners that its .snap file lists as voters, and then counts the remaining learners.
   // It applies promotions from the WAL only after that count.
   const isKnownVoter = (id: bigint): boolean =>
-    snap?.store?.members.some((one) => one.id === id && !one.isLearner) ?? false;
+    snap?.store?.members.some((listed) => listed.id === id && !listed.isLearner) ?? false;
   const learners = learnersOf(member.schema.members).filter(({ id }) => !isKnownVoter(id));
   const max = learnersMax ?? Math.max(1, learnersOf(clusterOf(member).members).length);
   const isTooMany = learners.length > max;
@@ -368,9 +368,9 @@ function membershipObstacles(
 
 /** Returns whether a majority of the voters in the database are still members. */
 function hasQuorum(member: MemberState): boolean {
-  const voters = member.schema.members.filter((one) => !one.isLearner);
+  const voters = member.schema.members.filter((row) => !row.isLearner);
   const { members } = clusterOf(member);
-  const present = voters.filter(({ id }) => members.some((one) => one.id === id));
+  const present = voters.filter(({ id }) => members.some((listed) => listed.id === id));
   return present.length > voters.length / 2;
 }
 

@@ -94,7 +94,7 @@ export async function listInputs(
     if (reason !== undefined) skipped.push({ path, reason, isKnown: true });
   }
   if (skipped.length === operands.length) skipped.length = 0;
-  const paths = operands.filter((path) => skipped.every((one) => one.path !== path));
+  const paths = operands.filter((path) => skipped.every((entry) => entry.path !== path));
 
   const lists: BackupList[] = [];
   for (const path of paths) lists.push(await listBackups(path, options, context));
@@ -108,7 +108,7 @@ function knownReasonOf(
   own: BackupLayout | undefined,
   isExcluded: Walk['isExcluded'],
 ): string | undefined {
-  if (spellings.some((one) => isExcluded(one))) return EXCLUDED;
+  if (spellings.some((spelling) => isExcluded(spelling))) return EXCLUDED;
   const [name] = spellings;
   if (isDelta(name)) return 'delta of gardener';
   const writer = layoutOfCompanion(name, own)?.writer;
@@ -220,9 +220,9 @@ function backupsLostBesideCompanions({ path, entries }: Folder, { isExcluded }: 
   return entries.flatMap(({ name, modifiedMs }) => {
     const expected = isExcluded(name) ? undefined : backupOfCompanion(name);
     if (expected === undefined || isExcluded(expected)) return [];
-    const isAbandoned = (one: FolderEntry): boolean =>
-      isNamedAsTemporary(one.name) && Date.now() - (one.modifiedMs ?? Infinity) > WRITING_MS_MAX;
-    const isLost = entries.every((one) => !one.name.startsWith(expected) || isAbandoned(one));
+    const isAbandoned = (file: FolderEntry): boolean =>
+      isNamedAsTemporary(file.name) && Date.now() - (file.modifiedMs ?? Infinity) > WRITING_MS_MAX;
+    const isLost = entries.every((file) => !file.name.startsWith(expected) || isAbandoned(file));
     return isLost ? { path: childOf(path, expected), modifiedMs } : [];
   });
 }
@@ -243,7 +243,7 @@ function backupsOfMember(
 /** Returns the backup that a layout has put into a copy of a data directory. */
 function backupIn(folder: Folder | undefined): ListedBackup[] {
   const name = folder && layoutOfFolder(basename(folder.path), [])?.folder?.backup;
-  const entry = folder?.entries.find((one) => one.name === name);
+  const entry = folder?.entries.find((candidate) => candidate.name === name);
   return entry ? [{ ...entry, path: childOf(folder!.path, entry.name) }] : [];
 }
 
@@ -300,7 +300,7 @@ function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated
   const nowMs = Date.now();
   const isPostdated = ({ path, modifiedMs = 0 }: ListedBackup): boolean =>
     modifiedMs > nowMs + CLOCK_SKEW_MS && namedTimeOf(path, nowMs) === undefined;
-  const dated = backups.filter((one) => !isPostdated(one));
+  const dated = backups.filter((backup) => !isPostdated(backup));
   return {
     ordered: inOrderOfTime(dated, nowMs),
     postdated: backups.filter(isPostdated),

@@ -67,9 +67,9 @@ export function describeFall({ before, after }: Fall<BackupName>): string {
 export function doubtAboutNewest(path: string, all: ReadonlyArray<{ path: string }>): string | undefined {
   const newest = parseBackupName(basename(path));
   if (!newest) return undefined;
-  const named = all.flatMap((one) => {
-    const name = parseBackupName(basename(one.path));
-    return name ? { ...name, path: one.path } : [];
+  const named = all.flatMap((backup) => {
+    const name = parseBackupName(basename(backup.path));
+    return name ? { ...name, path: backup.path } : [];
   });
   named.sort((a, b) => a.timeMs - b.timeMs);
   const own = named.filter(({ clusterId }) => clusterId === newest.clusterId);

@@ -76,7 +76,7 @@ export class Contents {
   /** Returns the rest of the requested path if it continues inside the file `name`, or else an empty string. */
   pathWithin(name: string): string {
     const [inner = ''] = this.#wanted;
-    const prefix = [`${name}/`, `${name}.gz/`].find((one) => inner.startsWith(one));
+    const prefix = [`${name}/`, `${name}.gz/`].find((candidate) => inner.startsWith(candidate));
     return prefix === undefined ? '' : inner.slice(prefix.length);
   }
 
@@ -115,10 +115,10 @@ export class Contents {
     if (this.#backupFolders.size === 0) return;
     // Only a new backup can change the result for an earlier file.
     const open = this.#suspects.splice(meaning === 'database' ? 0 : -1);
-    for (const one of open) {
-      if ((one.isBlank && !this.#isOfLayout) || this.#backupFolders.has(dirname(one.name)))
-        this.#set(one.name, 'database');
-      else this.#suspects.push(one);
+    for (const suspect of open) {
+      if ((suspect.isBlank && !this.#isOfLayout) || this.#backupFolders.has(dirname(suspect.name)))
+        this.#set(suspect.name, 'database');
+      else this.#suspects.push(suspect);
     }
   }
 
@@ -159,7 +159,7 @@ export class Contents {
   }
 
   #namesOf(meaning: Meaning): string[] {
-    return [...this.#found].filter(([, one]) => one === meaning).map(([name]) => name);
+    return [...this.#found].filter(([, found]) => found === meaning).map(([name]) => name);
   }
 
   #set(path: string, meaning: Meaning): void {
@@ -214,7 +214,7 @@ export class Contents {
   }
 
   /** Returns a path that selects only this choice. A directory around another choice needs its `member` directory. */
-  selectorOf(choice: string): string | undefined {
+  selectingPath(choice: string): string | undefined {
     const prefix = choice === '.' ? '' : `${choice}/`;
     if (!this.choices.some((other) => other !== choice && other.startsWith(prefix))) return choice;
     const memberDir = prefix + MEMBER_DIRECTORY;

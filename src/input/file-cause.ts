@@ -211,7 +211,7 @@ export function withCause(error: ToolError, cause: ToolError): ToolError {
   return new (isDamage ? CorruptError : ToolError)(code, message, {
     ...(cause.where && { where: cause.where }),
     ...(cause.affects && { affects: cause.affects }),
-    hint: hints.filter((one) => one !== undefined).join('\n'),
+    hint: hints.filter((line) => line !== undefined).join('\n'),
     cause: error,
     upstream: error.upstream ?? error.message,
   });

@@ -82,7 +82,7 @@ const LAYOUTS: readonly BackupLayout[] = [
   {
     writer: 'gardener',
     backup: /\/Full-\d+-\d+-\d+[^/]*$/,
-    folder: { matches: (name, names) => name === 'v1' || names.some((one) => GARDENER_NAME.test(one)) },
+    folder: { matches: (name, names) => name === 'v1' || names.some((child) => GARDENER_NAME.test(child)) },
   },
   { writer: 'Talos', backup: /\d{4}-\d\d-\d\dT[^/]+\.snap(?:\.zst)?(?:\.age)?$/ },
   { writer: 'etcdkit', backup: /-r\d+-k\d+-[0-9a-f]{8}\.db(?:\.gz)?(?:\.age)?$/ },
@@ -110,7 +110,7 @@ export function isNamedAsBackup(path: string): boolean {
 
 /** Returns whether a file lacks the name of a layout, although another one in its list has such a name. */
 export const isOutsideLayout = (path: string, list: ReadonlyArray<{ path: string }>): boolean =>
-  !isNamedAsBackup(path) && list.some((one) => isNamedAsBackup(one.path));
+  !isNamedAsBackup(path) && list.some((backup) => isNamedAsBackup(backup.path));
 
 /** Returns whether `path` is the backup in the zip of RKE1, which has the name of that zip. */
 export const isBackupOfZip = (zip: string, path: string): boolean =>

@@ -52,8 +52,10 @@ export function listMemberFiles(input: OpenedInput): InputFiles {
   }
   const { walDir, memberDir, database } = input.walFiles;
   // A link without a target counts as an empty segment, so that the others are still read.
-  const segments = (isThere(walDir) ? listSegments(walDir).segments : []).map((one) =>
-    isFile(one.path) ? one : { ...one, open: () => new MemorySource(new Uint8Array(), one.path) },
+  const segments = (isThere(walDir) ? listSegments(walDir).segments : []).map((segment) =>
+    isFile(segment.path)
+      ? segment
+      : { ...segment, open: () => new MemorySource(new Uint8Array(), segment.path) },
   );
   if (memberDir === undefined) return { databases: [], segments, walDir, snapDir: undefined };
   if (database !== undefined) assertNotV2Backup(database, input.name);
@@ -79,7 +81,9 @@ export function listUnusedData(input: OpenedInput): string[] {
   // A LevelDB is read through a copy.
   const copied = input.databaseCopy && snapDir !== undefined ? [join(snapDir, DATABASE_NAME)] : [];
   const used = new Set([...folders, ...databases, ...copied, ...files].map((path) => resolve(path)));
-  const paths = folders.filter(isDirectory).flatMap((one) => listNames(one).map((name) => join(one, name)));
+  const paths = folders
+    .filter(isDirectory)
+    .flatMap((folder) => listNames(folder).map((name) => join(folder, name)));
   return [...new Set(paths)].filter((path) => !used.has(resolve(path)) && !isKept(path) && mayHoldData(path));
 }
 

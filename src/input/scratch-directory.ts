@@ -14,7 +14,7 @@ export class ScratchDirectory extends TemporaryDirectory {
   }
 
   /** Returns whether `error` concerns a file in this directory. */
-  isCauseOf(error: unknown): error is ToolError {
+  concerns(error: unknown): error is ToolError {
     return error instanceof ToolError && error.where?.file?.startsWith(this.path) === true;
   }
 

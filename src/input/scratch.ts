@@ -72,7 +72,7 @@ export class Scratch implements Disposable {
     } catch (error) {
       this[Symbol.dispose]();
       const shown = this.names.withDisplayPaths(error);
-      throw this.#directory.isCauseOf(shown) ? this.#directory.explain(shown) : shown;
+      throw this.#directory.concerns(shown) ? this.#directory.explain(shown) : shown;
     }
   }
 

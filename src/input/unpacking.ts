@@ -159,7 +159,7 @@ async function unpackSelection(
   }
   const place = join(directory, name);
   // The layout matters too: etcd exits at an empty `proxy`, and commands warn about the WAL beside a database.
-  for (const one of directories) makeUnlessTaken(join(directory, one));
+  for (const subdirectory of directories) makeUnlessTaken(join(directory, subdirectory));
   const rest = contents.pathWithin(name);
   if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
   return {
@@ -256,13 +256,15 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
   const where = { file: path };
   if (choices.length > 1) {
     const backupFolders = new Set(
-      choices.filter((one) => mayBeKubespray([MEMBER_DIRECTORY, basename(one)])).map((one) => dirname(one)),
+      choices
+        .filter((choice) => mayBeKubespray([MEMBER_DIRECTORY, basename(choice)]))
+        .map((choice) => dirname(choice)),
     );
     const rankOf = (name: string): number =>
       Number(basename(name) === MEMBER_DIRECTORY && backupFolders.has(dirname(name)));
     // The member beside a backup of Kubespray has no keys, so it must not be the first suggestion.
     const selectors = choices
-      .flatMap((choice) => contents.selectorOf(choice) ?? [])
+      .flatMap((choice) => contents.selectingPath(choice) ?? [])
       .sort((a, b) => rankOf(a) - rankOf(b));
     const names = selectors.slice(0, SHOWN_CHOICES).map((name) => argument(childOf(address, name)));
     const rest = selectors.length - names.length;

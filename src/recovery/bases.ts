@@ -82,7 +82,7 @@ export interface ReadableInputs {
 
 /** Number of other databases with which a base is compared. */
 const COMPARED_MAX = 2;
-/** Number of common writes that tie a backup to a WAL. A client may have repeated a single one after a restore. */
+/** Number of common writes that prove the same history for a backup and a WAL. A client may have repeated a single one after a restore. */
 const ANCHORS_MIN = 2;
 
 /** Returns the candidates from the newest to the oldest. For one member, the order is that of `replay/base.ts`. */
@@ -94,7 +94,7 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
       if (tree?.index !== undefined && !tree.isOpenEnded && !repeatsEmptyBase(database, tree, wal))
         candidates.push(await candidateOf(database, tree, readable));
   candidates.sort((a, b) => b.revision - a.revision || b.point.index - a.point.index);
-  // Its directory ties a member's database to the WAL, so it is the better base if the WAL leads as far.
+  // A member's database has the same history as the WAL beside it, so it is the better base if the WAL leads as far.
   const [newest] = candidates;
   const own = candidates.findIndex(
     ({ ownWal, revision, point }) =>
@@ -112,7 +112,7 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
   return candidates;
 }
 
-/** Returns whether an earlier result has no record that could tie it to a WAL, and the WAL leads to it on its own. */
+/** Returns whether an earlier result has no record that could show a WAL's history, and the WAL leads to it on its own. */
 function repeatsEmptyBase(
   { origin }: InputDatabase,
   { revision, index }: StateTree,
@@ -237,7 +237,7 @@ async function isUsable(
     (isContradiction(database.damage) && !isOnWal)
   )
     return false;
-  if (await database.factsOf(tree).findDamage()) return false;
+  if (await database.treeFacts(tree).findDamage()) return false;
   return (await findDisagreement(database, tree, readable)) === undefined;
 }
 
@@ -258,15 +258,15 @@ async function findWalContradiction(
   const index = tree.schema.consistentIndex ?? 0;
   const own = database.member?.wal;
   const others = wals.filter(
-    (one) => one !== own && one.wal.firstIndex <= index && index <= one.wal.lastIndex,
+    (input) => input !== own && input.wal.firstIndex <= index && index <= input.wal.lastIndex,
   );
   const isOwnEnough = own !== undefined && own.wal.spans().length <= 1;
   const usual = isOwnEnough ? [] : others.slice(0, 1);
   let findings: Finding[] = [];
-  for (const witness of [own, ...(isDisputed ? others : usual)]) {
-    const wal = witness?.wal.around(index);
+  for (const input of [own, ...(isDisputed ? others : usual)]) {
+    const wal = input?.wal.around(index);
     if (!wal?.spans().slice(-1).every(isCertainSpan)) continue;
-    findings = findings.concat((await database.factsOf(tree).compareWith(witness!.wal, term)).findings);
+    findings = findings.concat((await database.treeFacts(tree).compareWith(input!.wal, term)).findings);
     const subject = { rows: new BoltView(tree.source), wal, pacer };
     const isDoubted = findings.length > 0 && database.digest === 'good';
     database.isOffWal = isDoubted && (endsInTail(tree, wals) || (await precedesRestore(subject)));
@@ -418,7 +418,7 @@ async function outvotes(
 ): Promise<boolean> {
   const differ = async (a: StateTree, b: StateTree): Promise<boolean> =>
     (await compareRecords(new BoltView(a.source), new BoltView(b.source), pacer)).different > 0;
-  for (const { live } of rival.digest === 'good' ? [] : databases.filter((one) => one !== rival))
+  for (const { live } of rival.digest === 'good' ? [] : databases.filter((database) => database !== rival))
     if ((await differ(live!, rival.live!)) && !(await differ(live!, tree))) return true;
   return false;
 }
@@ -464,9 +464,9 @@ async function isRestoreSource(
   { databases, wals, wal, pacer }: ReadableInputs,
 ): Promise<boolean> {
   const point = { index: schema.consistentIndex ?? 0, term: schema.term };
-  const restored = wals.find((one) => one.wal.isRestored && one.wal.spans()[0]?.firstIndex === 1)?.wal;
+  const restored = wals.find((input) => input.wal.isRestored && input.wal.spans()[0]?.firstIndex === 1)?.wal;
   if (member || !restored) return false;
-  for (const { live } of databases.filter((one) => one.member && one.live)) {
+  for (const { live } of databases.filter((database) => database.member && database.live)) {
     const isPart = live!.isOpenEnded && live!.revision <= revision;
     const views = [live!.source, source].map((file) => new BoltView(file));
     if (!isPart || (await compareRecords(views[0]!, views[1]!, pacer)).different > 0) return false;
@@ -489,7 +489,7 @@ async function isRestoreSource(
     return !(await isLater()) || (await lacksEndOf(restored, { source, revision }, pacer));
   // The restored cluster may have reached the same index in the same term.
   const lastWrites = lastWritesOf(new BoltView(source), revision);
-  return lastWrites.length > 0 && !wals.some((one) => leadsTo(one.wal, lastWrites, point));
+  return lastWrites.length > 0 && !wals.some((input) => leadsTo(input.wal, lastWrites, point));
 }
 
 /** Returns whether the common writes are unlikely to be repetitions: they have long values, or are most of the WAL. */
@@ -502,7 +502,7 @@ function areEvidence(anchors: readonly Anchor[], rows: BackendView, wal: Effecti
 }
 
 /**
- * Returns whether a tree is older than the end of a WAL, although they have common writes: a guard names a later revision,
+ * Returns whether a tree is older than the end of a WAL, although they have common writes: a compare names a later revision,
  * or the tree lacks all the puts after the last common one. Clients repeat their first writes after a restore.
  */
 async function lacksEndOf(
@@ -556,8 +556,8 @@ export async function findForeignWal({
     // A restore starts the indexes again, and it can keep the member ids.
     const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
     const isOnWal = (): boolean =>
-      wals.some((one) =>
-        leadsTo(one.wal, lastWritesOf(new BoltView(live.source), live.revision), {
+      wals.some((input) =>
+        leadsTo(input.wal, lastWritesOf(new BoltView(live.source), live.revision), {
           ...live,
           term: schema.term,
         }),

@@ -245,7 +245,7 @@ async function countSources(result: Attempt, { wals, pacer }: ReadableInputs): P
   const { base, salvaged, revision } = result;
   const sources: SourceCount[] = [];
   const sourceOf = ({ path, by }: Omit<SourceCount, 'recordCount'>): SourceCount => {
-    let source = sources.find((one) => one.by === by && one.path === path);
+    let source = sources.find((counted) => counted.by === by && counted.path === path);
     if (!source) sources.push((source = { path, by, recordCount: 0 }));
     return source;
   };

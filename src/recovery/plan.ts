@@ -113,7 +113,9 @@ export async function planRecovery(
       ? databases.length > 1 && live?.revision === chosen.revision
       : digest === 'good' && damage,
   );
-  const unused = options.until ? [] : [...refuted, ...derived.filter((one) => keepsPlan || one !== earlier)];
+  const unused = options.until
+    ? []
+    : [...refuted, ...derived.filter((backup) => keepsPlan || backup !== earlier)];
   const rivals = [
     ...unused.flatMap(({ live }) => (live ? new BoltView(live.source) : [])),
     ...(plan && !keepsPlan ? [plan.rows] : []),
@@ -141,8 +143,8 @@ async function planOrUseRestore(
       if (error instanceof ToolError && UNREACHABLE.includes(error.code)) return error;
       throw error;
     });
-  const isAtGoal = (one: RecoveryPlan | ToolError): one is RecoveryPlan =>
-    !(one instanceof ToolError) && one.end === undefined;
+  const isAtGoal = (outcome: RecoveryPlan | ToolError): outcome is RecoveryPlan =>
+    !(outcome instanceof ToolError) && outcome.end === undefined;
   const plan = await tryPlan(inputs.databases);
   const backups = inputs.databases.filter(({ member, digest }) => !member && digest === 'good');
   const isRestored = inputs.databases.some(({ member }) => member?.wal?.wal.isRestored);
@@ -163,9 +165,9 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
   const attempt = until && 'deletedKey' in until ? await untilNextRevision(reached, planning) : reached;
   const { base, replay, rows, revision, isAtGoal, point } = attempt;
   const report = await reportLosses(attempt, planning);
-  const claimOf = (one: Attempt): Pick<RecoveryClaim, 'rows' | 'source'> => ({
-    rows: one.rows,
-    source: sourceOf(one),
+  const claimOf = (tried: Attempt): Pick<RecoveryClaim, 'rows' | 'source'> => ({
+    rows: tried.rows,
+    source: sourceOf(tried),
   });
   const restoredFrom = base.point?.index === 0 && base.losses.length > 0 ? base.path : undefined;
   const origin = planning.databases.find(({ name }) => name === base.path)?.origin;
@@ -239,7 +241,7 @@ async function withoutReplay(attempt: Attempt, job: ReplayJob): Promise<Attempt>
   return { ...attempt, rows, revision, point, replay: undefined };
 }
 
-/** Returns whether the base is the backup of a restore, and a guard names a revision that only a bump can have reached. */
+/** Returns whether the base is the backup of a restore, and a compare names a revision that only a bump can have reached. */
 function showsBump({ point, losses, revision }: RecoveryBase, wal: MergedWal): boolean {
   if (point?.index !== 0 || losses.length === 0) return false;
   return highestSeenRevision(wal.entriesIn(0, wal.lastIndex)) > revision + wal.lastIndex;
@@ -263,7 +265,7 @@ function startOfGap(
   if (!point) return undefined;
   if (wal.contradicts(point)) {
     // A member without a database was probably restored from the damaged backup.
-    const isRestored = wals.some((one) => one.wal.isRestored && one.wal.firstIndex === 1);
+    const isRestored = wals.some((input) => input.wal.isRestored && input.wal.firstIndex === 1);
     return salvaged && isRestored && databases.every(({ member }) => !member) ? 0 : undefined;
   }
   const isStart = base.kind === 'empty database' && !wal.isFromStart;
@@ -318,7 +320,7 @@ async function findGoal(until: Until | undefined, planning: Planning): Promise<F
   async function* histories(): AsyncGenerator<Attempt> {
     yield await bestAttempt(EVERYTHING, job);
     let isContinued = false;
-    for (const candidate of [...continued, ...candidates.filter((one) => !continued.includes(one))]) {
+    for (const candidate of [...continued, ...candidates.filter((other) => !continued.includes(other))]) {
       const base: RecoveryBase | undefined =
         isContinued && continued.includes(candidate) ? undefined : await candidate.open();
       isContinued ||= base !== undefined;
@@ -378,9 +380,9 @@ async function findAttempt(goal: Goal, planning: Planning): Promise<Attempt | un
   if (!salvaged || !exact) return salvaged ?? exact;
   if (!isFurther(salvaged, exact)) return exact;
   // The tree of an uncertain root may lack records without a sign of damage.
-  const isCertain = salvaged.salvaged!.isTied && planning.databases[0]!.isRootCertain;
-  const isTied = isCertain || exact.base.path === salvaged.base.path;
-  return isTied ? salvaged : { ...salvaged, rival: exact };
+  const isCertain = salvaged.salvaged!.isSameHistory && planning.databases[0]!.isRootCertain;
+  const isSameHistory = isCertain || exact.base.path === salvaged.base.path;
+  return isSameHistory ? salvaged : { ...salvaged, rival: exact };
 }
 
 /** Returns whether a database that was not usable may hold later writes. The end of a WAL says nothing about that. */
@@ -410,7 +412,7 @@ async function fromUndamaged(job: Planning & ReplayJob): Promise<Attempt | undef
     if (!(error instanceof ToolError) || error.code !== 'recover.until') throw error;
     unresolved ??= error;
   };
-  for (const candidate of [...candidates.filter((one) => !later.includes(one)), ...later.reverse()]) {
+  for (const candidate of [...candidates.filter((other) => !later.includes(other)), ...later.reverse()]) {
     const isLater = later.includes(candidate);
     if (best && !isLater && !(isDetached(best, wal) && wal.continues(candidate.point))) continue;
     if (goal.revision < candidate.compactRevision) continue;
@@ -466,7 +468,7 @@ async function fromSalvage(
   // A backup from before a restore can seem to lie on the WAL. Its replay then contradicts the member's records.
   const salvaged = await salvage({ ...alone, replayed }).catch((error: unknown) => {
     const isRefuted = error instanceof RefusedError && replayed && exact!.base.kind === 'backup';
-    if (!isRefuted || !wals.some((one) => one.wal.isRestored)) throw error;
+    if (!isRefuted || !wals.some((input) => input.wal.isRestored)) throw error;
     return salvage(alone);
   });
   if (!salvaged) return undefined;

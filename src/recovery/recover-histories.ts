@@ -43,7 +43,7 @@ export function groupByHistory(
 ): OpenedInput[][] {
   const others = inputs.filter((input) => otherFiles.some((path) => holdsFile(input, path)));
   const rest = inputs.filter((input) => !others.includes(input));
-  return others.length > 0 && rest.length > 0 ? [rest, ...others.map((one) => [one])] : [];
+  return others.length > 0 && rest.length > 0 ? [rest, ...others.map((other) => [other])] : [];
 }
 
 function holdsFile(input: OpenedInput, path: string): boolean {
@@ -62,7 +62,9 @@ export async function withHistories(
   const isApart = groups.every((group) => group.length === 1) && groups[0]![0] !== groups[1]![0];
   const histories = isApart ? await planHistories(groups, options, pacer) : [];
   if (histories.length < 2) return error;
-  const lines = histories.map((one) => `for ${describeHistory(one)}:\n  ${commandOfHistory(one)}`);
+  const lines = histories.map(
+    (history) => `for ${describeHistory(history)}:\n  ${commandOfHistory(history)}`,
+  );
   return new RefusedError(error.code, error.message, {
     hint: `recover each with its own files\n${lines.join('\n')}`,
   });

@@ -105,11 +105,12 @@ export async function recover(
   if (inputs.length === 0) throw [...unreadable.values()][0]!;
   const unlisted = lists
     .flatMap((list) => list.skipped)
-    .filter(({ path, isKnown }) => isKnown || !paths.some((one) => resolve(one) === resolve(path)));
+    .filter(({ path, isKnown }) => isKnown || !paths.some((input) => resolve(input) === resolve(path)));
   const withData: SkippedFile[] = [];
-  for (const one of unlisted) if (!one.isKnown && (await mayBeInput(one.path, context))) withData.push(one);
+  for (const entry of unlisted)
+    if (!entry.isKnown && (await mayBeInput(entry.path, context))) withData.push(entry);
   const skipped = unlisted
-    .filter((one) => !withData.includes(one))
+    .filter((entry) => !withData.includes(entry))
     .map(({ path, reason }) =>
       lists.some((list) => list.path === path)
         ? `skipped in ${path}: ${reason}`
@@ -167,7 +168,7 @@ function withInputs(list: BackupList): BackupList {
   if (isFolder && skipped.some(({ isKnown }) => isKnown)) throw noBackupError(list);
   return {
     ...list,
-    backups: [path, ...backupsBesideWal(path)].map((one) => ({ path: one })),
+    backups: [path, ...backupsBesideWal(path)].map((backup) => ({ path: backup })),
     skipped: isFolder ? [] : skipped,
   };
 }
@@ -357,7 +358,7 @@ function restoreWarningsOf(schema: SchemaState): string[] {
 
 /** Returns the cluster version if it is below the storage version. */
 function downgradedVersionOf({ clusterVersion, storageVersion }: SchemaState): Version | undefined {
-  const [cluster, storage] = [clusterVersion, storageVersion].map((one) => knownVersion(one ?? ''));
+  const [cluster, storage] = [clusterVersion, storageVersion].map((version) => knownVersion(version ?? ''));
   return cluster && storage && compareVersions(cluster, storage) < 0 ? cluster : undefined;
 }
 

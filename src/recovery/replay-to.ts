@@ -16,7 +16,7 @@ import { TRAITS, type Version } from '../store/versions.ts';
 import type { RecoveryBase } from './bases.ts';
 import type { AppliedPoint, MergedWal } from './inputs/merged-wal.ts';
 import type { Loss } from '../replay/losses.ts';
-import { withLostGuards } from './salvage/lost-writes.ts';
+import { withLostCompares } from './salvage/lost-writes.ts';
 import type { Repaired } from './salvage/repair-history.ts';
 import { replaceLostLeases } from './salvage/small-buckets.ts';
 
@@ -77,7 +77,7 @@ export async function replayTo(
       voters: () => voterIdsOf(cluster.members()),
       keepTail,
     })) {
-      yield salvaged ? withLostGuards(entry, salvaged) : entry;
+      yield salvaged ? withLostCompares(entry, salvaged) : entry;
       point = { index: entry.index, term: entry.term };
       revision = keys.revision;
       if (isAtGoal()) return;

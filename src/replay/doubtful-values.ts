@@ -91,7 +91,7 @@ export class PutDigests {
   }
 
   #includes(digest: number): boolean {
-    return this.#sorted[partitionPoint(this.#sorted, (one) => one < digest)] === digest;
+    return this.#sorted[partitionPoint(this.#sorted, (stored) => stored < digest)] === digest;
   }
 }
 
@@ -100,7 +100,7 @@ interface Candidate {
   write: LoggedPut;
   record: KeyValue;
   place: Place;
-  /** Whether the guards of the put allow the version, the create revision and the lease of the record. */
+  /** Whether the compares of the put allow the version, the create revision and the lease of the record. */
   isPossible: boolean;
 }
 
@@ -181,7 +181,7 @@ export async function findAltered(
   for await (const { put, candidates } of candidatesIn(span, unmatched, state, pacer)) {
     const name = latin1(put.key);
     const own = candidates.filter(({ record }) => latin1(record.key) === name);
-    const other = candidates.findLast((one) => !own.includes(one) && isAlteredKey(one));
+    const other = candidates.findLast((candidate) => !own.includes(candidate) && isAlteredKey(candidate));
     if (put.ignoreValue) inherited.add(name);
     if (own.some(looksDamaged)) resembling.add(name);
     if (own.some(isAlteredValue)) altered.add(name);

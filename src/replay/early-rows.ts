@@ -39,7 +39,7 @@ export function findReapplied(
     const refused = alarm?.action === ALARM_ACTION.deactivate && firstRefused.get(alarm.alarm);
     if (refused) return refused;
     if (alarm?.action !== ALARM_ACTION.activate) continue;
-    if (repeatedGrant && schema.alarms.some((one) => one.alarm === alarm.alarm)) return repeatedGrant;
+    if (repeatedGrant && schema.alarms.some((active) => active.alarm === alarm.alarm)) return repeatedGrant;
     firstRefused.set(alarm.alarm, 0);
   }
   return undefined;

@@ -41,7 +41,7 @@ export class KubeClock {
     // A write can keep the old times of its object, so only a new time or a renewal dates a revision.
     if (timeMs <= (isLease ? 0 : this.#lastMs)) return;
     this.#lastMs = timeMs;
-    const length = partitionPoint(this.#ends, (one) => one.timeMs < timeMs);
+    const length = partitionPoint(this.#ends, (end) => end.timeMs < timeMs);
     if (this.#ends[length]?.timeMs === timeMs) return;
     this.#ends[length] = { revision, timeMs, previous: this.#ends[length - 1] };
   }
@@ -49,7 +49,7 @@ export class KubeClock {
   /** Returns the longest sequence of rising times. That drops the times of a node whose clock is wrong. */
   dated(): DatedRevision[] {
     const sequence: DatedRevision[] = [];
-    for (let one = this.#ends.at(-1); one; one = one.previous) sequence.push(one);
+    for (let link = this.#ends.at(-1); link; link = link.previous) sequence.push(link);
     return sequence.toReversed();
   }
 }
@@ -76,7 +76,7 @@ async function bracket(
     clock.add(record.main, newestTimeOf(object), isLeaseKey(key));
   });
   const dated = clock.dated();
-  const count = partitionPoint(dated, (one) => one.timeMs <= limitMs);
+  const count = partitionPoint(dated, (point) => point.timeMs <= limitMs);
   return { before: dated[count - 1], after: dated[count] };
 }
 

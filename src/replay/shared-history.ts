@@ -109,7 +109,7 @@ export function leadsTo(
   if (index !== undefined) {
     if (spans.some(({ firstIndex }) => firstIndex === index + 1) && !hasPutUpTo(wal, index)) return true;
     const terms = spans.flatMap((span) => span.termAt(index) ?? []);
-    if (!terms.some((one) => one === (term ?? one))) return false;
+    if (!terms.some((walTerm) => walTerm === (term ?? walTerm))) return false;
   }
   const isWritten = (rows: Pair[]): boolean =>
     spans.toReversed().some((span) => {
@@ -152,7 +152,7 @@ export function requestIn(entry: WalEntry): InternalRaftRequest | undefined {
   }
 }
 
-/** Returns the highest mod revision that a guard expects, or 0. Its client has probably read that revision. */
+/** Returns the highest mod revision that a compare expects, or 0. Its client has probably read that revision. */
 export function highestSeenRevision(entries: Iterable<WalEntry>): number {
   let highest = 0;
   for (const entry of entries)

@@ -173,7 +173,8 @@ async function atTime(timeMs: number, { rows, revision, pacer }: UntilSubject): 
       : 'no Kubernetes object holds a time';
     throw notFound(`cannot find a revision at ${timeText(timeMs)}: ${reason}`, 'pass a revision instead');
   }
-  const dated = (one: DatedRevision): string => `revision ${one.revision} is dated ${timeText(one.timeMs)}`;
+  const dated = (point: DatedRevision): string =>
+    `revision ${point.revision} is dated ${timeText(point.timeMs)}`;
   if (!after) {
     const rest = `uncertain: revisions after ${before.revision} hold no time, and may be later than ${timeText(timeMs)}`;
     const uncertainty = before.revision < revision ? rest : "uncertain by the skew of the cluster's clocks";

@@ -101,7 +101,7 @@ export function flagValues<F extends Flags>(
 ): FlagValues<F> {
   const values: Record<string, unknown> = {};
   for (const [name, flag] of Object.entries(flags)) {
-    const texts = given.filter((one) => one.name === name).map(({ value }) => value);
+    const texts = given.filter((occurrence) => occurrence.name === name).map(({ value }) => value);
     if (texts.length === 0 && flag.default !== undefined) texts.push(flag.default);
     // The last value of a repeated flag wins.
     const last = texts.at(-1);

@@ -60,7 +60,7 @@ export function describeFlags(help: Argv, flags: Flags, group: string): void {
     help.option(name, {
       group: flag.group ?? group,
       describe: `${flag.text}${words}`,
-      alias: [flag.short, flag.alias].filter((one) => one !== undefined),
+      alias: [flag.short, flag.alias].filter((alias) => alias !== undefined),
       ...(flag.default === undefined ? {} : { default: flag.default, defaultDescription: flag.default }),
     });
   }

@@ -110,9 +110,9 @@ export function selectCommand(argv: readonly string[], roots: readonly Branch[],
 function abbreviated(word: string, branches: readonly Branch[]): Branch | undefined {
   if (word === '' || branches.some((branch) => branch.word === word)) return undefined;
   const matches = branches.filter((branch) => !branch.isExact && branch.word.startsWith(word));
-  const winsOver = (one: Branch, other: Branch): boolean =>
-    one === other || (one.branches.length > 0 && other.word.startsWith(one.word));
-  return matches.find((one) => matches.every((other) => winsOver(one, other)));
+  const winsOver = (branch: Branch, other: Branch): boolean =>
+    branch === other || (branch.branches.length > 0 && other.word.startsWith(branch.word));
+  return matches.find((match) => matches.every((other) => winsOver(match, other)));
 }
 
 /** Parses flags and operands. `parents` are the program and the command words, for hints. */

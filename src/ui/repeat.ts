@@ -22,7 +22,7 @@ export function repeatCommand(
     if (flag === 'until' && until) return option(flag, formatUntil(until));
     const value = (flags as Record<string, unknown>)[flag];
     if (typeof value === 'boolean') return value ? option(flag) : [];
-    return (Array.isArray(value) ? (value as string[]) : [text]).map((one) => option(flag, one));
+    return (Array.isArray(value) ? (value as string[]) : [text]).map((item) => option(flag, item));
   });
   return sh`etcdkit ${[argument(name), operands.map(argument), words]}`;
 }

@@ -169,7 +169,7 @@ describe('below the last compaction', () => {
     assertLog(await verifyCompacted(member, 1), [/key "new" at revision 12 differs from entry 13 /]);
   });
 
-  test('names a value in a WAL of guarded updates only', async (t) => {
+  test('names a value in a WAL of conditional updates only', async (t) => {
     const member = await memberWithKeys(t);
     for (let i = 0; i < 9; i++) member.apply(swap(`k${i}`, long(`w${i}`), i + 2));
     member.misapply(swap('k9', long('a'), 11), put('k9', long('b')));

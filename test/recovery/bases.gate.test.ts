@@ -153,7 +153,7 @@ async function valuesAfterRestore(
   return new Map(Array.from(liveAt(versionsIn(readFileSync(output))), ([key, { value }]) => [key, value]));
 }
 
-test('applies the guarded updates of a member that was restored with a bump', async (t) => {
+test('applies the conditional updates of a member that was restored with a bump', async (t) => {
   const values = await valuesAfterRestore(t, 1000, [swap('k0', 'first', 2), swap('k0', 'second', 1042)]);
   assert.deepEqual([values.size, values.get('k0')], [40, 'second']);
 });

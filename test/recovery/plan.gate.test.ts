@@ -201,7 +201,7 @@ test('scans a newer backup without meta pages, although an old directory is whol
   assert.deepEqual([verdict, values.size], ['PARTIAL', 65]);
 });
 
-test('applies the guarded writes behind a gap as their clients saw them', async (t) => {
+test('applies the conditional writes behind a gap as their clients saw them', async (t) => {
   const member = await memberWith(
     t,
     swap('a', 'first', 0),
@@ -387,7 +387,7 @@ test('does not apply a transaction on which etcd panics', async (t) => {
   assert.deepEqual(Object.fromEntries((await run(t, [await member.directory()])).values), { a: '1', b: '1' });
 });
 
-test('names a value below the compaction that differs from its guarded write', async (t) => {
+test('names a value below the compaction that differs from its conditional write', async (t) => {
   const member = await memberWith(
     t,
     ...puts(3),

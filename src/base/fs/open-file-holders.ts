@@ -23,8 +23,8 @@ export const identityIfVisible = (path: string): FileIdentity | undefined => att
 
 /** Returns whether two paths lead to one existing file, also through a link or a bind mount. */
 export function isSameFile(path: string, otherPath: string): boolean {
-  const [one, other] = [path, otherPath].map(identityIfVisible);
-  return one !== undefined && one.dev === other?.dev && one.ino === other.ino;
+  const [file, other] = [path, otherPath].map(identityIfVisible);
+  return file !== undefined && file.dev === other?.dev && file.ino === other.ino;
 }
 
 /**

@@ -66,8 +66,8 @@ class RunningCommand {
     // Do not signal a process that has exited, because its pid may have been reused.
     if (pid === undefined || exitCode !== null || signalCode !== null) return;
     const pids = haltTree(pid);
-    for (const one of pids) for (const signal of ['SIGTERM', 'SIGCONT'] as const) kill(one, signal);
-    const timer = setTimeout(() => pids.forEach((one) => kill(one, 'SIGKILL')), STOP_MS);
+    for (const target of pids) for (const signal of ['SIGTERM', 'SIGCONT'] as const) kill(target, signal);
+    const timer = setTimeout(() => pids.forEach((target) => kill(target, 'SIGKILL')), STOP_MS);
     await this.problem;
     clearTimeout(timer);
   }

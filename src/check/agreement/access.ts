@@ -204,7 +204,7 @@ function effectsOf(request: InternalRaftRequest, users: Users, rows: BackendView
 function alarmEffectsOf({ alarm }: InternalRaftRequest, active: readonly AlarmMember[]): Effect[] {
   if (!alarm || alarm.action === ALARM_ACTION.get || alarm.alarm === ALARM_TYPE.none) return [];
   const item = alarmItem(alarm);
-  const isActive = active.some((one) => alarmItem(one) === item);
+  const isActive = active.some((raised) => alarmItem(raised) === item);
   return [{ item, isShown: isActive === (alarm.action === ALARM_ACTION.activate), permits: 'anyone' }];
 }
 
@@ -254,7 +254,7 @@ function roleEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
   if (!range) return [];
   const textOf = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string =>
     JSON.stringify([key, rangeEnd].map((bytes) => latin1(bytes)));
-  const stored = role?.keyPermission.filter((one) => textOf(one) === textOf(range)) ?? [];
+  const stored = role?.keyPermission.filter((granted) => textOf(granted) === textOf(range)) ?? [];
   const permission = `the permission ${textOf(range)} of ${item}`;
   if (revoke) return [{ item: permission, isShown: stored.length === 0 }];
   const perm = grant!.perm!;

@@ -13,7 +13,7 @@
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import type { EffectiveWal, EntryRange } from '../../datadir/effective-wal.ts';
-import type { AccessOf } from './restrictions.ts';
+import type { AccessJudge } from './restrictions.ts';
 import type { RevisionReader } from './revisions.ts';
 import { canProduce, isDistinctive, mustWrite, v3RequestOf, writeOf } from './writes.ts';
 
@@ -52,7 +52,7 @@ export interface AlignmentInput {
   floor: number;
   /** Index of the WAL entry that requested the last compaction, or 0. Later entries only write above `floor`. */
   floorIndex: number;
-  accessOf: AccessOf;
+  judgeAccess: AccessJudge;
   /** If the newest revision deletes keys, the lease that the first of them had, or 0n. */
   newestLease: bigint | undefined;
   /** Whether every revision must have an entry. */
@@ -108,7 +108,7 @@ export async function align(input: AlignmentInput, onWrite?: (op: RequestOp) => 
     if (!op) continue;
     onWrite?.(op);
     const isCertain =
-      index <= input.consistentIndex && mustWrite(op) && input.accessOf(request!, index) === 'allowed';
+      index <= input.consistentIndex && mustWrite(op) && input.judgeAccess(request!, index) === 'allowed';
     // A revocation matches any tombstone. If it took the newest one by mistake, it would hide the lost writes before it.
     const revoked = request!.leaseRevoke?.id;
     const isOtherLease = revoked !== undefined && revoked !== (input.newestLease ?? revoked);

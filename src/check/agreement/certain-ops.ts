@@ -1,6 +1,6 @@
 /**
  * Finds the operations that an entry must have applied. The WAL has no outcomes, but a record that no later entry has
- * written was the same before the entry, and so decides the guards on its key.
+ * written was the same before the entry, and so decides the compares on its key.
  */
 import { compareBytes } from '../../base/bytes/order.ts';
 import { type Compare, type RequestOp } from '../../format/proto/rpcpb.ts';
@@ -10,7 +10,7 @@ import { expectedRevisionOf, flatten } from './writes.ts';
 /** The facts that the database shows about the time of one entry. */
 export interface LaterState {
   /** Returns the record of a live key that no later entry puts. */
-  recordOf(key: Uint8Array): Uint8Array | undefined;
+  findRecord(key: Uint8Array): Uint8Array | undefined;
   /** Returns whether a lease exists, and no later entry grants it. */
   hasLease(id: bigint): boolean;
 }
@@ -18,9 +18,9 @@ export interface LaterState {
 /** Returns the puts and deletes that are applied whenever alarms and permissions allow the request. */
 export function certainOpsOf(request: RequestOp, state: LaterState): RequestOp[] {
   const certain: RequestOp[] = [];
-  const decide = (guard: Compare): boolean | undefined => {
-    const record = guard.rangeEnd.length === 0 ? recordBefore(guard.key, request, state) : undefined;
-    return record && holdsFor(guard, record);
+  const decide = (compare: Compare): boolean | undefined => {
+    const record = compare.rangeEnd.length === 0 ? recordBefore(compare.key, request, state) : undefined;
+    return record && holdsFor(compare, record);
   };
   /** Returns false if the operation can fail, which rejects the whole request. */
   const visit = (op: RequestOp, isReached: boolean): boolean => {
@@ -40,13 +40,15 @@ export function certainOpsOf(request: RequestOp, state: LaterState): RequestOp[]
 
 /** Returns the record that a key had before the request, unless the request itself can have written it. */
 export function recordBefore(key: Uint8Array, request: RequestOp, state: LaterState): Uint8Array | undefined {
-  const record = state.recordOf(key);
+  const record = state.findRecord(key);
   const isPut = ({ requestPut: put }: RequestOp): boolean =>
     put !== undefined && compareBytes(put.key, key) === 0;
   if (!record || !flatten(request).some(isPut)) return record;
   // A client cannot name the mod revision that its own put will get.
-  const namesRevision = (guard: Compare): boolean =>
-    expectedRevisionOf(guard) !== undefined && compareBytes(guard.key, key) === 0 && holdsFor(guard, record);
+  const namesRevision = (compare: Compare): boolean =>
+    expectedRevisionOf(compare) !== undefined &&
+    compareBytes(compare.key, key) === 0 &&
+    holdsFor(compare, record);
   const { compare = [], failure = [] } = request.requestTxn ?? {};
   return compare.some(namesRevision) && !failure.flatMap(flatten).some(isPut) ? record : undefined;
 }
@@ -55,6 +57,6 @@ function succeeds({ requestPut: put, requestRange: range }: RequestOp, state: La
   if (!put) return range === undefined || range.revision === 0n;
   const needsKey = put.ignoreValue || put.ignoreLease;
   return (
-    (put.lease === 0n || state.hasLease(put.lease)) && (!needsKey || state.recordOf(put.key) !== undefined)
+    (put.lease === 0n || state.hasLease(put.lease)) && (!needsKey || state.findRecord(put.key) !== undefined)
   );
 }

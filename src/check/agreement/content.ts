@@ -81,7 +81,7 @@ export async function alignmentInputOf(subject: Subject): Promise<AlignmentInput
     revision,
     floor,
     floorIndex: wal.cluster.compactions.get(compactRevision) ?? 0,
-    accessOf: restrictionsOf(subject),
+    judgeAccess: restrictionsOf(subject),
     newestLease: deletedKey && (await leaseBefore(revision, deletedKey, subject)),
     isComplete: wal.whyIncomplete === undefined && after === 0,
     pacer,

@@ -6,10 +6,10 @@
  *
  * - The WAL is complete.
  * - The WAL has a put of that key that cannot have failed.
- * - The WAL has the write of an older value. One put that cannot have failed shows this, or many guarded updates.
+ * - The WAL has the write of an older value. One put that cannot have failed shows this, or many conditional updates.
  * - The WAL has a put that differs from the value as only damage does, at an entry that can have its revision.
  *
- * Damage can also turn a value into that of an earlier or a failed put. A guard may then show that the put which matches is
+ * Damage can also turn a value into that of an earlier or a failed put. A compare may then show that the put which matches is
  * not the last write. Otherwise the value is not covered, unless no other entry can be its last write (`AMBIGUOUS`).
  *
  * A stale page brings back an old record. That shows if an entry must have deleted or replaced it (`certain-ops.ts`), or
@@ -82,7 +82,7 @@ const AMBIGUOUS = 1024;
 const SETTLED = 2048;
 
 /**
- * Number of guarded updates that show that the WAL reaches back to a revision. A single one can be the failed retry of
+ * Number of conditional updates that show that the WAL reaches back to a revision. A single one can be the failed retry of
  * an update from before the WAL.
  */
 const UPDATES_MIN = 8;
@@ -134,7 +134,7 @@ class LiveValues {
   #coveredAbove: number;
   /** Lower bound for the revision after the current entry. An entry adds at most one, and a put of a live value shows more. */
   #revisionMin: number;
-  /** The lowest revisions that guarded updates confirm, in ascending order. */
+  /** The lowest revisions that conditional updates confirm, in ascending order. */
   #updates: number[] = [];
   /** The deletions of ranges that have been passed, except for the refused ones. */
   readonly #rangeDeletions: Array<{ range: ScanRange; index: number; access: WriteAccess }> = [];
@@ -186,13 +186,13 @@ class LiveValues {
     const op = writeOf(request);
     const later = this.#laterState(index);
     const certain = op && !request!.leaseRevoke ? certainOpsOf(op, later) : [];
-    const access = (): WriteAccess => this.#input.accessOf(request!, index);
+    const access = (): WriteAccess => this.#input.judgeAccess(request!, index);
     const isApplied = (put: PutRequest): boolean => certain.some(({ requestPut }) => requestPut === put);
     this.#missing.compare(request, index, { access, isApplied });
     if (!op) return;
     const revoked = request!.leaseRevoke?.id;
     if (revoked !== undefined && this.#missingLeases.has(revoked)) this.#missingLeases.set(revoked, index);
-    for (const one of certain) this.#markObsolete(one, { request: request!, op, index, later });
+    for (const certainOp of certain) this.#markObsolete(certainOp, { request: request!, op, index, later });
     for (const { requestPut: put, requestDeleteRange: deletion } of flatten(op).reverse()) {
       const key = (put ?? deletion)?.key;
       if (!key || deletion?.rangeEnd.length || !this.#keys.find(key, 0, key.length, false)) continue;
@@ -221,7 +221,7 @@ class LiveValues {
 
   #laterState(index: number): LaterState {
     return {
-      recordOf: (key) =>
+      findRecord: (key) =>
         this.#keys.find(key, 0, key.length, false) && this.#isUndecided() ? this.#change().bytes : undefined,
       hasLease: (id) =>
         this.#subject.rows.get('lease', leaseKey(id)) !== undefined && this.#lastGrantOf(id) < index,
@@ -244,7 +244,8 @@ class LiveValues {
   ): void {
     if (!deletion?.rangeEnd.length) {
       const key = (put ?? deletion)?.key;
-      if (key && recordBefore(key, op, later)) this.#replaceBy(index, this.#input.accessOf(request, index));
+      if (key && recordBefore(key, op, later))
+        this.#replaceBy(index, this.#input.judgeAccess(request, index));
       return;
     }
     if (this.#rangeDeletions.length >= RANGE_DELETIONS_MAX) return;
@@ -254,7 +255,7 @@ class LiveValues {
       rangeEnd: Uint8Array.from(deletion.rangeEnd),
     });
     const isRefilled = flatten(op).some(({ requestPut }) => requestPut && isInRange(requestPut.key, range));
-    const access = this.#input.accessOf(request, index);
+    const access = this.#input.judgeAccess(request, index);
     if (!isRefilled && access !== 'refused') this.#rangeDeletions.push({ range, index, access });
   }
 
@@ -292,7 +293,7 @@ class LiveValues {
       this.#set(CONFIRMED);
       if (!write.isCertain && put.value.length < DISTINCTIVE_BYTES) this.#set(AMBIGUOUS);
       if (!this.#has(INHERITED)) this.#revisionMin = Math.max(this.#revisionMin, this.#revision);
-      if (isGuardedUpdate(put, write.op, this.#revision))
+      if (isConditionalUpdate(put, write.op, this.#revision))
         this.#updates = [...this.#updates, this.#revision].sort((a, b) => a - b).slice(0, UPDATES_MIN);
       return;
     }
@@ -410,8 +411,8 @@ class LiveValues {
   }
 }
 
-/** Returns whether `put` writes a distinctive value, guarded by a mod revision of its key below `revision`. */
-function isGuardedUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, revision: number): boolean {
+/** Returns whether `put` writes a distinctive value, and compares its key with a mod revision below `revision`. */
+function isConditionalUpdate(put: PutRequest, { requestTxn: txn }: RequestOp, revision: number): boolean {
   if (!txn || put.value.length < DISTINCTIVE_BYTES) return false;
   return txn.compare.some(
     ({ key, modRevision = 0n }) =>

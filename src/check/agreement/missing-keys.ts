@@ -145,10 +145,10 @@ function kindOfPut(put: PutRequest, op: RequestOp): 'put' | 'create' | undefined
     others.length < success.length &&
     mustWrite({ requestTxn: { compare: [], success: [probe, ...others], failure } });
   if (!canSucceed || compare.length > 1) return undefined;
-  const [guard] = compare;
-  if (!guard) return 'put';
-  const isOwn = compareBytes(guard.key, put.key) === 0 && guard.rangeEnd.length === 0;
-  const isRevision = guard.target === COMPARE_TARGET.mod || guard.target === COMPARE_TARGET.create;
-  const isAbsent = guard.result === COMPARE_RESULT.equal && !guard.modRevision && !guard.createRevision;
+  const [first] = compare;
+  if (!first) return 'put';
+  const isOwn = compareBytes(first.key, put.key) === 0 && first.rangeEnd.length === 0;
+  const isRevision = first.target === COMPARE_TARGET.mod || first.target === COMPARE_TARGET.create;
+  const isAbsent = first.result === COMPARE_RESULT.equal && !first.modRevision && !first.createRevision;
   return isOwn && isRevision && isAbsent ? 'create' : undefined;
 }

@@ -15,13 +15,13 @@ import { countWrites, v3RequestOf } from './writes.ts';
 /** The outcome of the checks for alarms and permissions. */
 export type WriteAccess = 'allowed' | 'refused' | 'unknown';
 
-export type AccessOf = (request: InternalRaftRequest, index: number) => WriteAccess;
+export type AccessJudge = (request: InternalRaftRequest, index: number) => WriteAccess;
 
 /**
  * Returns a function that judges the request of an entry. The database shows the alarms and the permissions only after their
  * last change. Before that, root is still allowed if its token has the final auth revision, because that revision only grows.
  */
-export function restrictionsOf(subject: Subject): AccessOf {
+export function restrictionsOf(subject: Subject): AccessJudge {
   const { rows, schema } = subject;
   const { cluster } = subject.wal;
   let users: Users | undefined;

@@ -26,6 +26,6 @@ export interface AbsentWrite {
   index: number;
   /** The key as `latin1`. Empty for a revocation. */
   key: string;
-  /** Whether only an alarm or authentication can explain the absence. Otherwise a guard may have failed. */
+  /** Whether only an alarm or authentication can explain the absence. Otherwise a compare may have failed. */
   needsRefusal: boolean;
 }

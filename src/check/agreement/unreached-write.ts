@@ -1,6 +1,6 @@
 /**
  * Searches the free pages for the writes that follow the newest revision. These entries have usually failed. But a stale
- * page can lose a write together with the key that its guard compares, and only the record then shows that it succeeded.
+ * page can lose a write together with the key that it compares, and only the record then shows that it succeeded.
  */
 import { readMetas } from '../../format/bolt/meta.ts';
 import {

@@ -134,7 +134,7 @@ export function isDistinctive({ requestPut, requestTxn }: RequestOp): boolean {
   return requestTxn.compare.some(({ modRevision = 0n }) => modRevision > 0n);
 }
 
-/** Returns the mod revision that a compare-and-swap expects for its key. Returns undefined for any other guard. */
+/** Returns the mod revision that a compare-and-swap expects for its key. Returns undefined for any other compare. */
 export function expectedRevisionOf({ target, result, rangeEnd, modRevision }: Compare): number | undefined {
   const isSwap = target === COMPARE_TARGET.mod && result === COMPARE_RESULT.equal && rangeEnd.length === 0;
   return isSwap ? Number(modRevision ?? 0n) : undefined;
@@ -239,52 +239,52 @@ export function isDamagedCopy(written: Uint8Array, stored: Uint8Array): boolean 
   return damageBetween(written, stored) !== undefined || hasReplacedSectors(written, stored);
 }
 
-interface GuardedPut {
+interface EnclosedPut {
   put: PutRequest;
   /** The whole operation that contains the put. */
   op: RequestOp;
 }
 
-/** The fields of a record that a guard can compare, besides its value and lease. */
+/** The fields of a record that a compare can test, besides its value and lease. */
 type RecordRevisions = Pick<RecordView, 'createRevision' | 'modRevision' | 'version'>;
 
-/** Returns the guards that must hold for a put to be applied. The list is empty for a put in a nested transaction. */
-function guardsOf({ put, op: { requestTxn: txn } }: GuardedPut): Compare[] {
+/** Returns the compares that must hold for a put to be applied. The list is empty for a put in a nested transaction. */
+function requiredCompares({ put, op: { requestTxn: txn } }: EnclosedPut): Compare[] {
   return txn?.success.some(({ requestPut }) => requestPut === put) ? txn.compare : [];
 }
 
 /**
- * Returns whether a put can have written a record, apart from its key and value: they have the same lease, no guard
+ * Returns whether a put can have written a record, apart from its key and value: they have the same lease, no compare
  * compares a value, and none excludes the record. Any other put that resembles the record has probably failed.
  */
-export function fitsRecord(write: GuardedPut, record: RecordRevisions, lease: bigint): boolean {
+export function fitsRecord(write: EnclosedPut, record: RecordRevisions, lease: bigint): boolean {
   const hasLease = write.put.ignoreLease || write.put.lease === lease;
-  const comparesValue = guardsOf(write).some(({ target }) => target === COMPARE_TARGET.value);
+  const comparesValue = requiredCompares(write).some(({ target }) => target === COMPARE_TARGET.value);
   return hasLease && !comparesValue && !excludesRecord(write, record);
 }
 
-/** Returns whether a guard on the key shows that `put` cannot have written the record. */
-export function excludesRecord({ put, op }: GuardedPut, record: RecordRevisions): boolean {
+/** Returns whether a compare on the key shows that `put` cannot have written the record. */
+export function excludesRecord({ put, op }: EnclosedPut, record: RecordRevisions): boolean {
   const deletesKey = ({ requestDeleteRange: range }: RequestOp): boolean =>
     range !== undefined && isInRange(put.key, scanOf(range));
   // The transaction may delete the key before it puts it.
   if (op.requestTxn?.success.flatMap(flatten).some(deletesKey)) return false;
   const isNew = record.version === 1;
-  return guardsOf({ put, op }).some(({ key, rangeEnd, target, result, ...guard }) => {
+  return requiredCompares({ put, op }).some(({ key, rangeEnd, target, result, ...expected }) => {
     if (result !== COMPARE_RESULT.equal || rangeEnd.length > 0 || compareBytes(key, put.key) !== 0)
       return false;
-    if (target === COMPARE_TARGET.version) return Number(guard.version ?? 0n) !== record.version - 1;
+    if (target === COMPARE_TARGET.version) return Number(expected.version ?? 0n) !== record.version - 1;
     if (target === COMPARE_TARGET.create)
-      return Number(guard.createRevision ?? 0n) !== (isNew ? 0 : record.createRevision);
+      return Number(expected.createRevision ?? 0n) !== (isNew ? 0 : record.createRevision);
     if (target !== COMPARE_TARGET.mod) return false;
-    const seen = Number(guard.modRevision ?? 0n);
+    const seen = Number(expected.modRevision ?? 0n);
     return isNew ? seen !== 0 : seen < record.createRevision || seen >= record.modRevision;
   });
 }
 
-/** Returns the mod revision that its key must have for `put` to be applied, if a guard names one. */
+/** Returns the mod revision that its key must have for `put` to be applied, if a compare names one. */
 export function revisionBefore(put: PutRequest, op: RequestOp): number | undefined {
-  return guardsOf({ put, op })
+  return requiredCompares({ put, op })
     .filter(({ key }) => compareBytes(key, put.key) === 0)
     .map(expectedRevisionOf)
     .find((revision) => revision !== undefined);

@@ -84,7 +84,7 @@ export interface FoundFrame extends Position {
    * Whether the frames from here are proven to lie outside of a value, because their CRCs cover all bytes up to the end of the
    * data. The header of a request follows its value, and the client does not know it.
    */
-  isTied: boolean;
+  isConfirmed: boolean;
   /** Number of unreadable bytes before the frame. */
   skippedBytes: number;
 }
@@ -210,17 +210,17 @@ export class WalReader {
       }
       if (!record) {
         if (!isBroken) {
-          if (found) found.isTied = isVerified;
+          if (found) found.isConfirmed = isVerified;
           break;
         }
         this.#breakOff(tally, reader.end!, before, isLast);
         const isSearched = tally.isCut || this.#options.findings !== undefined;
         const at = isSearched ? findFrame(source, reader.offset + FRAME_WORD_SIZE) : undefined;
         if (at === undefined) {
-          if (found) found.isTied = isLast && endsAtCut(source, reader.offset);
+          if (found) found.isConfirmed = isLast && endsAtCut(source, reader.offset);
           break;
         }
-        found = { file: this.#path, offset: at, isTied: false, skippedBytes: at - reader.offset };
+        found = { file: this.#path, offset: at, isConfirmed: false, skippedBytes: at - reader.offset };
         this.searches.push(found);
         tally.skippedBytes += at - reader.offset;
         reader = readerAt({ offset: at });

@@ -60,7 +60,7 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
   const profile = { ...configFile[name], ...credentialsFile[name] };
   const services = configFile[`services.${profile['services']}`];
   const variable = (...names: string[]): string | undefined =>
-    names.map((one) => process.env[`AWS_${one}`]).find(Boolean);
+    names.map((suffix) => process.env[`AWS_${suffix}`]).find(Boolean);
   const region = variable('REGION', 'DEFAULT_REGION') ?? profile['region'] ?? DEFAULT_REGION;
   if (!/^[\w-]+$/.test(region))
     throw new ToolError('s3.failed', 'the region of S3 is not valid', {

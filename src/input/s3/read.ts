@@ -27,8 +27,8 @@ export function listPrefix(url: string, context: Context): Promise<FolderEntry[]
       const command = new sdk.ListObjectsV2Command({ Bucket, Prefix, Delimiter: '/', ContinuationToken });
       const page = await client.send(command, options);
       const keys = [
-        ...(page.CommonPrefixes ?? []).map((one) => one.Prefix),
-        ...(page.Contents ?? []).map((one) => one.Key),
+        ...(page.CommonPrefixes ?? []).map((folder) => folder.Prefix),
+        ...(page.Contents ?? []).map((object) => object.Key),
       ];
       if (keys.some((key) => !key?.startsWith(Prefix)))
         throw new ToolError('s3.failed', `cannot list ${url}: the server has listed another prefix`, {

@@ -26,7 +26,7 @@ export function assertDatabase(path: string): void {
 
 /** Throws `log.start` if etcd may replace the database at its start, by one that it has received from the leader. */
 export function assertNothingReceived(snapDir: string, consistentIndex = 0): void {
-  const name = listNames(snapDir).find((one) => (parseReceivedName(one) ?? 0) > consistentIndex);
+  const name = listNames(snapDir).find((fileName) => (parseReceivedName(fileName) ?? 0) > consistentIndex);
   if (name === undefined) return;
   const file = join(snapDir, name);
   throw new RefusedError('log.start', `${file} came from a leader, and may be newer than the database`, {

@@ -18,32 +18,36 @@ import {
   type AuditCase,
   lossOf,
   nameKeys,
-  type Objections,
+  type LossesAndLimits,
   type ProvenSource,
   type SourceGaps,
 } from './case.ts';
-import { isCopy } from './witnesses.ts';
+import { isCopy } from './scans.ts';
 
-/** Objects to the writes that must have succeeded, and doubts one that only a refusal can explain. */
-export async function* auditAbsentWrites(audit: AuditCase, source: ProvenSource & SourceGaps): Objections {
+/** Reports a loss for absent writes that must have succeeded, and a doubt if only a refusal can explain one. */
+export async function* auditAbsentWrites(
+  audit: AuditCase,
+  source: ProvenSource & SourceGaps,
+): LossesAndLimits {
   const { result, pacer } = audit;
   const lost = new Set<string>();
   let doubtful: AbsentWrite | undefined;
   for (const [{ wal }, writes] of source.absentWrites) {
-    const guarded = writes.filter(({ needsRefusal }) => !needsRefusal);
-    for (const { key } of await findNeeded(guarded, wal.around(source.index), source, pacer)) lost.add(key);
+    const conditional = writes.filter(({ needsRefusal }) => !needsRefusal);
+    for (const { key } of await findNeeded(conditional, wal.around(source.index), source, pacer))
+      lost.add(key);
     doubtful ??= writes.find(
       ({ needsRefusal, index }) => needsRefusal && !hasSecondMember(index, audit, source),
     );
   }
   yield nameKeys(lost, 'not-applied');
   if (lost.size > 0) {
-    const message = `${source.witness!.name} has more revisions than entries, unless it has lost some of ${plural(lost.size, 'key')}`;
+    const message = `${source.scan!.name} has more revisions than entries, unless it has lost some of ${plural(lost.size, 'key')}`;
     yield lossOf('compacted-keys', message);
   }
   if (!doubtful || result.revision < source.revision) return;
   // Free pages can hold later revisions of an unfinished commit, but the WAL then leads to them too.
-  const { name, facts } = source.witness!;
+  const { name, facts } = source.scan!;
   const { revision } = await facts.lastPosition();
   if (revision > result.revision && !audit.claim.until) {
     const message = `${name} lacks the write of entry ${doubtful.index}, and its free pages reach revision ${revision}`;
@@ -52,9 +56,9 @@ export async function* auditAbsentWrites(audit: AuditCase, source: ProvenSource 
 }
 
 /** Returns whether another database has applied the entry at `index` too. The audit compares it with the result. */
-function hasSecondMember(index: number, { witnesses }: AuditCase, { witness }: ProvenSource): boolean {
-  return witnesses.databases.some(
-    (other) => other.index >= index && !other.damage && !other.origin && !isCopy(other, witness),
+function hasSecondMember(index: number, { scans }: AuditCase, { scan }: ProvenSource): boolean {
+  return scans.databases.some(
+    (other) => other.index >= index && !other.damage && !other.origin && !isCopy(other, scan),
   );
 }
 
@@ -88,11 +92,11 @@ async function findNeeded(
   return needed.flat();
 }
 
-/** Objects to the keys that etcd's own compaction has dropped; see `findRecreatedKeys`. */
+/** Reports the keys that etcd's own compaction has dropped; see `findRecreatedKeys`. */
 export async function* auditDroppedPuts(
   { result, ownWals, pacer }: AuditCase,
   { compactRevision, index }: ProvenSource,
-): Objections {
+): LossesAndLimits {
   if (compactRevision <= 0) return;
   const deleted = new Set<string>();
   const visit: TakeRecord = ({ main, isTombstone, keyStart, keyEnd }, { value }) => {
@@ -102,7 +106,7 @@ export async function* auditDroppedPuts(
     return main === compactRevision || deleted.size > 0;
   };
   await eachRecord(result.rows, { pacer }, visit, { from: encodeRevision(compactRevision, 0) });
-  const wal = [...ownWals].find((one) => one.wal.termAt(index) !== undefined)?.wal;
+  const wal = [...ownWals].find((own) => own.wal.termAt(index) !== undefined)?.wal;
   for (const entry of wal?.entries({ after: 0, upTo: index }, 'backward') ?? []) {
     if (deleted.size === 0) return;
     if (pacer.isDue()) await pacer.yieldIfDue();

@@ -16,8 +16,8 @@ import {
   type CheckedSource,
   isIntact,
   nameKeysOf,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type ProvenSource,
   type Rivalry,
 } from './case.ts';
@@ -34,7 +34,7 @@ import { auditSecondSource } from './second-source.ts';
 import { type Proof, proveSource, stateBeforeTail } from './source.ts';
 import { auditV2Keys } from './v2-keys.ts';
 import { auditAlarms, auditLeaseTtls, auditValues, auditZeroedValues, nameAlteredValues } from './values.ts';
-import { type DatabaseWitness, Witnesses } from './witnesses.ts';
+import { type ScannedDatabase, Scans } from './scans.ts';
 
 /**
  * - `CONSISTENT`: the cluster had this state, and no input suggests a later one. With `--until`: the state at that point.
@@ -96,9 +96,9 @@ async function auditInputs(
   inputs: readonly OpenedInput[],
   { unreadable = [], facts, disk }: Parameters<typeof auditResult>[2],
 ): Promise<Audit> {
-  const witnesses = await Witnesses.read(inputs, facts);
-  witnesses.unreadable.push(...unreadable);
-  const setting = { witnesses, pacer: facts.pacer, disk };
+  const scans = await Scans.read(inputs, facts);
+  scans.unreadable.push(...unreadable);
+  const setting = { scans, pacer: facts.pacer, disk };
   const { source: _, ...audit } = (await auditFilled(claim, setting)) ?? (await auditClaim(claim, setting));
   return audit;
 }
@@ -119,23 +119,23 @@ async function auditFilled(claim: RecoveryClaim, setting: Setting): Promise<Clai
 async function* auditSalvage(
   located: LocatedDamage | undefined,
   audit: Parameters<typeof auditBounds>[1],
-): Objections<number | undefined> {
+): LossesAndLimits<number | undefined> {
   const { intactRows } = located ?? {};
   if (intactRows) return yield* auditBounds({ ...located!, intactRows }, audit);
   yield { loss: NO_SOURCE };
   return undefined;
 }
 
-type Setting = Pick<AuditCase, 'witnesses' | 'pacer' | 'disk'>;
+type Setting = Pick<AuditCase, 'scans' | 'pacer' | 'disk'>;
 type ClaimAudit = Audit & Pick<SearchedHistory, 'source'>;
 
-/** The objections that the rules have yielded so far. */
+/** The losses and limits that the rules have yielded so far. */
 class AuditRecord {
   readonly losses: Loss[] = [];
   readonly keys: AffectedKey[] = [];
   readonly limits: string[] = [];
-  readonly rivals = new Map<DatabaseWitness, Rivalry>();
-  readonly refuted = new Map<DatabaseWitness, string>();
+  readonly rivals = new Map<ScannedDatabase, Rivalry>();
+  readonly refuted = new Map<ScannedDatabase, string>();
   readonly foreignFiles = new Set<string>();
   doubt?: string | undefined;
   guessedIndex?: number | undefined;
@@ -151,7 +151,7 @@ class AuditRecord {
     rival,
     refuted,
     foreign,
-  }: Objection): void {
+  }: LossOrLimit): void {
     if (loss) this.losses.push(loss);
     for (const key of keys) this.keys.push(key);
     if (limit) this.limits.push(limit);
@@ -164,10 +164,10 @@ class AuditRecord {
     this.committedIndex ??= committedIndex;
   }
 
-  /** Adds the objections of a rule, and returns what it has established. */
-  async take<Result>(objections: Iterable<Objection> | Objections<Result>): Promise<Result> {
+  /** Adds the losses and limits of a rule, and returns what it has established. */
+  async take<Result>(rule: Iterable<LossOrLimit> | LossesAndLimits<Result>): Promise<Result> {
     const steps = (async function* () {
-      return (yield* objections) as Result;
+      return (yield* rule) as Result;
     })();
     for (;;) {
       const step = await steps.next();
@@ -188,8 +188,8 @@ async function auditClaim(claim: RecoveryClaim, setting: Setting): Promise<Claim
 
 /** Runs the obligations that follow the proof of the source, as `../README.md` lists them. */
 async function auditProof(record: AuditRecord, { audit, source }: Proof): Promise<ClaimAudit> {
-  const { claim, result, witnesses, pacer, disk } = audit;
-  await record.take(auditZeroedValues(result.rows, witnesses.wals, pacer));
+  const { claim, result, scans, pacer, disk } = audit;
+  await record.take(auditZeroedValues(result.rows, scans.wals, pacer));
   const isExact = source !== undefined && record.limits.length === 0 && !isRolledBack(source, audit);
   const confirmedRevision = await record.take(auditDatabases(audit, source));
   const { committedIndex } = record;
@@ -201,19 +201,19 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
   await record.take(auditV2Keys(audit));
   if (source) {
     const whole = { ...claim, ...claim.searched, until: undefined, keepsHistory: true };
-    await record.take(auditGoal(audit, () => auditClaim(whole, { witnesses, pacer, disk })));
+    await record.take(auditGoal(audit, () => auditClaim(whole, { scans, pacer, disk })));
     await record.take(auditRollback(audit, source));
     await record.take(auditEarlyLeases(audit, source));
   }
-  const salvaged = witnesses.databases.find(({ name }) => name === claim.salvagedFrom);
+  const salvaged = scans.databases.find(({ name }) => name === claim.salvagedFrom);
   if (!claim.source) uncoveredCount = await record.take(auditSalvage(await salvaged?.locate(), audit));
   await nameAffectedKeys(record, audit, source);
   const { losses, keys, limits, doubt, guessedIndex, refuted } = record;
   const isProven = source !== undefined && losses.length === 0 && keys.length === 0;
   const verdict = isProven ? 'CONSISTENT' : 'PARTIAL';
-  const damaged = witnesses.databases.flatMap((one) => {
-    const damage = one.damage ?? refuted.get(one);
-    return damage ? { name: one.name, damage } : [];
+  const damaged = scans.databases.flatMap((database) => {
+    const damage = database.damage ?? refuted.get(database);
+    return damage ? { name: database.name, damage } : [];
   });
   return {
     verdict,
@@ -240,7 +240,7 @@ async function auditSource(record: AuditRecord, audit: AuditCase, proven: Checke
   let source = proven;
   await record.take(auditRestarts(audit, source));
   await record.take(auditRestores(audit, source));
-  if (source.witness?.isSealed === false) {
+  if (source.scan?.isSealed === false) {
     await record.take(auditEarlierSpans(audit, source));
     await record.take(auditLeaseTtls(audit, source));
     // A rollback takes all its rows from the source, so the derivation must reach that.
@@ -250,7 +250,7 @@ async function auditSource(record: AuditRecord, audit: AuditCase, proven: Checke
   const uncoveredCount = await record.take(auditValues(audit, source));
   await record.take(auditAbsentWrites(audit, source));
   await record.take(auditDroppedPuts(audit, source));
-  record.doubt ??= source.witness?.origin?.doubt;
+  record.doubt ??= source.scan?.origin?.doubt;
   if (record.doubt !== undefined) record.add({ limit: record.doubt });
   await record.take(auditAlarms(audit, source));
   return uncoveredCount;
@@ -266,7 +266,7 @@ async function nameAffectedKeys(
   if (losses.length === 0) return;
   // Another leader may have replaced the entries that are not committed.
   if (committedIndex !== undefined)
-    record.add(nameKeysOf(audit.witnesses.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted'));
+    record.add(nameKeysOf(audit.scans.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted'));
   await record.take(nameDisputedKeys(audit, source, rivals));
   if (!source) await record.take(nameAlteredValues(audit));
 }

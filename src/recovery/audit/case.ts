@@ -1,4 +1,4 @@
-/** The facts that the rules of the audit read, and the objections that they yield. */
+/** The facts that the rules of the audit read, and the losses and limits that they yield. */
 import type { Disk } from '../../base/fs/disk.ts';
 import { fromLatin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
@@ -12,7 +12,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { RecoveryClaim } from '../claim.ts';
 import { compareWithWal, type TreeFacts, type WalComparison } from '../facts.ts';
 import type { LocatedDamage } from './located-damage.ts';
-import type { DatabaseWitness, WalWitness, Witnesses } from './witnesses.ts';
+import type { ScannedDatabase, ScannedWal, Scans } from './scans.ts';
 
 /** Requests that change users, roles or authentication. */
 export const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant');
@@ -21,9 +21,9 @@ export const ACCOUNT_WRITES = OTHER_WRITES.filter((name) => name !== 'leaseGrant
 export interface AuditCase {
   readonly claim: RecoveryClaim;
   readonly result: PlacedState;
-  readonly witnesses: Witnesses;
+  readonly scans: Scans;
   /** The WALs that are proven to be of the result's history. */
-  readonly ownWals: ReadonlySet<WalWitness>;
+  readonly ownWals: ReadonlySet<ScannedWal>;
   readonly pacer: Pacer;
   readonly disk: Disk;
 }
@@ -31,7 +31,7 @@ export interface AuditCase {
 /** The state that the result is derived from. */
 export interface ProvenSource extends StoredState {
   /** Undefined for the empty database. */
-  witness: DatabaseWitness | undefined;
+  scan: ScannedDatabase | undefined;
   /** The damage of its file, if that is located outside of the rows that the source has taken from there. */
   locatedDamage?: LocatedDamage | undefined;
 }
@@ -39,7 +39,7 @@ export interface ProvenSource extends StoredState {
 /** The parts of the source that the WALs leave open. */
 export interface SourceGaps {
   /** For each WAL of its history, the writes that the source lacks. They may have failed. */
-  absentWrites: ReadonlyMap<WalWitness, readonly AbsentWrite[]>;
+  absentWrites: ReadonlyMap<ScannedWal, readonly AbsentWrite[]>;
   /** The revisions of the live values that nothing confirms. Undefined if no WAL was compared with the source. */
   uncoveredRevisions: ReadonlySet<number> | undefined;
 }
@@ -53,8 +53,8 @@ export interface CheckedSource extends ProvenSource, SourceGaps {
 /** How a database that the result does not account for relates to it. */
 export type Rivalry = 'later' | 'foreign';
 
-/** A fact that a rule holds against the result. */
-export interface Objection {
+/** A loss or a limit that a rule has found, and the facts about it that later rules need. */
+export interface LossOrLimit {
   /** Makes the verdict PARTIAL. */
   loss?: Loss;
   /** The keys that may be wrong. They make the verdict PARTIAL. */
@@ -67,40 +67,40 @@ export interface Objection {
   guessedIndex?: number;
   /** The last entry that is known to be committed, if the result has later writes. */
   committedIndex?: number;
-  rival?: { database: DatabaseWitness; rivalry: Rivalry };
+  rival?: { database: ScannedDatabase; rivalry: Rivalry };
   /** A database that contradicts the result, and whose keys the rule has named itself. */
-  foreign?: DatabaseWitness;
+  foreign?: ScannedDatabase;
   /** A database without damage of its own that a WAL refutes. */
-  refuted?: { database: DatabaseWitness; contradiction: string };
+  refuted?: { database: ScannedDatabase; contradiction: string };
 }
 
-/** The objections of a rule. `Result` is what the rule has established for later ones. */
-export type Objections<Result = void> = AsyncGenerator<Objection, Result>;
+/** The losses and limits that a rule yields. `Result` is what the rule has established for later ones. */
+export type LossesAndLimits<Result = void> = AsyncGenerator<LossOrLimit, Result>;
 
 export type Rule<Facts extends unknown[]> = (
   ...facts: Facts
-) => Iterable<Objection> | AsyncIterable<Objection>;
+) => Iterable<LossOrLimit> | AsyncIterable<LossOrLimit>;
 
-export function lossOf(kind: Loss['kind'], message: string): Objection {
+export function lossOf(kind: Loss['kind'], message: string): LossOrLimit {
   return { loss: { kind, message } };
 }
 
 /** Names some `latin1` keys. */
-export function nameKeys(names: Iterable<string>, doubt: Uncertainty): Objection {
+export function nameKeys(names: Iterable<string>, doubt: Uncertainty): LossOrLimit {
   return { keys: Array.from(names, (name) => ({ key: fromLatin1(name), doubt })) };
 }
 
 /** Returns whether the WAL in the directory of a database is of the result's history. */
-export function hasOwnWal({ member }: DatabaseWitness, { ownWals }: AuditCase): boolean {
+export function hasOwnWal({ member }: ScannedDatabase, { ownWals }: AuditCase): boolean {
   return member?.wal !== undefined && ownWals.has(member.wal);
 }
 
 /** Returns the databases in the directory of a WAL. */
-export function databasesBeside({ member }: WalWitness, { witnesses }: AuditCase): DatabaseWitness[] {
-  return witnesses.databases.filter((one) => member !== undefined && one.member === member);
+export function databasesBeside({ member }: ScannedWal, { scans }: AuditCase): ScannedDatabase[] {
+  return scans.databases.filter((database) => member !== undefined && database.member === member);
 }
 
-export const isIntact = ({ damage }: DatabaseWitness): boolean => damage === undefined;
+export const isIntact = ({ damage }: ScannedDatabase): boolean => damage === undefined;
 
 /** A state, and the facts about it if it is the tree of a file. */
 export type StoredState = PlacedState & { tree?: TreeFacts | undefined };
@@ -114,7 +114,7 @@ export const placeTree = (tree: TreeFacts): StoredState => ({
 /** Compares a state with a WAL. Returns undefined unless that WAL holds its last entry. */
 export async function compareState(
   { rows, schema, index, term, tree }: StoredState,
-  { wal, name }: WalWitness,
+  { wal, name }: ScannedWal,
   pacer: Pacer,
 ): Promise<(WalComparison & { contradiction: Finding | undefined }) | undefined> {
   const part = wal.around(index);
@@ -123,11 +123,14 @@ export async function compareState(
   if (walTerm !== (term ?? walTerm) && index > wal.lastForcedIndex) return undefined;
   const comparison = await (tree?.compareWith(wal, schema.term) ??
     compareWithWal({ file: name, rows, schema, wal, pacer }));
-  return { ...comparison, contradiction: comparison.findings.find((one) => affectedBy(one) === 'base') };
+  return {
+    ...comparison,
+    contradiction: comparison.findings.find((finding) => affectedBy(finding) === 'base'),
+  };
 }
 
 /** Names the keys that the entries of some WALs can write. */
-export function nameKeysOf(wals: readonly WalWitness[], range: EntryRange, doubt: Uncertainty): Objection {
+export function nameKeysOf(wals: readonly ScannedWal[], range: EntryRange, doubt: Uncertainty): LossOrLimit {
   const entries = certainEntries(
     wals.map(({ wal }) => wal),
     range,

@@ -29,8 +29,8 @@ import {
   lossOf,
   nameKeys,
   nameKeysOf,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   placeTree,
   type ProvenSource,
   type StoredState,
@@ -39,15 +39,15 @@ import { comparePuts, FOREIGN_RECORDS_MIN, hasForeignRecords } from './foreign-r
 import { linkedEntries, linkEntries } from './links.ts';
 import { isOfLaterTerm, isRestored, looksRestored, placeDatabase } from './placement.ts';
 import { deriveFrom, hasSameAccess } from './second-source.ts';
-import { isFromStart } from './ties.ts';
-import { type DatabaseWitness, isCopy, type WalWitness } from './witnesses.ts';
+import { isFromStart } from './same-history.ts';
+import { type ScannedDatabase, isCopy, type ScannedWal } from './scans.ts';
 
 /** Returns the highest revision up to which another database confirms the source. */
 export async function* auditDatabases(
   audit: AuditCase,
   source: ProvenSource | undefined,
-  databases: readonly DatabaseWitness[] = audit.witnesses.databases,
-): Objections<number> {
+  databases: readonly ScannedDatabase[] = audit.scans.databases,
+): LossesAndLimits<number> {
   let confirmedRevision = 0;
   for (const database of databases) {
     if (!source && database.name === audit.claim.restoredFrom) continue;
@@ -67,22 +67,22 @@ export async function* auditBeforeTail(
   audit: AuditCase,
   source: ProvenSource,
   committed: PlacedState,
-): Objections {
-  const { witnesses, result } = audit;
+): LossesAndLimits {
+  const { scans, result } = audit;
   // Only an undamaged database without a term can have applied the tail of its own WAL, and not show that it is committed.
-  const mayHaveTail = (one: DatabaseWitness): boolean =>
-    isIntact(one) &&
-    one.schema?.term === undefined &&
-    hasOwnWal(one, audit) &&
-    one.member!.wal!.wal.termAt(result.index) === result.term;
-  const others = witnesses.databases.filter((one) => !one.origin && !mayHaveTail(one));
+  const mayHaveTail = (database: ScannedDatabase): boolean =>
+    isIntact(database) &&
+    database.schema?.term === undefined &&
+    hasOwnWal(database, audit) &&
+    database.member!.wal!.wal.termAt(result.index) === result.term;
+  const others = scans.databases.filter((database) => !database.origin && !mayHaveTail(database));
   // The comparison with the result has stated the limits.
-  for await (const objection of auditDatabases({ ...audit, result: committed }, source, others))
-    if (!objection.limit) yield objection;
+  for await (const lossOrLimit of auditDatabases({ ...audit, result: committed }, source, others))
+    if (!lossOrLimit.limit) yield lossOrLimit;
 }
 
 async function findMisplacement(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   audit: AuditCase,
   source: ProvenSource | undefined,
 ): Promise<Loss | undefined> {
@@ -91,43 +91,44 @@ async function findMisplacement(
   const loss = placeDatabase({ database, audit, isSource, isProven: source !== undefined });
   // A salvage may have mixed the records of any two files. Otherwise `agrees` compares the undamaged ones.
   const mayBeForeign = source
-    ? !isSource && (!isIntact(database) || database.name === source.witness?.name)
-    : audit.witnesses.databases.length > 1;
+    ? !isSource && (!isIntact(database) || database.name === source.scan?.name)
+    : audit.scans.databases.length > 1;
   return loss ?? (mayBeForeign ? await findForeignRecords(database, audit, source) : undefined);
 }
 
 /** Returns whether the database agrees with the result, and is a second copy of the source's records. */
 async function* confirms(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   audit: AuditCase,
   source: ProvenSource,
-): Objections<boolean> {
+): LossesAndLimits<boolean> {
   const { origin } = database;
   // A derived backup is no evidence for its sources, but an exact one can contradict the result.
   const isEvidence = !origin || isEdited(origin);
   const isComparable = isIntact(database) && (isEvidence || !startsHistory(origin));
   if (!isComparable || isSourceOf(database, audit, source)) return false;
-  return (yield* agrees(database, audit, source)) && isEvidence && !isCopy(database, source.witness);
+  return (yield* agrees(database, audit, source)) && isEvidence && !isCopy(database, source.scan);
 }
 
-/** If the source is the older tree of a file, the live tree is a witness like any other. */
+/** If the source is the older tree of a file, the live tree is checked like any other database. */
 export function isSourceOf(
-  { name }: DatabaseWitness,
+  { name }: ScannedDatabase,
   { claim }: AuditCase,
   source: ProvenSource | undefined,
 ): boolean {
-  return name === source?.witness?.name && claim.source?.kind !== 'older';
+  return name === source?.scan?.name && claim.source?.kind !== 'older';
 }
 
-/** Returns a loss for foreign records, unless the WAL in the same directory ties the database to the result. */
+/** Returns a loss for foreign records, unless the WAL in the same directory proves that the database is of the result's history. */
 async function findForeignRecords(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   audit: AuditCase,
   proven: ProvenSource | undefined,
 ): Promise<Loss | undefined> {
   const { name, member } = database;
   const { source } = audit.claim;
-  // Only its directory ties a tree to the WAL of a restored member, and foreign records in the same file refute that tie.
+  // Only its directory suggests that a tree has the same history as the WAL of a restored member. Foreign records in the
+  // same file refute that.
   const isRestoredTree = source?.kind === 'older' && source.path === name && member?.wal?.wal.isRestored;
   // If its WAL is deleted, etcd begins a new one on the old database. `restarts.ts` needs the position of that database.
   const isTieInDoubt = isRestoredTree || (proven?.index === 0 && database.isOpen);
@@ -138,7 +139,7 @@ async function findForeignRecords(
 
 /** An undamaged database, and how it differs from the result. */
 interface Comparison {
-  database: DatabaseWitness;
+  database: ScannedDatabase;
   state: StoredState;
   /** The `latin1` keys whose records contradict each other. */
   conflicts: ReadonlySet<string>;
@@ -148,16 +149,16 @@ interface Comparison {
   isReordered: boolean;
 }
 
-/** Compares an undamaged database with the result, and objects to a difference that nothing explains. */
+/** Compares an undamaged database with the result, and reports a difference that nothing explains. */
 async function* agrees(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   audit: AuditCase,
   source: ProvenSource,
-): Objections<boolean> {
+): LossesAndLimits<boolean> {
   const { result, pacer, disk } = audit;
   const state = placeTree(database.facts.live);
   const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
-  const isLaterLossy = later === result && source.witness?.origin?.isLossy;
+  const isLaterLossy = later === result && source.scan?.origin?.isLossy;
   const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
   const difference = await findAccessDifference(state, audit);
   const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
@@ -170,7 +171,7 @@ async function* agrees(
 }
 
 /** The result has no copy of what a compaction or later entries have replaced, but its WAL has. */
-async function* auditDescent({ database, state }: Comparison, audit: AuditCase): Objections<boolean> {
+async function* auditDescent({ database, state }: Comparison, audit: AuditCase): LossesAndLimits<boolean> {
   const { name, isSealed, origin } = database;
   const isEarlierBackup = isSealed && !origin && state.revision <= audit.result.revision;
   const found = isEarlierBackup && (await findRefutation(database, state, audit));
@@ -187,10 +188,10 @@ async function explainDifference(comparison: Comparison, audit: AuditCase): Prom
   const { database, state, conflicts, difference } = comparison;
   const zeroed = await findZeroedValues(
     state.rows,
-    audit.witnesses.wals.map(({ wal }) => wal),
+    audit.scans.wals.map(({ wal }) => wal),
     audit.pacer,
   );
-  const isZeroed = (key: string): boolean => zeroed.some((one) => one.key === key);
+  const isZeroed = (key: string): boolean => zeroed.some((value) => value.key === key);
   if (
     difference === undefined &&
     [...conflicts].every(isZeroed) &&
@@ -218,7 +219,7 @@ async function* describeDifference(
   { database, state, conflicts, difference, isReordered }: Comparison,
   audit: AuditCase,
   source: ProvenSource,
-): Objections {
+): LossesAndLimits {
   const [{ name, member }, { result }] = [database, audit];
   if (difference !== undefined)
     yield lossOf(isReordered ? 'history' : 'bucket', `${name} has ${difference} than the result`);
@@ -244,14 +245,14 @@ async function nameRivalKeys(
   { rows }: PlacedState,
   doubt: Uncertainty,
   { result, pacer }: AuditCase,
-): Promise<Objection> {
+): Promise<LossOrLimit> {
   const disputed = await findDisputedKeys(result.rows, [rows], pacer);
   return { keys: disputed.map(({ key }) => ({ key, doubt })) };
 }
 
-/** Returns whether a WAL or a common record ties a state to the result. A new cluster has a low revision too. */
+/** Returns whether a WAL or a common record proves that a state is of the result's history. A new cluster has a low revision too. */
 async function isShownToPrecede(
-  { member }: DatabaseWitness,
+  { member }: ScannedDatabase,
   state: PlacedState,
   { claim, result, ownWals, pacer }: AuditCase,
 ): Promise<boolean> {
@@ -344,7 +345,7 @@ function hasOtherTtl(state: PlacedState, { result, ownWals }: AuditCase): boolea
     if (later && !isSameTtl(leaseMessage.decode(later).ttl, ttl)) changed.add(id);
   }
   // A state from before a restore has an index of another history.
-  const continuesState = ({ wal }: WalWitness): boolean =>
+  const continuesState = ({ wal }: ScannedWal): boolean =>
     wal.termAt(index) !== undefined && (!wal.isRestored || leadsTo(wal, lastWritesOf(rows, revision), state));
   const wal = changed.size > 0 ? [...ownWals].find(continuesState)?.wal : undefined;
   for (const entry of wal?.entries({ after: index, upTo: result.index }) ?? [])
@@ -354,7 +355,7 @@ function hasOtherTtl(state: PlacedState, { result, ownWals }: AuditCase): boolea
 
 /** Returns whether the database has a damaged copy of the result's record for each of these `latin1` keys. */
 async function isAltered(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   keys: ReadonlySet<string>,
   audit: AuditCase,
 ): Promise<boolean> {
@@ -369,19 +370,20 @@ async function isAltered(
 
 /** Returns how the database contradicts an entry with a valid CRC, if it is of the result's history. */
 async function findRefutation(
-  { member, isSealed }: DatabaseWitness,
+  { member, isSealed }: ScannedDatabase,
   state: StoredState,
   { ownWals, pacer }: AuditCase,
 ): Promise<Finding | undefined> {
   const lastWrites = lastWritesOf(state.rows, state.revision);
-  for (const one of ownWals) {
-    const isTied =
-      one === member?.wal || (isSealed && isFromStart(one.wal)) || leadsTo(one.wal, lastWrites, state);
+  for (const own of ownWals) {
+    const isSameHistory =
+      own === member?.wal || (isSealed && isFromStart(own.wal)) || leadsTo(own.wal, lastWrites, state);
     // Without a term, the database may have applied the entries that have replaced a tail.
-    const isComparable = state.term !== undefined || state.index <= one.wal.commit;
-    const found = isTied && isComparable ? (await compareState(state, one, pacer))?.contradiction : undefined;
+    const isComparable = state.term !== undefined || state.index <= own.wal.commit;
+    const found =
+      isSameHistory && isComparable ? (await compareState(state, own, pacer))?.contradiction : undefined;
     // etcd 3.4 can have changed its leases after the end of another copy of the WAL.
-    const mayBeLater = one !== member?.wal && !schemaTraitsOf(state.schema).keepsBucketsCurrent;
+    const mayBeLater = own !== member?.wal && !schemaTraitsOf(state.schema).keepsBucketsCurrent;
     if (found && !(mayBeLater && found.where.key === undefined)) return found;
   }
   return undefined;

@@ -13,15 +13,15 @@ import {
   type AuditCase,
   nameKeys,
   nameKeysOf,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type ProvenSource,
   type Rivalry,
 } from './case.ts';
 import { isSourceOf } from './databases.ts';
 import { comparePuts, FOREIGN_RECORDS_MIN } from './foreign-records.ts';
 import { looksRestored } from './placement.ts';
-import type { DatabaseWitness } from './witnesses.ts';
+import type { ScannedDatabase } from './scans.ts';
 
 interface Dispute {
   audit: AuditCase;
@@ -37,26 +37,25 @@ interface Dispute {
 export async function* nameDisputedKeys(
   audit: AuditCase,
   source: ProvenSource | undefined,
-  rivals: ReadonlyMap<DatabaseWitness, Rivalry>,
-): Objections {
-  const { witnesses, result, pacer } = audit;
-  const isDoubtful = source ? source.witness?.damage !== undefined : witnesses.databases.length > 1;
+  rivals: ReadonlyMap<ScannedDatabase, Rivalry>,
+): LossesAndLimits {
+  const { scans, result, pacer } = audit;
+  const isDoubtful = source ? source.scan?.damage !== undefined : scans.databases.length > 1;
   const isMixed = !source && [...rivals.values()].includes('foreign');
   const liveKeys = once(() => MvccStore.open(new Overlay(result.rows), pacer));
   const dispute = { audit, source, isDoubtful, isMixed, liveKeys };
   // Records of the other history can have displaced those that only a WAL holds.
-  for (const { wal } of isMixed ? witnesses.wals : [])
+  for (const { wal } of isMixed ? scans.wals : [])
     yield { keys: distinct(namedKeys(wal.entries({ after: 0, upTo: result.index }), 'conflict')) };
   if (!source && !audit.claim.until) yield* nameDroppedKeys(dispute);
-  for (const database of witnesses.databases)
-    yield* nameKeysOfDatabase(database, rivals.get(database), dispute);
+  for (const database of scans.databases) yield* nameKeysOfDatabase(database, rivals.get(database), dispute);
 }
 
 async function* nameKeysOfDatabase(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   rivalry: Rivalry | undefined,
   dispute: Dispute,
-): Objections {
+): LossesAndLimits {
   const { audit, source, isDoubtful, isMixed } = dispute;
   // A WAL without entries cannot show that its member was restored later.
   const isUnplaced = source !== undefined && database.member?.wal?.wal.spans().length === 0;
@@ -72,18 +71,18 @@ async function* nameKeysOfDatabase(
     yield nameKeys(different, 'other-history');
 }
 
-/** A database that has applied the same entries with another outcome puts the tie of its WAL in doubt. */
+/** A database that has applied the same entries with another outcome puts the history of its WAL in doubt. */
 function* nameReplayedKeys(
-  { member, index }: DatabaseWitness,
+  { member, index }: ScannedDatabase,
   { source, audit: { result } }: Dispute,
-): Iterable<Objection> {
+): Iterable<LossOrLimit> {
   if (source && member?.wal && index <= result.index)
     yield nameKeysOf([member.wal], { after: source.index, upTo: result.index }, 'replayed');
 }
 
 /** Returns the `latin1` keys whose newest put in the database is not the live record of the result, and those where it is later. */
 async function compareKeys(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   rivalry: Rivalry | undefined,
   { audit, source, liveKeys }: Dispute,
 ): Promise<{ different: string[]; later: string[]; sharesKey: boolean }> {
@@ -108,19 +107,19 @@ async function compareKeys(
  * its numbers do not fit: it is more revisions than entries behind the result, or only one of them looks restored.
  */
 function mayBeBranch(
-  database: DatabaseWitness,
-  { witnesses, result, claim }: AuditCase,
+  database: ScannedDatabase,
+  { scans, result, claim }: AuditCase,
   sharesKey: boolean,
 ): boolean {
   const { source, metas, revision, index, schema, damage } = database;
-  const { databases, wals } = witnesses;
+  const { databases, wals } = scans;
   // If a restored member has lost all its records, any database can be the backup of that restore.
-  const hasMemberRecords = databases.some((one) => one.member && one.revision > EMPTY_STORE_REVISION);
+  const hasMemberRecords = databases.some((other) => other.member && other.revision > EMPTY_STORE_REVISION);
   const isRestoreOpen = !hasMemberRecords && wals.some(({ wal }) => wal.isRestored);
   if (isRestoreOpen && claim.restoredFrom === undefined) return true;
   const lastIndex = Math.max(
     result.index,
-    ...databases.map((one) => one.index),
+    ...databases.map((other) => other.index),
     ...wals.map(({ wal }) => wal.lastIndex),
   );
   const fits =
@@ -138,9 +137,9 @@ function mayBeBranch(
 type Leases = Map<string, bigint>;
 
 /** Names the keys that a salvage has dropped, although a member's intact tree holds them and nothing deletes them. */
-async function* nameDroppedKeys({ audit, liveKeys }: Dispute): Objections {
-  const { witnesses, pacer } = audit;
-  for (const { source, member, isTreeIntact } of witnesses.databases) {
+async function* nameDroppedKeys({ audit, liveKeys }: Dispute): LossesAndLimits {
+  const { scans, pacer } = audit;
+  for (const { source, member, isTreeIntact } of scans.databases) {
     if (!isTreeIntact || !member?.wal) continue;
     const live = await liveKeys();
     const dropped: Leases = new Map();
@@ -156,12 +155,12 @@ async function* nameDroppedKeys({ audit, liveKeys }: Dispute): Objections {
 }
 
 /** Removes the keys that have a tombstone in the result, or that an entry can have deleted. */
-async function removeDeleted(dropped: Leases, { witnesses, result, pacer }: AuditCase): Promise<void> {
+async function removeDeleted(dropped: Leases, { scans, result, pacer }: AuditCase): Promise<void> {
   await eachRecord(result.rows, { pacer }, ({ isTombstone, keyStart, keyEnd }, { value }) => {
     if (isTombstone) dropped.delete(latin1(value.subarray(keyStart, keyEnd)));
   });
   const revoked = new Set<bigint>();
-  for (const span of witnesses.wals.flatMap(({ wal }) => wal.spans()))
+  for (const span of scans.wals.flatMap(({ wal }) => wal.spans()))
     for (const entry of span.entries({ after: 0, upTo: Infinity })) {
       if (pacer.isDue()) await pacer.yieldIfDue();
       const lease = requestIn(entry)?.leaseRevoke?.id;

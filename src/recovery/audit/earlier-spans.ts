@@ -29,7 +29,7 @@ import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import { type AuditCase, lossOf, nameKeys, type Objections, type ProvenSource } from './case.ts';
+import { type AuditCase, lossOf, nameKeys, type LossesAndLimits, type ProvenSource } from './case.ts';
 import { type EntryLink, linkedEntries, replayLinks } from './links.ts';
 
 /** A contradiction between the source and an entry. The keys are `latin1`. */
@@ -38,11 +38,11 @@ interface Conflict {
   keys: string[];
 }
 
-/** Number of anchors that tie a span to the revisions. A lost entry may have repeated the put of a single one. */
+/** Number of anchors that place a span among the revisions. A lost entry may have repeated the put of a single one. */
 const ANCHORS_MIN = 2;
 
-/** Objects to each span that contradicts a revision of the source. */
-export async function* auditEarlierSpans(audit: AuditCase, source: ProvenSource): Objections {
+/** Reports each span that contradicts a revision of the source. */
+export async function* auditEarlierSpans(audit: AuditCase, source: ProvenSource): LossesAndLimits {
   const { ownWals, pacer } = audit;
   const links = [...ownWals].flatMap((owner) =>
     owner.wal
@@ -63,7 +63,7 @@ export async function* auditEarlierSpans(audit: AuditCase, source: ProvenSource)
       (await findWrongRevision(anchor, link, source, pacer).catch(ignoreDamage)) ??
       (await findWrongTombstone(anchor, rest, source, audit).catch(ignoreDamage));
     if (!conflict) continue;
-    const message = `a key may be wrong: ${source.witness!.name} contradicts ${link.owner.name}: ${conflict.message}`;
+    const message = `a key may be wrong: ${source.scan!.name} contradicts ${link.owner.name}: ${conflict.message}`;
     yield lossOf('values', message);
     yield nameKeys(conflict.keys, 'conflict');
   }
@@ -118,7 +118,7 @@ function findKeyBeforeFlip(change: StoredChange, ops: readonly RequestOp[]): Uin
     return ops.some(hasFlippedLease) ? key : undefined;
   }
   const ranges = ops.flatMap(({ requestDeleteRange: deletion }) => (deletion ? scanOf(deletion) : []));
-  const isDeleted = (one: Uint8Array): boolean => ranges.some((range) => isInRange(one, range));
+  const isDeleted = (candidate: Uint8Array): boolean => ranges.some((range) => isInRange(candidate, range));
   if (isDeleted(key)) return undefined;
   const flipped = Uint8Array.from(key);
   for (let bit = 0; bit < 8 * key.length; bit++) {

@@ -17,13 +17,13 @@ import {
   isIntact,
   lossOf,
   nameKeysOf,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type Rule,
 } from './case.ts';
 import { isMajority } from './source.ts';
 import { isOfOtherHistory, markForeign, placeWal } from './wals.ts';
-import { type DatabaseWitness, isUndamaged, type MemberWitness, type WalWitness } from './witnesses.ts';
+import { type ScannedDatabase, isUndamaged, type ScannedMember, type ScannedWal } from './scans.ts';
 
 interface EndCase extends AuditCase {
   /** Whether the result has a proven source. */
@@ -35,11 +35,11 @@ interface EndCase extends AuditCase {
 /** The facts about the ends of the WALs. */
 interface Ends extends EndCase {
   /** The WALs that may be of the result's history. */
-  wals: readonly WalWitness[];
+  wals: readonly ScannedWal[];
   /** The WALs that end intact. */
-  intact: readonly WalWitness[];
+  intact: readonly ScannedWal[];
   /** The intact WALs whose end is also that of their member. */
-  current: readonly WalWitness[];
+  current: readonly ScannedWal[];
   /** A sentence for each input whose end is unreadable. */
   open: readonly string[];
   /** Whether an intact WAL holds the last entry of the result. */
@@ -66,15 +66,15 @@ const END_RULES: ReadonlyArray<Rule<[Ends]>> = [
 ];
 
 /** Returns undefined if `--until` names an earlier point, or if no WAL reaches the result. */
-export async function* auditEnd(audit: EndCase): Objections<WalEnds | undefined> {
-  const { witnesses, claim, isProven, committed } = audit;
-  const foreign = isProven ? witnesses.wals.filter((one) => isOfOtherHistory(one, audit)) : [];
+export async function* auditEnd(audit: EndCase): LossesAndLimits<WalEnds | undefined> {
+  const { scans, claim, isProven, committed } = audit;
+  const foreign = isProven ? scans.wals.filter((scan) => isOfOtherHistory(scan, audit)) : [];
   for (const { name } of foreign)
     yield lossOf('history', `${name} is of another history, and may hold later writes`);
   if (claim.until) return undefined;
   yield nameKeysOf(foreign, ALL_ENTRIES, 'not-applied');
-  for (const one of foreign) yield* markForeign(one, audit);
-  const wals = witnesses.wals.filter((one) => !foreign.includes(one));
+  for (const scan of foreign) yield* markForeign(scan, audit);
+  const wals = scans.wals.filter((scan) => !foreign.includes(scan));
   const ends = await readEnds(wals, audit);
   for (const rule of END_RULES) yield* rule(ends);
   const voters = committed.schema.members.filter(({ isLearner }) => !isLearner);
@@ -84,68 +84,68 @@ export async function* auditEnd(audit: EndCase): Objections<WalEnds | undefined>
   return ends.isReached ? { endedCount, voterCount: voters.length, ...tail } : undefined;
 }
 
-async function readEnds(wals: readonly WalWitness[], audit: EndCase): Promise<Ends> {
-  const { witnesses, result, isProven } = audit;
-  const endLosses = new Map<WalWitness, string | undefined>();
-  for (const one of wals) endLosses.set(one, await findEndLoss(one, audit));
-  const intact = wals.filter((one) => endLosses.get(one) === undefined);
+async function readEnds(wals: readonly ScannedWal[], audit: EndCase): Promise<Ends> {
+  const { scans, result, isProven } = audit;
+  const endLosses = new Map<ScannedWal, string | undefined>();
+  for (const scan of wals) endLosses.set(scan, await findEndLoss(scan, audit));
+  const intact = wals.filter((scan) => endLosses.get(scan) === undefined);
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
   const current = withoutOldCopies(intact, wals, result.schema).filter(
     ({ wal }) => wal.hasNormalEntry || wal.lastIndex >= result.index,
   );
   // The WAL of a member ends after its database, but does not show what a restore has put there.
-  const isBoundedByWal = (member: MemberWitness | undefined): boolean =>
+  const isBoundedByWal = (member: ScannedMember | undefined): boolean =>
     member !== undefined && !(isProven && member.wal && isOtherRestore(member.wal, audit));
   const open = [
-    ...witnesses.unreadable,
-    ...wals.flatMap((one) => (intact.includes(one) ? [] : `${one.name} ${endLosses.get(one)}`)),
-    ...witnesses.members.flatMap(({ wal, walDir }) => (wal ? [] : `${walDir} has no segments`)),
-    ...witnesses.databases.flatMap(({ name, member, isOpen }) =>
+    ...scans.unreadable,
+    ...wals.flatMap((scan) => (intact.includes(scan) ? [] : `${scan.name} ${endLosses.get(scan)}`)),
+    ...scans.members.flatMap(({ wal, walDir }) => (wal ? [] : `${walDir} has no segments`)),
+    ...scans.databases.flatMap(({ name, member, isOpen }) =>
       isOpen && !isBoundedByWal(member) ? `the end of ${name} is unreadable` : [],
     ),
   ];
-  const isReached = intact.some((one) => reaches(one, result));
+  const isReached = intact.some((scan) => reaches(scan, result));
   return { ...audit, wals, intact, current, open, isReached };
 }
 
-function reaches({ wal }: WalWitness, { index, term = 0 }: PlacedState): boolean {
+function reaches({ wal }: ScannedWal, { index, term = 0 }: PlacedState): boolean {
   return wal.lastIndex >= index && (index <= wal.lastForcedIndex || (wal.termAt(index) ?? Infinity) >= term);
 }
 
-const isOtherRestore = (one: WalWitness, { ownWals }: AuditCase): boolean =>
-  one.wal.isRestored && !ownWals.has(one);
+const isOtherRestore = (scan: ScannedWal, { ownWals }: AuditCase): boolean =>
+  scan.wal.isRestored && !ownWals.has(scan);
 
-function laterWrites(reason: string, { result }: AuditCase): Objection {
+function laterWrites(reason: string, { result }: AuditCase): LossOrLimit {
   return lossOf('later-writes', `writes after revision ${result.revision} may be lost: ${reason}`);
 }
 
 /** A restore replaces the state without any write, and only the database shows by what. */
-function* auditLaterRestores(ends: Ends): Iterable<Objection> {
-  for (const one of ends.isProven ? ends.wals : []) {
-    if (!isOtherRestore(one, ends)) continue;
-    const reason = `${one.name} may be of a later restore`;
-    if (databasesBeside(one, ends).some(isIntact)) yield { limit: reason };
-    else yield { ...laterWrites(reason, ends), ...nameKeysOf([one], ALL_ENTRIES, 'not-applied') };
+function* auditLaterRestores(ends: Ends): Iterable<LossOrLimit> {
+  for (const scan of ends.isProven ? ends.wals : []) {
+    if (!isOtherRestore(scan, ends)) continue;
+    const reason = `${scan.name} may be of a later restore`;
+    if (databasesBeside(scan, ends).some(isIntact)) yield { limit: reason };
+    else yield { ...laterWrites(reason, ends), ...nameKeysOf([scan], ALL_ENTRIES, 'not-applied') };
   }
 }
 
-function* auditTail(ends: Ends): Iterable<Objection> {
+function* auditTail(ends: Ends): Iterable<LossOrLimit> {
   const { wals, current, result } = ends;
   const loss = findTail(wals, current, ends);
   if (loss) yield { loss, ...nameKeysOf(wals, { after: result.index, upTo: Infinity }, 'not-applied') };
 }
 
-function* auditGap(ends: Ends): Iterable<Objection> {
+function* auditGap(ends: Ends): Iterable<LossOrLimit> {
   const gap = findGap(ends.wals, ends);
   if (gap) yield laterWrites(gap, ends);
 }
 
-/** Objects to each database that is no input, and is later than the result. */
-function* auditUnusedDatabases(ends: Ends): Iterable<Objection> {
-  const { witnesses, result } = ends;
+/** Reports each database that is no input, and is later than the result. */
+function* auditUnusedDatabases(ends: Ends): Iterable<LossOrLimit> {
+  const { scans, result } = ends;
   // A restore numbers the entries anew.
-  const isRenumbered = witnesses.wals.some(({ wal }) => wal.isRestored);
-  for (const [path, { revision, index }] of witnesses.unused)
+  const isRenumbered = scans.wals.some(({ wal }) => wal.isRestored);
+  for (const [path, { revision, index }] of scans.unused)
     if (revision > result.revision)
       yield laterWrites(`${path} reaches revision ${revision}, and is not an input`, ends);
     else if (index > result.index && !isRenumbered)
@@ -153,15 +153,15 @@ function* auditUnusedDatabases(ends: Ends): Iterable<Objection> {
 }
 
 /**
- * Objects to the committed writes that only a renamed segment holds. For example, etcd takes a zeroed sector for a
+ * Reports the committed writes that only a renamed segment holds. For example, etcd takes a zeroed sector for a
  * torn write, and cuts off all that follows.
  */
-function* auditRenamedSegments({ wals, witnesses, result }: Ends): Iterable<Objection> {
+function* auditRenamedSegments({ wals, scans, result }: Ends): Iterable<LossOrLimit> {
   const isDropped = ({ index, term }: WalEntry): boolean => {
     const terms = wals.flatMap(({ wal }) => wal.termAt(index) ?? []);
     return terms.length > 0 ? !terms.includes(term) : index > result.index;
   };
-  for (const { wal, name } of witnesses.renamed) {
+  for (const { wal, name } of scans.renamed) {
     function* dropped(upTo: number): Generator<WalEntry> {
       for (const span of wal.spans())
         for (const entry of span.entries({ after: 0, upTo })) if (isDropped(entry)) yield entry;
@@ -173,27 +173,27 @@ function* auditRenamedSegments({ wals, witnesses, result }: Ends): Iterable<Obje
   }
 }
 
-/** Objects to each WAL that may be of a newer cluster. */
-async function* auditPlaces(ends: Ends): Objections {
-  const { wals, witnesses, isProven } = ends;
-  for (const one of wals) {
-    const place = await placeWal(one, ends, isProven);
-    const reason = `nothing shows that ${one.name} is older`;
+/** Reports each WAL that may be of a newer cluster. */
+async function* auditPlaces(ends: Ends): LossesAndLimits {
+  const { wals, scans, isProven } = ends;
+  for (const scan of wals) {
+    const place = await placeWal(scan, ends, isProven);
+    const reason = `nothing shows that ${scan.name} is older`;
     // `databases.ts` states this limit for a member with an undamaged database.
-    if (place === 'unrefuted' && !databasesBeside(one, ends).some(isIntact))
+    if (place === 'unrefuted' && !databasesBeside(scan, ends).some(isIntact))
       yield { limit: `${reason}, and not of a newer cluster` };
     if (place !== 'unplaced') continue;
-    if (isProven) yield* [...markForeign(one, ends), laterWrites(reason, ends)];
-    else if (witnesses.databases.some(({ member }) => member !== one.member))
+    if (isProven) yield* [...markForeign(scan, ends), laterWrites(reason, ends)];
+    else if (scans.databases.some(({ member }) => member !== scan.member))
       yield lossOf('history', `${reason}, or of the same history`);
     yield {
-      keys: distinct(...one.wal.spans().map((span) => namedKeys(span.entries(ALL_ENTRIES), 'not-applied'))),
+      keys: distinct(...scan.wal.spans().map((span) => namedKeys(span.entries(ALL_ENTRIES), 'not-applied'))),
     };
   }
 }
 
 /** An unreadable end can hide later writes. It is only a limit if another WAL reaches a proven result. */
-function* auditOpenInputs(ends: Ends): Iterable<Objection> {
+function* auditOpenInputs(ends: Ends): Iterable<LossOrLimit> {
   const { wals, open, isReached, isProven } = ends;
   for (const reason of open) yield isReached && isProven ? { limit: reason } : laterWrites(reason, ends);
   // A salvage may have taken the index from a page of before a restore, so the WAL's entries can be later after all.
@@ -202,7 +202,7 @@ function* auditOpenInputs(ends: Ends): Iterable<Objection> {
 }
 
 /** States the first reason why a majority of the voters may have acknowledged a later write. */
-function* auditVoters(ends: Ends): Iterable<Objection> {
+function* auditVoters(ends: Ends): Iterable<LossOrLimit> {
   const limit = findMissingMajority(ends);
   if (limit) yield { limit };
 }
@@ -218,7 +218,7 @@ function findMissingMajority(ends: Ends): string | undefined {
   const counted = countedWals(ends);
   if (!isMajority(counted, schema)) return 'the other voters may have later writes';
   const cut = counted.filter(({ wal }) => wal.reader.end!.verdict === 'end');
-  const whole = counted.filter((one) => !cut.includes(one));
+  const whole = counted.filter((scan) => !cut.includes(scan));
   if (!isMajority(whole, schema)) return `${cut[0]!.name} has no preallocated space, so it may be truncated`;
   if (!isMajority(whole, withPromotedLearners(schema)))
     return 'a learner may have been promoted, and the inputs then lack a majority of the voters';
@@ -226,16 +226,18 @@ function findMissingMajority(ends: Ends): string | undefined {
 }
 
 /**
- * Returns the WALs that count as the end of their member. One that nothing ties to the result may be of a later restore. One
- * that ends before the last change of the members may be an old copy, because that change can have needed its vote.
+ * Returns the WALs that count as the end of their member. A WAL whose history is unproven may be of a later restore.
+ * One that ends before the last change of the members may be an old copy, because that change can have needed its vote.
  */
-function countedWals({ wals, current, ownWals, isProven, committed }: Ends): WalWitness[] {
+function countedWals({ wals, current, ownWals, isProven, committed }: Ends): ScannedWal[] {
   const lastChange = Math.max(0, ...changesOfMembers(wals).filter((index) => index <= committed.index));
-  const isOldCopy = (one: WalWitness): boolean => one.wal.lastIndex < lastChange || hasRunLater(one, wals);
-  return current.filter((one) => (!isProven || ownWals.has(one)) && !isOldCopy(one) && !isUnpromoted(one));
+  const isOldCopy = (scan: ScannedWal): boolean => scan.wal.lastIndex < lastChange || hasRunLater(scan, wals);
+  return current.filter(
+    (scan) => (!isProven || ownWals.has(scan)) && !isOldCopy(scan) && !isUnpromoted(scan),
+  );
 }
 
-function changesOfMembers(wals: readonly WalWitness[]): number[] {
+function changesOfMembers(wals: readonly ScannedWal[]): number[] {
   return wals.flatMap(({ wal }) =>
     wal.cluster.events.flatMap(({ kind, index }) => (kind === 'change' ? index : [])),
   );
@@ -243,22 +245,22 @@ function changesOfMembers(wals: readonly WalWitness[]): number[] {
 
 /** Drops the WALs that have not reached the term of the last leader, if they are a majority. A majority has elected that leader. */
 function withoutOldCopies(
-  intact: readonly WalWitness[],
-  all: readonly WalWitness[],
+  intact: readonly ScannedWal[],
+  all: readonly ScannedWal[],
   schema: SchemaState,
-): readonly WalWitness[] {
+): readonly ScannedWal[] {
   const leaderTerm = Math.max(
     0,
     ...all.flatMap(({ wal }) => wal.spans().map((span) => span.termAt(span.lastIndex)!)),
   );
-  const isBehind = ({ wal }: WalWitness): boolean => (wal.reader.state?.term ?? 0) < leaderTerm;
-  const currentIds = all.flatMap((one) => (isBehind(one) ? [] : [one.wal.reader.metadata?.nodeId]));
+  const isBehind = ({ wal }: ScannedWal): boolean => (wal.reader.state?.term ?? 0) < leaderTerm;
+  const currentIds = all.flatMap((scan) => (isBehind(scan) ? [] : [scan.wal.reader.metadata?.nodeId]));
   const behind = intact.filter(({ wal }) => !currentIds.includes(wal.reader.metadata?.nodeId));
-  return isMajority(behind, schema) ? intact.filter((one) => !behind.includes(one)) : intact;
+  return isMajority(behind, schema) ? intact.filter((scan) => !behind.includes(scan)) : intact;
 }
 
 /** Returns whether the member was added as a learner, and not promoted. In etcd 3.4, an update clears that flag in its row. */
-function isUnpromoted({ wal: { cluster, reader } }: WalWitness): boolean {
+function isUnpromoted({ wal: { cluster, reader } }: ScannedWal): boolean {
   const types = cluster.events.flatMap((event) =>
     event.kind === 'change' && event.change.nodeId === reader.metadata?.nodeId ? event.change.type : [],
   );
@@ -266,7 +268,7 @@ function isUnpromoted({ wal: { cluster, reader } }: WalWitness): boolean {
 }
 
 /** Returns whether another WAL has voted for the member in a term that its own WAL lacks. A candidate logs its term first. */
-function hasRunLater({ wal: { reader } }: WalWitness, wals: readonly WalWitness[]): boolean {
+function hasRunLater({ wal: { reader } }: ScannedWal, wals: readonly ScannedWal[]): boolean {
   const id = reader.metadata?.nodeId;
   return wals.some(({ wal }) => id !== undefined && (wal.votes.get(id) ?? 0) > (reader.state?.term ?? 0));
 }
@@ -278,10 +280,10 @@ function withPromotedLearners(schema: SchemaState): SchemaState {
 }
 
 /** Returns the reason why the WAL may have had more entries. A torn write and a zeroed end look the same. */
-async function findEndLoss(one: WalWitness, audit: EndCase): Promise<string | undefined> {
+async function findEndLoss(scan: ScannedWal, audit: EndCase): Promise<string | undefined> {
   const { isProven } = audit;
-  const { wal, member, endLoss } = one;
-  const databases = databasesBeside(one, audit);
+  const { wal, member, endLoss } = scan;
+  const databases = databasesBeside(scan, audit);
   if (endLoss !== undefined) return endLoss;
   // A member receives a database before its WAL records that.
   const installed = databases.filter(({ name }) => kindOfPath(name) === 'database');
@@ -297,15 +299,15 @@ async function findEndLoss(one: WalWitness, audit: EndCase): Promise<string | un
 }
 
 /** Returns whether any page has a later revision than the result. A stale meta page leaves such pages outside of the tree. */
-async function hasLaterPage(databases: readonly DatabaseWitness[], { result }: AuditCase): Promise<boolean> {
+async function hasLaterPage(databases: readonly ScannedDatabase[], { result }: AuditCase): Promise<boolean> {
   for (const { facts } of databases) if ((await facts.lastPosition()).revision > result.revision) return true;
   return false;
 }
 
 /** Returns a loss for the writes after the result, unless they certainly were never acknowledged. */
 function findTail(
-  wals: readonly WalWitness[],
-  intact: readonly WalWitness[],
+  wals: readonly ScannedWal[],
+  intact: readonly ScannedWal[],
   audit: AuditCase,
 ): Loss | undefined {
   const { result, claim } = audit;
@@ -313,7 +315,7 @@ function findTail(
   const snapIndex = lastSnapIndex(wals, audit);
   // A majority that lacks an entry counts only if one of them has got as far as the result. Others are old copies.
   const isLackedByMajority = (span: EntrySpan, at: number): boolean => {
-    const holds = ({ wal }: WalWitness): boolean => wal.termAt(at) === span.termAt(at) || wal.firstIndex > at;
+    const holds = ({ wal }: ScannedWal): boolean => wal.termAt(at) === span.termAt(at) || wal.firstIndex > at;
     const holderIds = wals.filter(holds).map(({ wal }) => wal.reader.metadata?.nodeId);
     const lacking = intact.filter(({ wal }) => !holderIds.includes(wal.reader.metadata?.nodeId));
     return isMajority(lacking, result.schema) && lacking.some(({ wal }) => wal.lastIndex >= index);
@@ -352,13 +354,13 @@ function findTail(
 }
 
 /** Returns the last entry up to which the WALs continue `index` without a gap. */
-export function lastWithoutGap(wals: readonly WalWitness[], index: number): number {
+export function lastWithoutGap(wals: readonly ScannedWal[], index: number): number {
   const spans = wals.flatMap(({ wal }) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
   return spans.reduce((at, span) => (span.firstIndex <= at + 1 ? Math.max(at, span.lastIndex) : at), index);
 }
 
 /** Returns a sentence if an entry after the result must have existed, but no WAL holds it. */
-function findGap(wals: readonly WalWitness[], audit: AuditCase): string | undefined {
+function findGap(wals: readonly ScannedWal[], audit: AuditCase): string | undefined {
   const reach = lastWithoutGap(wals, audit.result.index);
   const last = Math.max(
     ...wals.flatMap(({ wal }) => [wal.lastIndex, wal.commit, wal.segments.at(-1)!.index - 1]),
@@ -372,7 +374,7 @@ function findGap(wals: readonly WalWitness[], audit: AuditCase): string | undefi
 }
 
 /** Like {@link lastWithoutGap}, for the entries that a hard state certainly refers to. */
-function lastCommittedWithoutGap(wals: readonly WalWitness[], index: number): number {
+function lastCommittedWithoutGap(wals: readonly ScannedWal[], index: number): number {
   const states = wals.flatMap(({ wal }) => wal.reader.state ?? []);
   const commitOf = (span: EntrySpan): number =>
     Math.max(span.commit, ...states.map(({ term, commit }) => (span.termAt(commit) === term ? commit : 0)));
@@ -381,9 +383,9 @@ function lastCommittedWithoutGap(wals: readonly WalWitness[], index: number): nu
 }
 
 /** Returns the highest index in the name of a raft snapshot, or 0. All entries up to it are committed. */
-function lastSnapIndex(wals: readonly WalWitness[], { witnesses }: AuditCase): number {
-  const names = witnesses.members.flatMap(({ snapDir, wal }) =>
+function lastSnapIndex(wals: readonly ScannedWal[], { scans }: AuditCase): number {
+  const names = scans.members.flatMap(({ snapDir, wal }) =>
     wal && !wals.includes(wal) ? [] : listNames(snapDir),
   );
-  return Math.max(0, ...names.map((name) => snapIndexOf(name) ?? 0), ...witnesses.snapIndexes);
+  return Math.max(0, ...names.map((name) => snapIndexOf(name) ?? 0), ...scans.snapIndexes);
 }

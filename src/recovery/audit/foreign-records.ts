@@ -13,7 +13,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { AuditCase } from './case.ts';
-import type { DatabaseWitness } from './witnesses.ts';
+import type { ScannedDatabase } from './scans.ts';
 
 /** Number of records of a damaged database that are looked up in the result. */
 const COMPARED_RECORDS_MAX = 100_000;
@@ -25,7 +25,7 @@ export const FOREIGN_RECORDS_MIN = 3;
  * another key and another value at the same position, several have other keys, most have other values, a
  * complete WAL has never written several of their keys, or several are later than the last write of their key.
  */
-export async function hasForeignRecords(database: DatabaseWitness, audit: AuditCase): Promise<boolean> {
+export async function hasForeignRecords(database: ScannedDatabase, audit: AuditCase): Promise<boolean> {
   const [equal, different, renamed] = [new Set<number>(), new Set<number>(), new Set<number>()];
   /** The newest revision of each key among the puts that the result lacks. */
   const absent = new Map<string, number>();
@@ -83,7 +83,7 @@ async function hasUnloggedKeys(keys: Set<string>, { ownWals, result, pacer }: Au
  */
 export async function findSuspectRecords(audit: AuditCase, isSealed: boolean): Promise<Map<number, string>> {
   const suspects = new Map<number, string>();
-  for (const database of audit.witnesses.databases) {
+  for (const database of audit.scans.databases) {
     if (database.damage === undefined || (database.isTreeIntact && database.hasBadDigest)) continue;
     if (isSealed && !database.isTreeIntact && !(await database.locate())) continue;
     // The source has taken the intact pages of its own file as they are.
@@ -111,7 +111,7 @@ interface ComparedPut {
 
 /** Looks up the readable puts after a revision in the result. A put can be visited more than once. */
 export async function comparePuts(
-  { source, metas, damage, isTreeIntact }: DatabaseWitness,
+  { source, metas, damage, isTreeIntact }: ScannedDatabase,
   { result, pacer }: AuditCase,
   after: number,
   onPut: (put: ComparedPut) => void,

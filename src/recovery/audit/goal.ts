@@ -12,11 +12,11 @@ import {
   ACCOUNT_WRITES,
   type AuditCase,
   lossOf,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type ProvenSource,
 } from './case.ts';
-import { isFromStart } from './ties.ts';
+import { isFromStart } from './same-history.ts';
 
 /** The audit of the whole history in which a point was searched. */
 export interface SearchedHistory {
@@ -25,9 +25,12 @@ export interface SearchedHistory {
   source: ProvenSource | undefined;
 }
 
-const missed = (message: string): Objection => lossOf('later-writes', message);
+const missed = (message: string): LossOrLimit => lossOf('later-writes', message);
 
-export async function* auditGoal(audit: AuditCase, auditHistory: () => Promise<SearchedHistory>): Objections {
+export async function* auditGoal(
+  audit: AuditCase,
+  auditHistory: () => Promise<SearchedHistory>,
+): LossesAndLimits {
   const { claim, result } = audit;
   const { until } = claim;
   if (!until || ('index' in until && until.index === result.index)) return;
@@ -62,7 +65,7 @@ function* auditSearch(
   until: Until,
   revision: number,
   { losses, limits, source }: SearchedHistory,
-): Iterable<Objection> {
+): Iterable<LossOrLimit> {
   const [reason] = losses.filter(({ kind }) => kind !== 'uncommitted' || 'timeMs' in until);
   if (reason || !source)
     yield missed(
@@ -74,10 +77,10 @@ function* auditSearch(
 }
 
 /** etcd 3.4 stores leases early, so a source can hold those of an entry after the one that `--until` names. */
-export function* auditEarlyLeases(audit: AuditCase, source: ProvenSource): Iterable<Objection> {
+export function* auditEarlyLeases(audit: AuditCase, source: ProvenSource): Iterable<LossOrLimit> {
   const { claim, result, ownWals } = audit;
   const isAtEntry = claim.until !== undefined && 'index' in claim.until && !isRolledBack(source, audit);
-  if (!isAtEntry || !source.witness || result.revision > source.revision) return;
+  if (!isAtEntry || !source.scan || result.revision > source.revision) return;
   if (schemaTraitsOf(source.schema).keepsBucketsCurrent) return;
   const wals = [...ownWals].map(({ wal }) => wal);
   if (wals.length === 0 || wals.some(({ cluster }) => cluster.lastAccessEntry > result.index))
@@ -95,11 +98,11 @@ export function isRolledBack(source: ProvenSource, { claim: { until }, result }:
  * Only keys have a history. States a limit for the other rows, unless a WAL shows that they have not changed since the
  * result. Objects if it shows that users or roles have.
  */
-export async function* auditRollback(audit: AuditCase, source: ProvenSource): Objections {
+export async function* auditRollback(audit: AuditCase, source: ProvenSource): LossesAndLimits {
   if (!isRolledBack(source, audit)) return;
   const { claim, result, ownWals, pacer } = audit;
   const until = claim.until!;
-  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
+  const wal = [...ownWals].find((own) => own.wal.termAt(source.index) !== undefined)?.wal;
   const precedesResult = async (change: number): Promise<boolean> => {
     if (!wal) return false;
     const after = Math.max(change, wal.firstIndex - 1);

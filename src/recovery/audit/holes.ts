@@ -12,9 +12,9 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { type AuditCase, lossOf, nameKeys, type Objections } from './case.ts';
+import { type AuditCase, lossOf, nameKeys, type LossesAndLimits } from './case.ts';
 import { type Hole, isInHole, type LocatedDamage } from './located-damage.ts';
-import type { DatabaseWitness } from './witnesses.ts';
+import type { ScannedDatabase } from './scans.ts';
 
 /** Layout of a key's record: 32-bit words. */
 const STATE = RECORD_START;
@@ -27,7 +27,7 @@ const [ABSENT, INTACT, SUPPLIED] = [0, 1, 2];
  * replay that starts from a complete state and agrees with the intact records.
  */
 export async function fillHoles(
-  { member, schema }: DatabaseWitness,
+  { member, schema }: ScannedDatabase,
   { intactRows, holes, buckets }: LocatedDamage,
   pacer: Pacer,
 ): Promise<BackendView | undefined> {
@@ -81,7 +81,7 @@ export function revisionsOf(holes: readonly Hole[], revision: number): RevisionR
 export async function* auditBounds(
   { intactRows, holes, buckets, finishedRevision = -1 }: LocatedDamage & { intactRows: BackendView },
   { claim, result, pacer }: Pick<AuditCase, 'claim' | 'result' | 'pacer'>,
-): Objections<number> {
+): LossesAndLimits<number> {
   const isFilled = (hole: Hole): boolean => {
     const rows = result.rows.scan('key', { from: hole.before, to: hole.after });
     return Array.from(rows, ({ key }) => isInHole(key, hole)).includes(true);

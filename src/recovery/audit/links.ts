@@ -15,13 +15,13 @@ import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
 import type { AuditCase } from './case.ts';
-import type { GuardCheck } from './guards.ts';
-import type { WalWitness } from './witnesses.ts';
+import type { CompareCheck } from './compares.ts';
+import type { ScannedWal } from './scans.ts';
 
 /** Consecutive entries of one WAL, in `(after, upTo]`. */
 export interface EntryLink extends EntryRange {
   span: EntrySpan;
-  owner: WalWitness;
+  owner: ScannedWal;
 }
 
 /**
@@ -68,7 +68,7 @@ export function* linkedEntries(links: readonly EntryLink[]): Generator<WalEntry>
 interface ReplayOptions {
   keepsTxnReads?: boolean;
   /** Receives each entry before it is applied. */
-  onEntry?: GuardCheck['add'] | undefined;
+  onEntry?: CompareCheck['add'] | undefined;
 }
 
 /** Returns undefined if an entry does not decode. */
@@ -118,6 +118,6 @@ function versionsOf(
   const last = changes.at(-1)?.index ?? 0;
   return (index) =>
     index < last
-      ? knownVersion(changes.findLast((one) => one.index <= index)?.version ?? stored ?? '')
+      ? knownVersion(changes.findLast((change) => change.index <= index)?.version ?? stored ?? '')
       : undefined;
 }

@@ -24,13 +24,13 @@ import {
   hasOwnWal,
   isIntact,
   lossOf,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type ProvenSource,
 } from './case.ts';
-import { GuardCheck } from './guards.ts';
+import { CompareCheck } from './compares.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
-import { isFromStart } from './ties.ts';
+import { isFromStart } from './same-history.ts';
 
 const KEY_REQUESTS: ReadonlyArray<RejectedEntry['what']> = ['put', 'deleteRange', 'txn', 'compaction'];
 const COMPARED_BUCKETS = ['key', 'members', ...ACCESS_BUCKETS] as const;
@@ -52,15 +52,15 @@ export async function* replayAndCompare(
   links: readonly EntryLink[],
   source: ProvenSource,
   audit: AuditCase,
-): Objections<string | undefined> {
+): LossesAndLimits<string | undefined> {
   const { result, pacer } = audit;
   if (result.revision < source.revision) return await compareRollback(source, audit);
   if (links.length === 0) return await compareUnchanged(source, audit);
   const reapplied = findReappliedEntry(links, source, audit);
   if (reapplied) return void (yield reapplied);
 
-  const guards = new GuardCheck(source, links[0]!.span.termAt(source.index) ?? source.term);
-  const first = await replayLinks(links, source, audit, { onEntry: guards.add.bind(guards) });
+  const compares = new CompareCheck(source, links[0]!.span.termAt(source.index) ?? source.term);
+  const first = await replayLinks(links, source, audit, { onEntry: compares.add.bind(compares) });
   if (!first) return 'an entry does not decode';
   const doubtful = [...first.ambiguous, ...first.disputed].sort((a, b) => a.index - b.index);
   const isCertain = doubtful.length === 0;
@@ -70,8 +70,8 @@ export async function* replayAndCompare(
   const outdated = await findUnconfirmedRefusal(replayed);
   if (outdated) return void (yield outdated);
   // If its WAL is deleted, etcd begins a new one on the old database.
-  if (guards.isRenumbered) return 'no guard holds, so the WAL probably began on a database with keys';
-  if (isCertain) yield* auditGuards(guards, replayed);
+  if (compares.isRenumbered) return 'no guard holds, so the WAL probably began on a database with keys';
+  if (isCertain) yield* auditCompares(compares, replayed);
   yield* auditRefusals(replayed);
   return await findDifferentRow(replay.rows, result.rows, COMPARED_BUCKETS, pacer);
 }
@@ -99,7 +99,7 @@ async function compareUnchanged(
   return await compare();
 }
 
-function guessedAt(guessedIndex: number, message: string, kind: Loss['kind'] = 'entries'): Objection {
+function guessedAt(guessedIndex: number, message: string, kind: Loss['kind'] = 'entries'): LossOrLimit {
   return { ...lossOf(kind, message), guessedIndex };
 }
 
@@ -107,10 +107,10 @@ function findReappliedEntry(
   links: readonly EntryLink[],
   source: ProvenSource,
   { result }: AuditCase,
-): Objection | undefined {
+): LossOrLimit | undefined {
   // The source can hold the effects of entries after the result too.
   const rest = { ...links.at(-1)!, after: result.index, upTo: Infinity };
-  const index = source.witness && findReapplied(linkedEntries([...links, rest]), source);
+  const index = source.scan && findReapplied(linkedEntries([...links, rest]), source);
   if (index === undefined || index > result.index) return undefined;
   return guessedAt(
     index,
@@ -118,19 +118,19 @@ function findReappliedEntry(
   );
 }
 
-function* describeDoubtful(doubtful: readonly RejectedEntry[]): Iterable<Objection> {
+function* describeDoubtful(doubtful: readonly RejectedEntry[]): Iterable<LossOrLimit> {
   const { index, what, reason } = doubtful[0]!;
   const count = plural(doubtful.length, 'request');
   yield guessedAt(
     index,
     `etcd may have applied or rejected ${count}; the first is entry ${index} (${what}: ${reason})`,
   );
-  const other = doubtful.find((one) => !KEY_REQUESTS.includes(one.what));
+  const other = doubtful.find((request) => !KEY_REQUESTS.includes(request.what));
   if (other) yield lossOf('bucket', `leases, users or roles may be wrong from entry ${other.index} on`);
 }
 
-function isAccessCovered({ witness, schema }: ProvenSource, { ownWals }: AuditCase): boolean {
-  if (!witness || witness.isSealed) return true;
+function isAccessCovered({ scan, schema }: ProvenSource, { ownWals }: AuditCase): boolean {
+  if (!scan || scan.isSealed) return true;
   return schemaTraitsOf(schema).keepsBucketsCurrent && [...ownWals].some(({ wal }) => isFromStart(wal));
 }
 
@@ -138,28 +138,28 @@ function refusedBy(wanted: Restriction, { rejected }: LinkReplay): number[] {
   return rejected.flatMap(({ restriction, index }) => (restriction === wanted ? index : []));
 }
 
-/** Objects to an entry that only the auth revision of the source refuses, unless an entry confirms that revision. */
+/** Reports an entry that only the auth revision of the source refuses, unless an entry confirms that revision. */
 async function findUnconfirmedRefusal({
   audit,
   source,
   links,
   replay,
   isCovered,
-}: Replayed): Promise<Objection | undefined> {
+}: Replayed): Promise<LossOrLimit | undefined> {
   const [index, ...more] = refusedBy('auth-revision', replay);
-  if (index === undefined || source.witness?.isSealed !== false) return undefined;
+  if (index === undefined || source.scan?.isSealed !== false) return undefined;
   const countsChanges = isCovered || more.length === 0;
   if (await isAuthRevisionConfirmed(links, source, { countsChanges, pacer: audit.pacer })) return undefined;
   return guessedAt(
     index,
-    `etcd may have applied entry ${index}: only the auth revision of ${source.witness.name} refuses it, and no entry confirms that revision`,
+    `etcd may have applied entry ${index}: only the auth revision of ${source.scan.name} refuses it, and no entry confirms that revision`,
   );
 }
 
 /** States the refusals that rest on rows without a second copy. */
-function* auditRefusals({ source, links, replay, isCovered }: Replayed): Iterable<Objection> {
+function* auditRefusals({ source, links, replay, isCovered }: Replayed): Iterable<LossOrLimit> {
   if (isCovered) return;
-  const { name } = source.witness!;
+  const { name } = source.scan!;
   const [[denied], [blocked]] = [refusedBy('permission', replay), refusedBy('alarm', replay)];
   if (denied) yield { limit: `only the roles in ${name} show that etcd refused entry ${denied}` };
   if (blocked && !areAlarmsLogged(links[0]!, source))
@@ -178,22 +178,27 @@ function areAlarmsLogged({ span }: EntryLink, { schema, index }: ProvenSource): 
 }
 
 /** Objects if the clients have seen other revisions than the replay has. */
-function* auditGuards(guards: GuardCheck, { audit, source, isCovered }: Replayed): Iterable<Objection> {
-  const [first] = isCovered ? [] : guards.impossible;
+function* auditCompares(
+  compares: CompareCheck,
+  { audit, source, isCovered }: Replayed,
+): Iterable<LossOrLimit> {
+  const [first] = isCovered ? [] : compares.impossible;
   const claim = first && `entry ${first.index} expects revision ${first.named}, which its key never had`;
-  if (first && guards.isRefuted) {
-    yield guessedAt(first.index, `${source.witness!.name} contradicts what clients saw: ${claim}`);
+  if (first && compares.isRefuted) {
+    yield guessedAt(first.index, `${source.scan!.name} contradicts what clients saw: ${claim}`);
     if (first.damagedKey) yield { keys: [{ key: first.damagedKey, doubt: 'conflict' }] };
     return;
   }
   if (claim) yield { doubt: claim };
-  yield* auditGuardsAfterRestart(guards, audit);
+  yield* auditComparesAfterRestart(compares, audit);
 }
 
-/** Objects to a restart after which the guards contradict the replay, unless a database shows what etcd has applied since. */
-function* auditGuardsAfterRestart(guards: GuardCheck, audit: AuditCase): Iterable<Objection> {
-  const applied = audit.witnesses.databases.filter((one) => isIntact(one) && hasOwnWal(one, audit));
-  const restart = guards.findRestart(Math.max(0, ...applied.map(({ index }) => index)));
+/** Reports a restart after which the compares contradict the replay, unless a database shows what etcd has applied since. */
+function* auditComparesAfterRestart(compares: CompareCheck, audit: AuditCase): Iterable<LossOrLimit> {
+  const applied = audit.scans.databases.filter(
+    (database) => isIntact(database) && hasOwnWal(database, audit),
+  );
+  const restart = compares.findRestart(Math.max(0, ...applied.map(({ index }) => index)));
   if (!restart) return;
   const claim = `after entry ${restart.index}, clients expect revisions that their keys never had`;
   const message = `any key may be wrong or missing: ${claim}, so etcd has probably restarted on a WAL that had lost entries`;
@@ -226,8 +231,8 @@ async function isAuthRevisionConfirmed(
  * saw. For any other doubtful request, the database must also show the rows of the result that the request can change.
  */
 async function isOutcomeShown(source: ProvenSource, audit: AuditCase): Promise<boolean> {
-  const { witnesses, result, pacer, disk } = audit;
-  for (const { name, source: file, index, damage, origin } of witnesses.databases) {
+  const { scans, result, pacer, disk } = audit;
+  for (const { name, source: file, index, damage, origin } of scans.databases) {
     if (damage !== undefined || origin || index < result.index) continue;
     const shown = placeState(new BoltView(file), name);
     const links = linkEntries(source.index, shown, audit);

@@ -7,12 +7,12 @@ import { endsInBump, shareMember } from '../../replay/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { describeUnused, isEdited, startsHistory } from '../../store/schema/origin.ts';
 import { type AuditCase, hasOwnWal, isIntact } from './case.ts';
-import { isFromStart } from './ties.ts';
-import type { DatabaseWitness, WalWitness } from './witnesses.ts';
+import { isFromStart } from './same-history.ts';
+import type { ScannedDatabase, ScannedWal } from './scans.ts';
 
 /** The facts that place one database. */
 export interface Placing {
-  database: DatabaseWitness;
+  database: ScannedDatabase;
   audit: AuditCase;
   /** Whether the result is derived from this database. */
   isSource: boolean;
@@ -110,7 +110,7 @@ function mayFollowGoal(placing: Placing): boolean {
 }
 
 /** An undamaged database at the revision of the result is compared with it instead. */
-function isLater(database: DatabaseWitness, audit: AuditCase): boolean {
+function isLater(database: ScannedDatabase, audit: AuditCase): boolean {
   const { result } = audit;
   if (database.revision > result.revision) return true;
   return !isIntact(database) && database.index > result.index && !hasIndexFromBeforeRestore(database, audit);
@@ -118,7 +118,7 @@ function isLater(database: DatabaseWitness, audit: AuditCase): boolean {
 
 /** The free pages of a backup can hold such an index. A later entry would not have a lower revision. */
 function hasIndexFromBeforeRestore(
-  { isTreeIntact, revision, schema }: DatabaseWitness,
+  { isTreeIntact, revision, schema }: ScannedDatabase,
   audit: AuditCase,
 ): boolean {
   const { result } = audit;
@@ -127,7 +127,7 @@ function hasIndexFromBeforeRestore(
 }
 
 /** Like {@link isLater}, for the result of an earlier recovery. */
-function isLaterDerivation(database: DatabaseWitness, audit: AuditCase): boolean {
+function isLaterDerivation(database: ScannedDatabase, audit: AuditCase): boolean {
   const { index, revision, source } = database;
   const hasLaterWrite = revision > audit.result.revision && !endsInBump(new BoltView(source), revision);
   if (index <= audit.result.index && !hasLaterWrite) return false;
@@ -135,15 +135,15 @@ function isLaterDerivation(database: DatabaseWitness, audit: AuditCase): boolean
 }
 
 /** Returns whether a derived backup ends in entries that a WAL still has, and that may never have been committed. */
-function isJudgedByWal({ origin, index, schema }: DatabaseWitness, { ownWals }: AuditCase): boolean {
-  const holds = ({ wal }: WalWitness): boolean =>
+function isJudgedByWal({ origin, index, schema }: ScannedDatabase, { ownWals }: AuditCase): boolean {
+  const holds = ({ wal }: ScannedWal): boolean =>
     wal.termAt(index) !== undefined && wal.termAt(index) === (schema?.term ?? wal.termAt(index));
   return startsHistory(origin) && [...ownWals].some(holds);
 }
 
 /** Returns whether a derived backup is an earlier revision of another input, which is placed on its own. */
-function isRollbackOfInput({ schema, index, revision }: DatabaseWitness, { witnesses }: AuditCase): boolean {
-  return witnesses.databases.some(
+function isRollbackOfInput({ schema, index, revision }: ScannedDatabase, { scans }: AuditCase): boolean {
+  return scans.databases.some(
     (other) =>
       !other.origin &&
       other.damage === undefined &&
@@ -169,7 +169,7 @@ export const isRestored = ({ result, ownWals }: AuditCase): boolean =>
 const isNeverRestored = ({ ownWals }: AuditCase): boolean => [...ownWals].some(({ wal }) => isFromStart(wal));
 
 /** Returns whether a restore can lie between the database and the result, in this order. */
-function mayDescend(audit: AuditCase, database: DatabaseWitness): boolean {
+function mayDescend(audit: AuditCase, database: ScannedDatabase): boolean {
   if (isRestored(audit)) return true;
   return audit.ownWals.size > 0 && !isNeverRestored(audit) && !looksRestored(database);
 }

@@ -26,10 +26,10 @@ import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, lossOf, type Objections, type ProvenSource } from './case.ts';
+import { type AuditCase, lossOf, type LossesAndLimits, type ProvenSource } from './case.ts';
 import { hasForeignRecords } from './foreign-records.ts';
 import { type EntryLink, linkEntries, replayLinks } from './links.ts';
-import type { DatabaseWitness } from './witnesses.ts';
+import type { ScannedDatabase } from './scans.ts';
 
 /** The replay up to the last entry of a database. It keeps the records that a compaction would delete. */
 interface History extends PlacedState {
@@ -39,13 +39,13 @@ interface History extends PlacedState {
 
 const CAUSE = 'so it is damaged, or etcd has restarted on a WAL that had lost entries';
 
-/** Objects to each database that differs from the replay at its own last entry, if a restart or another history can be the cause. */
-export async function* auditRestarts(audit: AuditCase, source: ProvenSource): Objections {
-  const { witnesses, result, claim } = audit;
+/** Reports each database that differs from the replay at its own last entry, if a restart or another history can be the cause. */
+export async function* auditRestarts(audit: AuditCase, source: ProvenSource): LossesAndLimits {
+  const { scans, result, claim } = audit;
   const backup = backupBeforeGoal(source, audit);
   if (!backup && (result.index <= source.index || result.revision < source.revision)) return;
   let history: History | undefined = { ...source, firstRevisions: [] };
-  for (const database of witnesses.databases.toSorted((a, b) => indexOf(a) - indexOf(b))) {
+  for (const database of scans.databases.toSorted((a, b) => indexOf(a) - indexOf(b))) {
     const { name, schema, origin } = database;
     const index = indexOf(database);
     if (!schema || origin || index <= source.index) continue;
@@ -54,7 +54,7 @@ export async function* auditRestarts(audit: AuditCase, source: ProvenSource): Ob
       yield lossOf('values', message);
     }
     const links = linkEntries(history.index, { index, term: schema.term }, audit);
-    if (!links || !isTied(database, audit)) continue;
+    if (!links || !isSameHistory(database, audit)) continue;
     history = links.length > 0 ? await extend(history, links, audit) : history;
     if (!history) return;
     if (history.firstRevisions.length > 0)
@@ -70,18 +70,18 @@ export async function* auditRestarts(audit: AuditCase, source: ProvenSource): Ob
 
 /** With `--until`, only the comparison with a replay shows that a later member descends from a backup. */
 function backupBeforeGoal(
-  { index, revision, witness }: ProvenSource,
+  { index, revision, scan }: ProvenSource,
   { claim }: AuditCase,
-): DatabaseWitness | undefined {
+): ScannedDatabase | undefined {
   const isEmpty = index === 0 && revision === EMPTY_STORE_REVISION;
-  return claim.until && !isEmpty && !witness?.member ? witness : undefined;
+  return claim.until && !isEmpty && !scan?.member ? scan : undefined;
 }
 
 async function* compareWithReplay(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   { history, cause }: { history: History; cause: string },
   audit: AuditCase,
-): Objections {
+): LossesAndLimits {
   const { name } = database;
   if (await differsInKeys(database, history, audit))
     yield lossOf('values', `any key may be wrong: ${name} has other records than the WAL leads to, ${cause}`);
@@ -89,11 +89,11 @@ async function* compareWithReplay(
     yield lossOf('bucket', `${name} has other leases, users or roles than the WAL leads to, ${cause}`);
 }
 
-const indexOf = ({ schema }: DatabaseWitness): number => schema?.consistentIndex ?? 0;
+const indexOf = ({ schema }: ScannedDatabase): number => schema?.consistentIndex ?? 0;
 
 /** Returns whether a database lacks the records that could confirm the result, and its WAL lacks its last entry. */
 function isAheadOfWal(
-  { name, source, member, damage, index }: DatabaseWitness,
+  { name, source, member, damage, index }: ScannedDatabase,
   { ownWals, result }: AuditCase,
 ): boolean {
   if (damage !== undefined || !member?.wal || !ownWals.has(member.wal)) return false;
@@ -105,7 +105,10 @@ function isAheadOfWal(
 }
 
 /** Returns whether a directory or a common write shows that the database has applied the entries of the result's WALs. */
-function isTied({ source, member, schema, revision }: DatabaseWitness, { ownWals }: AuditCase): boolean {
+function isSameHistory(
+  { source, member, schema, revision }: ScannedDatabase,
+  { ownWals }: AuditCase,
+): boolean {
   const { consistentIndex: index = 0, term } = schema!;
   if (member?.wal && ownWals.has(member.wal)) return true;
   const lastWrites = lastWritesOf(new BoltView(source), revision);
@@ -134,7 +137,7 @@ async function extend(
 }
 
 async function differsInAccess(
-  { source, schema }: DatabaseWitness,
+  { source, schema }: ScannedDatabase,
   history: History,
   { ownWals, pacer }: AuditCase,
 ): Promise<boolean> {
@@ -157,7 +160,7 @@ async function differsInAccess(
  * ones back. A lost write leaves an unlogged record or shifts the later ones, and the first write after the restart is skipped.
  */
 async function differsInKeys(
-  database: DatabaseWitness,
+  database: ScannedDatabase,
   history: History,
   audit: AuditCase,
 ): Promise<boolean> {

@@ -15,32 +15,32 @@ import {
   databasesBeside,
   isIntact,
   lossOf,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type ProvenSource,
 } from './case.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
-import type { WalWitness } from './witnesses.ts';
+import type { ScannedWal } from './scans.ts';
 
-/** Number of common writes that tie a backup to the WAL of a restored member. */
+/** Number of common writes that prove the same history for a backup and the WAL of a restored member. */
 const COMMON_WRITES_MIN = 16;
 
-const beginsAtRestore = ({ wal }: WalWitness): boolean => wal.isRestored && wal.spans()[0]?.firstIndex === 1;
+const beginsAtRestore = ({ wal }: ScannedWal): boolean => wal.isRestored && wal.spans()[0]?.firstIndex === 1;
 
-const otherRestore = ({ name }: WalWitness, sourceName: string): string =>
+const otherRestore = ({ name }: ScannedWal, sourceName: string): string =>
   `${name} may be from another restore than ${sourceName}`;
 
 /** Returns the reason why the entries may be from another restore than the source that they are applied to. */
-export async function findWeakTie(
+export async function findHistoryDoubt(
   links: readonly EntryLink[],
   source: ProvenSource,
   audit: AuditCase,
 ): Promise<string | undefined> {
   const [first] = links;
-  const { witness, index, revision } = source;
+  const { scan, index, revision } = source;
   const { result } = audit;
-  if (!witness || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored) return undefined;
-  if (!witness.member) {
+  if (!scan || first?.span.firstIndex !== 1 || !first.owner.wal.isRestored) return undefined;
+  if (!scan.member) {
     const count = await countFewCommonWrites(first.owner, source, audit);
     if (count === undefined) return undefined;
     return `only ${plural(count, 'write')} of the WAL can show that both are from the same restore`;
@@ -54,30 +54,30 @@ export async function findWeakTie(
 }
 
 /** States what the restored members leave open although none of their entries was applied: the end, or the point of `--until`. */
-export async function* auditRestores(audit: AuditCase, source: ProvenSource): Objections {
-  const { witnesses, ownWals, claim } = audit;
-  const { witness } = source;
-  if (!witness) return;
-  const others = witnesses.wals.filter((one) => beginsAtRestore(one) && one !== witness.member?.wal);
-  for (const one of claim.until ? others : [])
-    if (!ownWals.has(one)) yield* auditRestorePoint(one, witness.name, audit);
-  const own = others.filter((one) => ownWals.has(one));
+export async function* auditRestores(audit: AuditCase, source: ProvenSource): LossesAndLimits {
+  const { scans, ownWals, claim } = audit;
+  const { scan } = source;
+  if (!scan) return;
+  const others = scans.wals.filter((other) => beginsAtRestore(other) && other !== scan.member?.wal);
+  for (const other of claim.until ? others : [])
+    if (!ownWals.has(other)) yield* auditRestorePoint(other, scan.name, audit);
+  const own = others.filter((other) => ownWals.has(other));
   // A derived backup records this doubt itself, and the files that it was made from are compared with it.
-  const isDerived = witness.origin !== undefined && witnesses.databases.some(({ origin }) => !origin);
-  if (witness.member || isDerived || own.length === 0) return;
-  // These WALs have common entries, so one tie suffices.
-  for (const one of own) if ((await countFewCommonWrites(one, source, audit)) === undefined) return;
-  const reason = otherRestore(own[0]!, witness.name);
-  const isRefuted = own.some((one) =>
-    statesBeside(one, audit).some(({ revision }) => revision >= source.revision),
+  const isDerived = scan.origin !== undefined && scans.databases.some(({ origin }) => !origin);
+  if (scan.member || isDerived || own.length === 0) return;
+  // These WALs have common entries, so the proof for one of them suffices.
+  for (const restored of own) if ((await countFewCommonWrites(restored, source, audit)) === undefined) return;
+  const reason = otherRestore(own[0]!, scan.name);
+  const isRefuted = own.some((restored) =>
+    statesBeside(restored, audit).some(({ revision }) => revision >= source.revision),
   );
   if (isRefuted) yield lossOf('history', `any key may be wrong: ${reason}`);
   else yield { doubt: 'the WAL may be from another restore than the backup' };
 }
 
-/** Returns the number of common writes, unless they or the database beside the WAL tie it to the source. */
+/** Returns the number of common writes, unless they or the database beside the WAL prove the source's history. */
 async function countFewCommonWrites(
-  owner: WalWitness,
+  owner: ScannedWal,
   source: ProvenSource,
   audit: AuditCase,
 ): Promise<number | undefined> {
@@ -89,7 +89,7 @@ async function countFewCommonWrites(
 
 /** Returns whether the database beside the WAL, which holds the restored records, descends from the source. */
 async function isConfirmedByMember(
-  owner: WalWitness,
+  owner: ScannedWal,
   source: ProvenSource,
   audit: AuditCase,
 ): Promise<boolean> {
@@ -109,7 +109,7 @@ async function isConfirmedByMember(
 }
 
 /** Returns the undamaged databases in the directory of a WAL. */
-function statesBeside(wal: WalWitness, audit: AuditCase): PlacedState[] {
+function statesBeside(wal: ScannedWal, audit: AuditCase): PlacedState[] {
   return databasesBeside(wal, audit)
     .filter(isIntact)
     .map(({ source, name }) => placeState(new BoltView(source), name));
@@ -119,7 +119,7 @@ function statesBeside(wal: WalWitness, audit: AuditCase): PlacedState[] {
  * Requires that the result is from before the restore of a later member whose WAL does not lead to it. That WAL holds every
  * entry since, so it bounds the revision of the restore.
  */
-function* auditRestorePoint(owner: WalWitness, sourceName: string, audit: AuditCase): Iterable<Objection> {
+function* auditRestorePoint(owner: ScannedWal, sourceName: string, audit: AuditCase): Iterable<LossOrLimit> {
   const { result } = audit;
   const states = statesBeside(owner, audit);
   if (states.length === 0) yield { limit: otherRestore(owner, sourceName) };

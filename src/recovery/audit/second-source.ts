@@ -31,8 +31,8 @@ import {
   isIntact,
   lossOf,
   nameKeys,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   placeTree,
   type ProvenSource,
   type SourceGaps,
@@ -40,7 +40,7 @@ import {
 import { lastAppliedIn } from './earlier-spans.ts';
 import { type EntryLink, linkEntries, replayLinks } from './links.ts';
 import { EMPTY_NAME, emptyState } from './source.ts';
-import { isFromStart } from './ties.ts';
+import { isFromStart } from './same-history.ts';
 
 const NOTHING = new Uint8Array();
 /** Divisor of the numbers that people pass to `--bump-revision`. The distance to an older backup is rarely as round. */
@@ -58,7 +58,7 @@ interface Derivation {
 export async function* auditSecondSource(
   audit: AuditCase,
   source: ProvenSource & SourceGaps,
-): Objections<SourceGaps> {
+): LossesAndLimits<SourceGaps> {
   const fromStart = await deriveFromStart(audit, source);
   if (fromStart === 'other access') {
     yield otherAccess('the WAL');
@@ -99,10 +99,13 @@ async function deriveFromStart(
 
 /** Each member has applied the entries on its own. The oldest database repeats the most of them. */
 async function deriveFromPeer(audit: AuditCase, source: ProvenSource): Promise<Derivation | undefined> {
-  const { witnesses, result, pacer } = audit;
-  const peers = witnesses.databases.filter(
-    (one) =>
-      one.name !== source.witness?.name && isIntact(one) && hasOwnWal(one, audit) && one.index < result.index,
+  const { scans, result, pacer } = audit;
+  const peers = scans.databases.filter(
+    (database) =>
+      database.name !== source.scan?.name &&
+      isIntact(database) &&
+      hasOwnWal(database, audit) &&
+      database.index < result.index,
   );
   for (const { name, facts, member, index } of peers.sort((a, b) => a.index - b.index)) {
     const stored = placeTree(facts.live);
@@ -116,22 +119,22 @@ async function deriveFromPeer(audit: AuditCase, source: ProvenSource): Promise<D
 
 /** The oldest backup is the least likely to have copied the damage. */
 async function deriveFromBackup(audit: AuditCase, source: ProvenSource): Promise<Derivation | undefined> {
-  const { witnesses, result, ownWals } = audit;
+  const { scans, result, ownWals } = audit;
   const wals = [...ownWals].map(({ wal }) => wal);
   const isRestored = wals.some((wal) => wal.isRestored);
-  const backups = witnesses.databases
+  const backups = scans.databases
     .filter(({ isSealed, origin, revision }) => isSealed && !origin?.isLossy && revision <= source.revision)
     .toSorted((a, b) => a.revision - b.revision)
     .map(({ name, source: file }) => ({ name, state: placeState(new BoltView(file), name) }));
   const isOnWal = (state: PlacedState): boolean =>
     wals.some((wal) => leadsTo(wal, lastWritesOf(state.rows, state.revision), state));
   for (const { name, state } of backups) {
-    const isTied =
+    const isSameHistory =
       state.index < source.index &&
       !state.schema.storedOrigin &&
       shareMember(state.schema, result.schema) &&
       isOnWal(state);
-    const derived = isTied ? await replayFrom(state, audit, { after: state.index }) : undefined;
+    const derived = isSameHistory ? await replayFrom(state, audit, { after: state.index }) : undefined;
     if (!derived) continue;
     // The restored cluster may have repeated the last write of its backup at the same entry.
     const mayBeRestored = isRestored && derived.revision !== result.revision;
@@ -207,7 +210,7 @@ function hasRefusableChange(link: EntryLink): boolean {
 async function* compareDerived(
   { name, state, hasOnlyAccounts }: Derivation,
   audit: AuditCase,
-): Objections<boolean> {
+): LossesAndLimits<boolean> {
   const { result, pacer } = audit;
   const subject = `${name} with the WAL`;
   if (hasOnlyAccounts) {
@@ -226,7 +229,7 @@ async function* compareDerived(
   return isAtResult && conflicts.size === 0;
 }
 
-function otherAccess(subject: string): Objection {
+function otherAccess(subject: string): LossOrLimit {
   return lossOf('bucket', `${subject} leads to other leases, users or roles than the result has`);
 }
 

@@ -22,7 +22,7 @@ import {
   isIntact,
   lossOf,
   nameKeysOf,
-  type Objections,
+  type LossesAndLimits,
   placeTree,
   type ProvenSource,
   type SourceGaps,
@@ -31,9 +31,9 @@ import {
 import { fillHoles } from './holes.ts';
 import { type EntryLink, linkedEntries, linkEntries, replayLinks } from './links.ts';
 import { replayAndCompare } from './outcomes.ts';
-import { findWeakTie } from './restores.ts';
-import { tieWals } from './ties.ts';
-import type { DatabaseWitness, WalWitness } from './witnesses.ts';
+import { findHistoryDoubt } from './restores.ts';
+import { findOwnWals } from './same-history.ts';
+import type { ScannedDatabase, ScannedWal } from './scans.ts';
 
 export const EMPTY_NAME = 'an empty database';
 
@@ -43,19 +43,16 @@ export interface Proof {
   source?: ProvenSource & SourceGaps;
 }
 
-export async function* proveSource(unproven: AuditCase): Objections<Proof> {
+export async function* proveSource(unproven: AuditCase): LossesAndLimits<Proof> {
   const opened = await openSource(unproven);
   if (typeof opened === 'string') {
     yield lossOf('unproven', opened);
     return { audit: unproven };
   }
-  const { witness, index } = opened;
-  if (witness?.origin?.isLossy)
-    yield lossOf(
-      'unproven',
-      `${witness.name} is itself a partial recovery: ${witness.origin.changes.join('; ')}`,
-    );
-  const { ownWals, ...gaps } = yield* tieWals(unproven, opened);
+  const { scan, index } = opened;
+  if (scan?.origin?.isLossy)
+    yield lossOf('unproven', `${scan.name} is itself a partial recovery: ${scan.origin.changes.join('; ')}`);
+  const { ownWals, ...gaps } = yield* findOwnWals(unproven, opened);
   const audit = { ...unproven, ownWals };
   const { result } = audit;
   const links = linkEntries(index, result, audit);
@@ -66,10 +63,10 @@ export async function* proveSource(unproven: AuditCase): Objections<Proof> {
     const term = result.term ?? links!.at(-1)?.span.termAt(result.index) ?? opened.term;
     return { audit: { ...audit, result: { ...result, term } }, source: { ...opened, ...gaps } };
   }
-  yield nameKeysOf(audit.witnesses.wals, { after: index, upTo: result.index }, 'replayed');
+  yield nameKeysOf(audit.scans.wals, { after: index, upTo: result.index }, 'replayed');
   yield lossOf(
     'unproven',
-    `any key may be wrong or missing: the result does not provably follow from ${witness?.name ?? EMPTY_NAME} (${problem})`,
+    `any key may be wrong or missing: the result does not provably follow from ${scan?.name ?? EMPTY_NAME} (${problem})`,
   );
   return { audit };
 }
@@ -79,7 +76,7 @@ async function* followLinks(
   links: readonly EntryLink[],
   source: ProvenSource,
   audit: AuditCase,
-): Objections<string | undefined> {
+): LossesAndLimits<string | undefined> {
   const last = links.at(-1);
   for (const findObstacle of last ? OBSTACLES : []) {
     const obstacle = findObstacle(links, source, audit);
@@ -90,7 +87,7 @@ async function* followLinks(
     const committedIndex = Math.max(source.index, lastCommitted(last, audit));
     yield { limit: 'it includes entries that are not known to be committed', committedIndex };
   }
-  return (await findWeakTie(links, source, audit)) ?? (yield* replayAndCompare(links, source, audit));
+  return (await findHistoryDoubt(links, source, audit)) ?? (yield* replayAndCompare(links, source, audit));
 }
 
 /** Returns the state before the first entry. */
@@ -99,44 +96,44 @@ export function emptyState(version: Version): PlacedState {
 }
 
 /** Returns the source, or the reason why there is none. */
-async function openSource({ claim, result, witnesses, pacer }: AuditCase): Promise<ProvenSource | string> {
+async function openSource({ claim, result, scans, pacer }: AuditCase): Promise<ProvenSource | string> {
   const { source } = claim;
   if (source?.kind === 'empty') {
-    return { ...emptyState(dataVersionOf(result.schema, witnesses.wals[0]?.wal)), witness: undefined };
+    return { ...emptyState(dataVersionOf(result.schema, scans.wals[0]?.wal)), scan: undefined };
   }
-  const witness = witnesses.databases.find(({ name }) => name === source?.path);
-  if (!witness?.metas) return 'the result has no undamaged source';
+  const scan = scans.databases.find(({ name }) => name === source?.path);
+  if (!scan?.metas) return 'the result has no undamaged source';
   const kind = source!.kind;
-  const state = await readSourceState(kind, witness, pacer);
-  if (!state) return `${witness.name} is damaged: ${witness.damage}`;
-  const original = witnesses.databases.find((other) => mayBeCopyOf(other, witness));
+  const state = await readSourceState(kind, scan, pacer);
+  if (!state) return `${scan.name} is damaged: ${scan.damage}`;
+  const original = scans.databases.find((other) => mayBeCopyOf(other, scan));
   const damage =
-    witness.damage ??
+    scan.damage ??
     (original && `it may be a copy of ${original.name}, which fails its SHA-256`) ??
     (kind === 'live' ? undefined : 'its last commit is unusable');
   // etcd 3.4 stores no term, but a member applies only the entries of its own WAL.
-  const term = state.term ?? witness.member?.wal?.wal.termAt(state.index);
-  const locatedDamage = damage !== undefined && !original ? await witness.locate() : undefined;
-  return { ...state, term, witness: { ...witness, damage }, locatedDamage };
+  const term = state.term ?? scan.member?.wal?.wal.termAt(state.index);
+  const locatedDamage = damage !== undefined && !original ? await scan.locate() : undefined;
+  return { ...state, term, scan: { ...scan, damage }, locatedDamage };
 }
 
 /** Returns undefined if that state of the file is damaged. */
 async function readSourceState(
   kind: 'live' | 'older' | 'filled',
-  witness: DatabaseWitness,
+  scan: ScannedDatabase,
   pacer: Pacer,
 ): Promise<StoredState | undefined> {
   if (kind === 'filled') {
-    const located = await witness.locate();
-    const rows = located && (await fillHoles(witness, located, pacer).catch(ignoreDamage));
-    return rows && placeState(rows, witness.name);
+    const located = await scan.locate();
+    const rows = located && (await fillHoles(scan, located, pacer).catch(ignoreDamage));
+    return rows && placeState(rows, scan.name);
   }
-  const tree = witness.facts[kind];
+  const tree = scan.facts[kind];
   return tree && !(await tree.findDamage()) ? placeTree(tree) : undefined;
 }
 
 /** Returns whether a file without a SHA-256 holds the same commit as one that fails its own. */
-function mayBeCopyOf(original: DatabaseWitness, { isSealed, member, metas }: DatabaseWitness): boolean {
+function mayBeCopyOf(original: ScannedDatabase, { isSealed, member, metas }: ScannedDatabase): boolean {
   return (
     !isSealed && !member && original.hasBadDigest && isDeepStrictEqual(original.metas?.live, metas!.live)
   );
@@ -159,20 +156,17 @@ const lastForcedIndexOf = (links: readonly EntryLink[]): number =>
 
 function findRewrittenWal(
   _: readonly EntryLink[],
-  { witness }: ProvenSource,
+  { scan }: ProvenSource,
   { result }: AuditCase,
 ): string | undefined {
-  if (witness || result.schema.members.length > 0) return undefined;
+  if (scan || result.schema.members.length > 0) return undefined;
   return 'the WAL adds no member, so it was rewritten, probably by etcdctl backup';
 }
 
-function findReplacedEntries(
-  links: readonly EntryLink[],
-  { index, witness }: ProvenSource,
-): string | undefined {
+function findReplacedEntries(links: readonly EntryLink[], { index, scan }: ProvenSource): string | undefined {
   const forcedIndex = lastForcedIndexOf(links);
   // A member's current database has every replaced entry that it has applied.
-  const isCurrent = witness?.member?.wal === links[0]!.owner && isIntact(witness);
+  const isCurrent = scan?.member?.wal === links[0]!.owner && isIntact(scan);
   if (index >= forcedIndex || isCurrent) return undefined;
   return `--force-new-cluster may have replaced applied entries, up to ${forcedIndex}`;
 }
@@ -211,10 +205,10 @@ function findUnknownVersion(links: readonly EntryLink[], { schema }: ProvenSourc
  */
 function findFork(
   links: readonly EntryLink[],
-  { witness, schema, index, term }: ProvenSource,
+  { scan, schema, index, term }: ProvenSource,
 ): string | undefined {
-  const isOwnDatabase = witness?.member !== undefined && witness.member === links[0]!.owner.member;
-  if (!witness || isOwnDatabase) return undefined;
+  const isOwnDatabase = scan?.member !== undefined && scan.member === links[0]!.owner.member;
+  if (!scan || isOwnDatabase) return undefined;
   const isListed = (nodeId: bigint): boolean => schema.members.some(({ id }) => id === nodeId);
   // etcd 3.4 changes leases and alarms without advancing its consistent index.
   const mayBeAhead = (upTo: number): boolean => {
@@ -238,11 +232,11 @@ function findFork(
 }
 
 /** Returns the last entry up to the end of the link that a hard state or a database shows to be committed. */
-function lastCommitted({ span, upTo }: EntryLink, { witnesses, ownWals }: AuditCase): number {
+function lastCommitted({ span, upTo }: EntryLink, { scans, ownWals }: AuditCase): number {
   const agreed = (other: EntrySpan, index: number): number =>
     other.termAt(Math.min(index, upTo)) === span.termAt(Math.min(index, upTo)) ? Math.min(index, upTo) : 0;
   const spans = [...ownWals].flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
-  const applied = witnesses.databases.flatMap(({ schema, origin }) =>
+  const applied = scans.databases.flatMap(({ schema, origin }) =>
     schema && !startsHistory(origin) ? schema : [],
   );
   const commits = spans.flatMap((other) => [
@@ -286,7 +280,7 @@ function isCommitted(link: EntryLink, audit: AuditCase): boolean {
 
 /** Returns whether the WALs belong to a majority of the voters. Copies of one member count once. */
 export function isMajority(
-  wals: readonly WalWitness[],
+  wals: readonly ScannedWal[],
   { members }: { members: ReadonlyArray<Pick<Member, 'id' | 'isLearner'>> },
 ): boolean {
   const ids = new Set(wals.map(({ wal }) => wal.reader.metadata?.nodeId));

@@ -1,30 +1,30 @@
-/** Objects to the keys of the v2 API, which a backup cannot hold. */
+/** Reports the keys of the v2 API, which a backup cannot hold. */
 import { ToolError } from '../../errors.ts';
 import { dataVersionOf } from '../../datadir/data-version.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
 import { TRAITS } from '../../store/versions.ts';
-import { type AuditCase, lossOf, type Objection } from './case.ts';
+import { type AuditCase, lossOf, type LossOrLimit } from './case.ts';
 import { lastWithoutGap } from './end.ts';
-import type { Witnesses } from './witnesses.ts';
+import type { Scans } from './scans.ts';
 
-export function* auditV2Keys({ witnesses, result }: AuditCase): Iterable<Objection> {
-  const [first] = witnesses.wals;
+export function* auditV2Keys({ scans, result }: AuditCase): Iterable<LossOrLimit> {
+  const [first] = scans.wals;
   // A new member stores its storage version only some seconds after its cluster version.
   const { usesV2Store } = TRAITS[dataVersionOf(result.schema, first?.wal)];
-  if (usesV2Store && first && !showsV2Store(witnesses, result.index)) {
+  if (usesV2Store && first && !showsV2Store(scans, result.index)) {
     const message = `any keys of the v2 API may be lost: ${first.member?.name ?? first.name} lacks entries that no .snap file covers`;
     yield lossOf('bucket', message);
   }
-  for (const { name, wal, member } of witnesses.wals) {
+  for (const { name, wal, member } of scans.wals) {
     const message = findV2Keys({ name: member?.name ?? name, snapDir: member?.snapDir, wal });
     if (message) yield lossOf('bucket', `${message}; etcd --force-new-cluster keeps them`);
   }
 }
 
 /** Returns whether the files show the whole v2 store: a raft snapshot or the empty store, and all entries since. */
-function showsV2Store({ members, wals }: Witnesses, upTo: number): boolean {
+function showsV2Store({ members, wals }: Scans, upTo: number): boolean {
   const snaps = members.flatMap(({ snapDir }) => readSnapDirectory(snapDir).snaps);
   const start = Math.max(0, ...snaps.map(({ store, index }) => (store ? index : 0)));
   return lastWithoutGap(wals, start) >= Math.min(upTo, Math.max(...wals.map(({ wal }) => wal.lastIndex)));

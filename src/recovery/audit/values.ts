@@ -26,12 +26,12 @@ import {
   isIntact,
   lossOf,
   nameKeys,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type ProvenSource,
 } from './case.ts';
 import { findSuspectRecords } from './foreign-records.ts';
-import type { WalWitness } from './witnesses.ts';
+import type { ScannedWal } from './scans.ts';
 
 /** Layout of a key's record: two words of its hash, and one float. */
 const [KEY_WORDS, MOD_REVISION] = [4, 1];
@@ -53,20 +53,20 @@ interface LiveRecords {
 }
 
 /** Returns the number of live values that no checksum and no second copy cover. */
-export async function* auditValues(audit: AuditCase, source: CheckedSource): Objections<number> {
-  const { witness, confirmedRevision, revision } = source;
-  if (!witness) return 0;
+export async function* auditValues(audit: AuditCase, source: CheckedSource): LossesAndLimits<number> {
+  const { scan, confirmedRevision, revision } = source;
+  if (!scan) return 0;
   // Another database that has every record is a better copy than the WAL, or than a damaged one.
   const isConfirmed = confirmedRevision >= revision;
   // A SHA-256 does not decide between two copies, because the member may have been damaged before the backup.
-  const isSealed = witness.isSealed && isIntact(witness);
+  const isSealed = scan.isSealed && isIntact(scan);
   const suspects = isConfirmed ? new Map<number, string>() : await findSuspectRecords(audit, isSealed);
   if (isSealed && suspects.size === 0) return 0;
   const spans = isConfirmed ? [] : spansOfSource(audit, source);
   const puts = await PutDigests.read(spans, audit.pacer);
   const live = await readLiveRecords({ puts, suspects }, audit, source);
   const { uncoveredCount, disputedCount, unmatched, keys } = live;
-  const { name, damage } = witness;
+  const { name, damage } = scan;
   yield { keys };
   if (disputedCount > 0)
     yield lossOf(
@@ -89,10 +89,10 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Obj
   return isSealed ? 0 : uncoveredCount;
 }
 
-/** A WAL that ends before the source cannot be tied to it by its last entry, but still holds a copy of its writes. */
-function spansOfSource({ witnesses, ownWals }: AuditCase, { index }: ProvenSource): LoggedSpan[] {
-  return witnesses.wals
-    .filter((one) => ownWals.has(one) || one.wal.lastIndex < index)
+/** A WAL that ends before the source lacks the entry that would prove the same history, but still holds a copy of its writes. */
+function spansOfSource({ scans, ownWals }: AuditCase, { index }: ProvenSource): LoggedSpan[] {
+  return scans.wals
+    .filter((scan) => ownWals.has(scan) || scan.wal.lastIndex < index)
     .flatMap(({ wal, isDamaged }) =>
       wal
         .spans()
@@ -106,9 +106,9 @@ function spansOfSource({ witnesses, ownWals }: AuditCase, { index }: ProvenSourc
 }
 
 /** Returns a revision up to which no entry has written. The indexes in the WAL of another history give no bound. */
-function floorOfSource({ witnesses, ownWals }: AuditCase, source: ProvenSource): number {
-  if (witnesses.wals.some((one) => !ownWals.has(one))) return 0;
-  const firstIndexes = witnesses.wals.flatMap(({ wal }) => wal.spans().map(({ firstIndex }) => firstIndex));
+function floorOfSource({ scans, ownWals }: AuditCase, source: ProvenSource): number {
+  if (scans.wals.some((scan) => !ownWals.has(scan))) return 0;
+  const firstIndexes = scans.wals.flatMap(({ wal }) => wal.spans().map(({ firstIndex }) => firstIndex));
   return walFloor(source, Math.min(...firstIndexes));
 }
 
@@ -151,7 +151,8 @@ async function readLiveRecords(
     if (isLogged) return;
     if (suspects.has(main)) {
       found.disputedCount++;
-      for (const one of new Set([latin1(key), suspects.get(main)!])) name('conflict', fromLatin1(one));
+      for (const disputed of new Set([latin1(key), suspects.get(main)!]))
+        name('conflict', fromLatin1(disputed));
     }
     if (main > floor && puts.hasSimilar(key, content)) found.unmatched.push({ main, sub });
     if (isZeroed) name('zero-sector');
@@ -160,12 +161,12 @@ async function readLiveRecords(
   return found;
 }
 
-/** Objects to the Kubernetes objects of the result that zeros have overwritten. A SHA-256 or a copy can have kept them. */
+/** Reports the Kubernetes objects of the result that zeros have overwritten. A SHA-256 or a copy can have kept them. */
 export async function* auditZeroedValues(
   rows: BackendView,
-  wals: readonly WalWitness[],
+  wals: readonly ScannedWal[],
   pacer: Pacer,
-): Objections {
+): LossesAndLimits {
   const zeroed = await findZeroedValues(
     rows,
     wals.map(({ wal }) => wal),
@@ -177,8 +178,8 @@ export async function* auditZeroedValues(
 }
 
 /** Names the altered values of a result without a source. */
-export async function* nameAlteredValues({ witnesses, result, pacer }: AuditCase): Objections {
-  const spans = witnesses.wals.flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
+export async function* nameAlteredValues({ scans, result, pacer }: AuditCase): LossesAndLimits {
+  const spans = scans.wals.flatMap(({ wal }) => wal.spans().filter(isCertainSpan));
   yield nameKeys(await findDamagedCopies(result.rows, spans, pacer), 'conflict');
 }
 
@@ -196,26 +197,25 @@ function hasZeroPages(value: Uint8Array): boolean {
 }
 
 /** `verify` cannot compare the TTL of a lease with its grant, because a grant of a used id fails. */
-export async function* auditLeaseTtls({ ownWals, pacer }: AuditCase, source: ProvenSource): Objections {
-  const wal = [...ownWals].find((one) => one.wal.termAt(source.index) !== undefined)?.wal;
+export async function* auditLeaseTtls({ ownWals, pacer }: AuditCase, source: ProvenSource): LossesAndLimits {
+  const wal = [...ownWals].find((own) => own.wal.termAt(source.index) !== undefined)?.wal;
   if (wal && (await hasAlteredTtl(source, wal, pacer)))
-    yield lossOf('bucket', `a lease of ${source.witness!.name} has another TTL than its grant in the WAL`);
+    yield lossOf('bucket', `a lease of ${source.scan!.name} has another TTL than its grant in the WAL`);
 }
 
 /** A CORRUPT alarm shows that some member differs from the others, and the source may be that one. */
 export function* auditAlarms(
-  { result, witnesses }: AuditCase,
-  { witness, index, revision, confirmedRevision }: CheckedSource,
-): Iterable<Objection> {
-  if (!witness || index === 0 || !result.schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
-    return;
+  { result, scans }: AuditCase,
+  { scan, index, revision, confirmedRevision }: CheckedSource,
+): Iterable<LossOrLimit> {
+  if (!scan || index === 0 || !result.schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt)) return;
   // A backup does not name its member, so only two directories are certainly of two members.
-  const memberIds = witnesses.databases.flatMap((one) =>
-    one.damage === undefined && one.revision >= revision
-      ? (one.member?.wal?.wal.reader.metadata?.nodeId ?? [])
+  const memberIds = scans.databases.flatMap((database) =>
+    database.damage === undefined && database.revision >= revision
+      ? (database.member?.wal?.wal.reader.metadata?.nodeId ?? [])
       : [],
   );
   if (confirmedRevision >= revision && new Set(memberIds).size > 1) return;
-  const message = `a value may be wrong: alarm CORRUPT is active, and no other member confirms ${witness.name}`;
+  const message = `a value may be wrong: alarm CORRUPT is active, and no other member confirms ${scan.name}`;
   yield lossOf('values', message);
 }

@@ -1,4 +1,4 @@
-/** Places the WALs that are not tied to the source: in the result's history and before its end, or elsewhere. */
+/** Places the WALs whose history is unproven: in the result's history and before its end, or elsewhere. */
 import { crc32c } from '../../base/hash/crc32c.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
@@ -15,20 +15,20 @@ import { emptyDatabase } from '../../store/empty-database.ts';
 import { valueOf } from '../../store/mvcc/key-value.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, databasesBeside, isIntact, type Objection } from './case.ts';
-import { isFromStart } from './ties.ts';
-import type { WalWitness } from './witnesses.ts';
+import { type AuditCase, databasesBeside, isIntact, type LossOrLimit } from './case.ts';
+import { isFromStart } from './same-history.ts';
+import type { ScannedWal } from './scans.ts';
 
 /** Returns whether something shows that a WAL is of another history than the result. */
-export function isOfOtherHistory(one: WalWitness, { result, ownWals }: AuditCase): boolean {
-  const { wal } = one;
+export function isOfOtherHistory(scan: ScannedWal, { result, ownWals }: AuditCase): boolean {
+  const { wal } = scan;
   const own = [...ownWals].map((other) => other.wal);
   const { nodeId, clusterId } = wal.reader.metadata ?? {};
   const hasOtherEntries = own.some((other) => other !== wal && compareWals(wal, other) === 'different');
   const clusterIds = own.flatMap(({ reader }) => reader.metadata?.clusterId ?? []);
   const hasOtherId = clusterId !== undefined && clusterIds.some((id) => id !== clusterId);
   if (hasOtherEntries || hasOtherId) return true;
-  if (ownWals.has(one) || !wal.hasNormalEntry) return false;
+  if (ownWals.has(scan) || !wal.hasNormalEntry) return false;
   const ids = [...result.schema.members.map(({ id }) => id), ...result.schema.removedMembers];
   const isStranger =
     nodeId !== undefined && !ids.includes(nodeId) && schemaTraitsOf(result.schema).keepsBucketsCurrent;
@@ -36,30 +36,30 @@ export function isOfOtherHistory(one: WalWitness, { result, ownWals }: AuditCase
 }
 
 /** Marks the databases beside a WAL as of another history, so that their other keys are named. */
-export function markForeign(one: WalWitness, audit: AuditCase): Objection[] {
-  return databasesBeside(one, audit).map((database) => ({ rival: { database, rivalry: 'foreign' } }));
+export function markForeign(scan: ScannedWal, audit: AuditCase): LossOrLimit[] {
+  return databasesBeside(scan, audit).map((database) => ({ rival: { database, rivalry: 'foreign' } }));
 }
 
 /**
  * Returns whether the indexes of a WAL can be compared with that of the result. A new cluster numbers its entries anew, so a
- * WAL that is not tied to the result must lead to an earlier state of it, or hold a write that the result has. It is
+ * WAL of an unproven history must lead to an earlier state of the result, or hold a write that the result has. It is
  * `unrefuted` if it contradicts nothing, which is also true of a new cluster.
  */
 export async function placeWal(
-  one: WalWitness,
+  scan: ScannedWal,
   audit: AuditCase,
   isProven: boolean,
 ): Promise<'placed' | 'unrefuted' | 'unplaced'> {
   const { result, ownWals, pacer } = audit;
-  const entries = (): Iterable<WalEntry> => one.wal.entries({ after: 0, upTo: result.index });
-  if (ownWals.has(one) || countWrites(entries(), 1) === 0) return 'placed';
-  const committed = isProven ? await replayMember(one, one.wal.commit, audit) : undefined;
+  const entries = (): Iterable<WalEntry> => scan.wal.entries({ after: 0, upTo: result.index });
+  if (ownWals.has(scan) || countWrites(entries(), 1) === 0) return 'placed';
+  const committed = isProven ? await replayMember(scan, scan.wal.commit, audit) : undefined;
   if (committed && !(await isEarlier(committed, audit))) return 'unplaced';
   const anchors = (await findAnchors(result.rows, entries(), pacer).catch(ignoreDamage)) ?? [];
   if (!isProven) return precedesSalvage(anchors, audit) ? 'placed' : 'unplaced';
   if (anchors.length > 0 && (committed || (await hasUniqueValue(anchors, audit)))) return 'placed';
   // Without a common write, a conflict in the uncommitted entries may show another history.
-  const whole = committed && (await replayMember(one, one.wal.lastIndex, audit));
+  const whole = committed && (await replayMember(scan, scan.wal.lastIndex, audit));
   return whole && (await isEarlier(whole, audit)) ? 'unrefuted' : 'unplaced';
 }
 
@@ -90,12 +90,12 @@ async function hasUniqueValue(anchors: readonly Anchor[], { result, pacer }: Aud
 
 /** Returns the state to which a WAL leads by the result's index. Returns undefined if it has no undamaged base. */
 async function replayMember(
-  one: WalWitness,
+  scan: ScannedWal,
   commit: number,
   audit: AuditCase,
 ): Promise<PlacedState | undefined> {
-  const [{ wal, name }, { result, pacer }] = [one, audit];
-  const database = databasesBeside(one, audit).find(isIntact);
+  const [{ wal, name }, { result, pacer }] = [scan, audit];
+  const database = databasesBeside(scan, audit).find(isIntact);
   if ((database?.index ?? 0) + 1 < wal.firstIndex || (!database && !isFromStart(wal))) return undefined;
   const version = dataVersionOf(database?.schema, wal);
   const rows = new Overlay(new BoltView(database?.source ?? emptyDatabase(name, version).source));

@@ -82,7 +82,7 @@ export class InputDatabase {
   }
 
   async #findOrigin(pacer: Pacer): Promise<void> {
-    const tree = [this.live, this.older].find((one) => one?.index !== undefined);
+    const tree = [this.live, this.older].find((candidate) => candidate?.index !== undefined);
     const [newest] = tree
       ? [tree]
       : await scanRoots({ source: this.lenient, pageSize: this.pageSize, pacer });
@@ -120,7 +120,7 @@ export class InputDatabase {
   }
 
   /** Returns the facts about {@link live} or {@link older}. */
-  factsOf(tree: StateTree): TreeFacts {
+  treeFacts(tree: StateTree): TreeFacts {
     return tree === this.live ? this.facts.live : this.facts.older!;
   }
 

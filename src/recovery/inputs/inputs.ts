@@ -38,7 +38,7 @@ export class RecoveryInputs {
   static async read(inputs: readonly OpenedInput[], facts: InputFacts): Promise<RecoveryInputs> {
     const recoveryInputs = new RecoveryInputs();
     const walDirs = inputs.flatMap((input) => (input.isFile ? [] : resolve(input.walFiles.walDir)));
-    // Ties are decided by name, so that the order of the arguments does not change the result.
+    // Inputs of equal rank are sorted by name, so that the order of the arguments does not change the result.
     for (const input of inputs.toSorted((a, b) => ascending(a.name, b.name))) {
       const count = recoveryInputs.databases.length;
       await recoveryInputs.#add(input, walDirs, facts);
@@ -70,7 +70,7 @@ export class RecoveryInputs {
   /** Throws `backup.changing` if a file has changed since it was opened. */
   assertUnchanged(): void {
     const changed = [...this.#fingerprints, ...this.databases, ...this.derived].find(
-      (one) => !one.isUnchanged(),
+      (input) => !input.isUnchanged(),
     );
     if (changed) throw changedWhileRead({ source: changed });
   }
@@ -80,7 +80,7 @@ export class RecoveryInputs {
     const derived = this.databases.filter(
       ({ origin, member }) => startsHistory(origin) && !member?.wal?.wal.isRestored,
     );
-    const databases = this.databases.filter((one) => !derived.includes(one));
+    const databases = this.databases.filter((database) => !derived.includes(database));
     const unrelated = derived.filter(({ origin }) => !hasOldHistory(origin!, { databases, wals: this.wals }));
     // An edit is the operator's decision, and outranks any recovery. Otherwise the furthest recovery is used.
     const edits = unrelated.filter(({ origin }) => isEdited(origin));
@@ -92,8 +92,8 @@ export class RecoveryInputs {
         (other) =>
           isProperPrefix(other.origin!.changes, origin!.changes) && other.origin!.revision > origin!.revision,
       );
-    const used = exactEdits.length > 0 ? exactEdits.filter((one) => !isRecovered(one)) : furthest;
-    for (const database of derived.filter((one) => !used.includes(one)))
+    const used = exactEdits.length > 0 ? exactEdits.filter((edit) => !isRecovered(edit)) : furthest;
+    for (const database of derived.filter((backup) => !used.includes(backup)))
       this.derived.push(...this.databases.splice(this.databases.indexOf(database), 1));
     const [first, ...others] = used;
     const other = others.find(({ origin }) => !isDeepStrictEqual(origin, first!.origin));
@@ -214,7 +214,7 @@ function assertOneCluster(wals: readonly InputWal[]): void {
 
 function assertOneLog(wals: readonly InputWal[]): void {
   for (const [i, { path, wal }] of wals.entries()) {
-    const other = wals.slice(i + 1).find((one) => compareWals(wal, one.wal) === 'different');
+    const other = wals.slice(i + 1).find((later) => compareWals(wal, later.wal) === 'different');
     if (other) throw new DifferentHistories(path, other.path);
   }
 }

@@ -40,7 +40,7 @@ export class LeafReader {
   }
 
   /** Returns the position of the first element if it continues a transaction, even if its value is damaged. */
-  continuationOf(leaf: Page): { main: number; sub: number } | undefined {
+  findContinuation(leaf: Page): { main: number; sub: number } | undefined {
     const first = this.#revisionAt(leaf, leaf.keyStart(0));
     return first && first.sub > 0 ? { main: first.main, sub: first.sub } : undefined;
   }

@@ -75,7 +75,7 @@ export async function scanRecords(
     const leaf = withOverflow(page, count, file);
     const { records, isIntact } = reader.read(leaf, count);
     for (const record of records) if (!isObsolete(record)) found.push(record);
-    const continuation = isIntact ? undefined : reader.continuationOf(leaf);
+    const continuation = isIntact ? undefined : reader.findContinuation(leaf);
     if (continuation) continuations.push(continuation);
   });
   return { records: found, continuations };

@@ -56,10 +56,11 @@ class Chunk {
   #share({ origin, holders, doubt, isRevisionEnd, isTombstone, main, offset }: FoundRecord): number {
     const [mainBase, offsetBase] = [baseOf(main), baseOf(offset)];
     for (let i = this.#shared.length - 1; i >= 0; i--) {
-      const one = this.#shared[i]!;
-      const isSameState = one.isRevisionEnd === isRevisionEnd && one.isTombstone === isTombstone;
-      const isSameSource = one.origin === origin && one.holders === holders && one.doubt === doubt;
-      if (isSameState && isSameSource && one.mainBase === mainBase && one.offsetBase === offsetBase) return i;
+      const shared = this.#shared[i]!;
+      const isSameState = shared.isRevisionEnd === isRevisionEnd && shared.isTombstone === isTombstone;
+      const isSameSource = shared.origin === origin && shared.holders === holders && shared.doubt === doubt;
+      if (isSameState && isSameSource && shared.mainBase === mainBase && shared.offsetBase === offsetBase)
+        return i;
     }
     return (
       this.#shared.push({ origin, holders, doubt, isRevisionEnd, isTombstone, mainBase, offsetBase }) - 1
@@ -120,7 +121,7 @@ export class RecordList implements Iterable<FoundRecord> {
   #chunkOf(index: number): number {
     const start = this.#starts[this.#lastUsed]!;
     if (index < start || index >= start + this.#chunks[this.#lastUsed]!.count)
-      this.#lastUsed = partitionPoint(this.#starts, (one) => one <= index) - 1;
+      this.#lastUsed = partitionPoint(this.#starts, (chunkStart) => chunkStart <= index) - 1;
     return this.#lastUsed;
   }
 

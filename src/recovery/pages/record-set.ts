@@ -47,7 +47,7 @@ export class RecordSet {
   #lastDifferent = 0;
 
   /** Whether different sources have records in common, and these end with an equal one. */
-  get isTied(): boolean {
+  get isSameHistory(): boolean {
     return this.#lastEqual > this.#lastDifferent;
   }
 

@@ -1,10 +1,10 @@
 /**
  * Applies the intact entries behind a gap in the WAL. An entry holds whole keys and values, but the revisions behind a gap
- * are unknown, and the guards of transactions compare them.
+ * are unknown, and the compares of transactions name them.
  *
  * The store's revision is therefore kept as a lower bound of the cluster's: it is raised to each revision that an entry
- * names. A guard that names at least the stored mod revision of its key has then seen the key's last write, or a lost
- * one, and passes. A guard that names less is from a client that had missed a write, and fails.
+ * names. A compare that names at least the stored mod revision of its key has then seen the key's last write, or a lost
+ * one, and passes. A compare that names less is from a client that had missed a write, and fails.
  */
 import { latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
@@ -83,7 +83,7 @@ export interface LenientJob {
 interface LenientStart {
   /** The last entry that the rows reflect. */
   after: number;
-  /** Whether a later compaction has removed records from the rows, so that a guard can name one that they lack. */
+  /** Whether a later compaction has removed records from the rows, so that a compare can name one that they lack. */
   isCompacted?: boolean;
   onChange?: (change: Change, index: number) => void;
 }
@@ -101,12 +101,12 @@ export async function applyLeniently(
   replaceLostLeases(rows, keys.leased());
   const applier = new Applier(rows, keys, { hasTerm: TRAITS[version].storesTerm });
   const rules = { ...REPLAY_RULES[targetVersion], dropsTxnReads: true };
-  const guards = new Guards(keys, start);
+  const translator = new CompareTranslator(keys, start);
   const missing: RevisionRange[] = [];
   let last = start.after;
   keys.onRevision = (revision, changes) => {
     for (const change of changes) {
-      if (change.isDelete) guards.deletions.set(change.key, revision);
+      if (change.isDelete) translator.deletions.set(change.key, revision);
       start.onChange?.(change, last);
     }
   };
@@ -114,7 +114,7 @@ export async function applyLeniently(
     appendRange(missing, last + 1, entry.index - 1);
     last = entry.index;
     try {
-      applier.apply(withoutLostState(entry, applier, guards), entry.at, rules);
+      applier.apply(withoutLostState(entry, applier, translator), entry.at, rules);
     } catch (error) {
       ignoreDamage(error);
       appendRange(missing, last, last);
@@ -125,17 +125,17 @@ export async function applyLeniently(
 }
 
 /** Returns the entry in a form that does not depend on the effects of lost entries. */
-function withoutLostState(entry: WalEntry, applier: Applier, guards: Guards): WalEntry {
+function withoutLostState(entry: WalEntry, applier: Applier, translator: CompareTranslator): WalEntry {
   const found = entry.type === ENTRY_TYPE.normal ? requestOf(entry.data, entry.at) : undefined;
   if (found?.kind !== 'v3') return entry;
   const { request } = found;
   if (request.compaction) return { ...entry, data: new Uint8Array() };
-  if (request.leaseGrant) guards.knownLeases.add(request.leaseGrant.id);
-  if (request.leaseRevoke) guards.knownLeases.add(request.leaseRevoke.id);
+  if (request.leaseGrant) translator.knownLeases.add(request.leaseGrant.id);
+  if (request.leaseRevoke) translator.knownLeases.add(request.leaseRevoke.id);
   const op = request.leaseRevoke ? undefined : writeOf(request);
   for (const { requestPut: put } of op ? flatten(op) : []) {
-    if (!put?.lease || guards.knownLeases.has(put.lease)) continue;
-    guards.knownLeases.add(put.lease);
+    if (!put?.lease || translator.knownLeases.has(put.lease)) continue;
+    translator.knownLeases.add(put.lease);
     // The grant is rejected if the lease exists.
     const data = internalRaftRequest.encode({
       id: 1n,
@@ -145,7 +145,7 @@ function withoutLostState(entry: WalEntry, applier: Applier, guards: Guards): Wa
   }
   const txn = request.txn && {
     ...request.txn,
-    compare: request.txn.compare.map((one) => guards.translate(one, entry.index)),
+    compare: request.txn.compare.map((compare) => translator.translate(compare, entry.index)),
   };
   // The auth revision of the state is that of another time.
   const header = request.header?.username
@@ -159,7 +159,7 @@ function withoutLostState(entry: WalEntry, applier: Applier, guards: Guards): Wa
 }
 
 /** Translates the revisions that clients saw to those of the store. */
-class Guards {
+class CompareTranslator {
   /** The leases that an intact entry has granted, revoked or used. */
   readonly knownLeases = new Set<bigint>();
   /** The revision of each deletion behind the gap, by `latin1` key. */
@@ -167,7 +167,7 @@ class Guards {
   readonly #keys: MvccStore;
   readonly #revisionBeforeGap: number;
   readonly #indexBeforeGap: number;
-  /** Revision up to which the store has every record that a guard can match. */
+  /** Revision up to which the store has every record that a compare can match. */
   readonly #exactRevision: number;
 
   constructor(keys: MvccStore, { after, isCompacted }: LenientStart) {
@@ -177,14 +177,14 @@ class Guards {
     this.#exactRevision = isCompacted ? 1 : keys.revision;
   }
 
-  translate(guard: Compare, index: number): Compare {
-    const { key } = guard;
-    const seen = expectedRevisionOf(guard) ?? 0;
-    if (seen <= this.#exactRevision || seen > this.#revisionMax(index)) return guard;
+  translate(compare: Compare, index: number): Compare {
+    const { key } = compare;
+    const seen = expectedRevisionOf(compare) ?? 0;
+    if (seen <= this.#exactRevision || seen > this.#revisionMax(index)) return compare;
     const stored = this.#keys.heads({ key, end: undefined })[0]?.modRevision;
-    if (seen < (stored ?? this.deletions.get(latin1(key)) ?? 0)) return guard;
+    if (seen < (stored ?? this.deletions.get(latin1(key)) ?? 0)) return compare;
     this.#keys.revision = Math.max(this.#keys.revision, seen);
-    return { ...guard, modRevision: BigInt(stored ?? 0) };
+    return { ...compare, modRevision: BigInt(stored ?? 0) };
   }
 
   /** A client can send any number. Each entry adds at most one revision, unless a restore has raised it. */

@@ -45,7 +45,7 @@ export interface LossyHistory {
 const PAGE_BYTES = 4096;
 
 const hasLostSector = ({ doubt }: FoundRecord): boolean => doubt === 'zero-sector';
-/** Nothing ties an overflow page to a leaf that only the page scan has found. */
+/** Nothing proves that an overflow page belongs to a leaf that only the page scan has found. */
 const mayBeAltered = (record: FoundRecord): boolean =>
   hasLostSector(record) || (record.origin.by === 'page scan' && record.size > PAGE_BYTES);
 
@@ -137,19 +137,19 @@ async function lastChanges(
 }
 
 /**
- * Returns an entry after the salvaged history, with guards that hold if their client has probably seen a lost write. These
- * guards would otherwise fail, and so would all later updates of their keys. `keys` must reflect the entries before it.
+ * Returns an entry after the salvaged history, with compares that hold if their client has probably seen a lost write. These
+ * compares would otherwise fail, and so would all later updates of their keys. `keys` must reflect the entries before it.
  */
-export function withLostGuards(entry: WalEntry, { keys, lost, unknown }: Repaired): WalEntry {
+export function withLostCompares(entry: WalEntry, { keys, lost, unknown }: Repaired): WalEntry {
   const request = lost.length + unknown.length > 0 ? requestIn(entry) : undefined;
   if (!request?.txn) return entry;
-  const translate = (guard: Compare): Compare => {
-    const seen = expectedRevisionOf(guard) ?? 0;
-    if (!includesRevision(lost, seen) && !includesRevision(unknown, seen)) return guard;
-    const id = keys.find(guard.key);
+  const translate = (compare: Compare): Compare => {
+    const seen = expectedRevisionOf(compare) ?? 0;
+    if (!includesRevision(lost, seen) && !includesRevision(unknown, seen)) return compare;
+    const id = keys.find(compare.key);
     const isLive = id !== -1 && keys.seek(id);
     const hasLaterRecord = id !== -1 && keys.main > seen && !(isLive && keys.sub >= ESTIMATED_SUB);
-    return hasLaterRecord ? guard : { ...guard, modRevision: BigInt(isLive ? keys.main : 0) };
+    return hasLaterRecord ? compare : { ...compare, modRevision: BigInt(isLive ? keys.main : 0) };
   };
   const txn = { ...request.txn, compare: request.txn.compare.map(translate) };
   return { ...entry, data: internalRaftRequest.encode({ ...request, txn }) };

@@ -207,5 +207,5 @@ function proofOfLife({ set, compactRevision, confirmed }: RepairJob): (record: F
   const lastBlind = blind.at(-1)?.last ?? 0;
   return ({ main, holders }) =>
     main > lastBlind ||
-    set.coverages.some((one, bit) => one.compactRevision >= lastBlind && holders & (1 << bit));
+    set.coverages.some((coverage, bit) => coverage.compactRevision >= lastBlind && holders & (1 << bit));
 }

@@ -81,7 +81,7 @@ export interface Salvaged extends Repaired {
   /** Whether the WAL has written some of the records, but has too few entries to reach the last one. */
   isPastWal: boolean;
   /** Whether common records show that the sources share a history. */
-  isTied: boolean;
+  isSameHistory: boolean;
   /** The entries that may have written the lost revisions. */
   unapplied: EntryRange[];
   /** The entries that may have written the lost records below the compaction. */
@@ -176,7 +176,7 @@ async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
     isPastWal:
       job.databases.every(({ origin }) => !origin) &&
       anchors.slice(-1).some((last) => revision - last.revision > job.wal.lastIndex - last.index),
-    isTied: set.isTied,
+    isSameHistory: set.isSameHistory,
     unapplied: repaired.lost.filter(isInWal).map(entriesOf),
     uncovered: repaired.unknown.filter(isInWal).map(entriesOf),
     warnings,
@@ -515,11 +515,11 @@ function placeEnd(
     live?.index === historyEnd.index &&
     historyEnd.revision > live!.revision;
   const isContradicted = databases.some(
-    (one) => one.damage && WRONG_INDEX_CODES.has(one.damage.code) && !isStale(one),
+    (database) => database.damage && WRONG_INDEX_CODES.has(database.damage.code) && !isStale(database),
   );
   // One anchor can be false, unless the index is in doubt anyway.
-  const witness = anchors.at(databases[0]!.endsBeforeWal ? -1 : -2);
-  const isOvertaken = historyEnd.index !== undefined && (witness?.index ?? 0) > historyEnd.index;
+  const anchor = anchors.at(databases[0]!.endsBeforeWal ? -1 : -2);
+  const isOvertaken = historyEnd.index !== undefined && (anchor?.index ?? 0) > historyEnd.index;
   // The free pages of a restored database hold the roots of the cluster before, with their higher indexes.
   const isRenumbered = (historyEnd.index ?? 0) > wal.lastIndex && last.revision === historyEnd.revision;
   if (historyEnd.index !== undefined && !isContradicted && !isOvertaken && !isRenumbered) return historyEnd;

@@ -93,14 +93,14 @@ export class SpeculativeReplay {
     const txn = op.requestTxn ? withoutReads(op.requestTxn) : { compare: [], success: [op], failure: [] };
     const isOutcomeKnown = txn.compare.every((compare) => this.#isKnown(compare));
     const isContentKnown =
-      !request.leaseRevoke && [...txn.success, ...txn.failure].every((one) => this.#isFixed(one));
+      !request.leaseRevoke && [...txn.success, ...txn.failure].every((branchOp) => this.#isFixed(branchOp));
     const isSingleDelete =
       txn.success.length === 1 && txn.success[0]!.requestDeleteRange?.rangeEnd.length === 0;
     const { revision } = this;
     this.#named.clear();
-    for (const one of request.leaseRevoke ? [] : flatten(op)) {
-      const { requestPut: put, requestDeleteRange: range } = one;
-      if (put || range?.rangeEnd.length === 0) this.#named.set(latin1((put ?? range)!.key), one);
+    for (const write of request.leaseRevoke ? [] : flatten(op)) {
+      const { requestPut: put, requestDeleteRange: range } = write;
+      if (put || range?.rangeEnd.length === 0) this.#named.set(latin1((put ?? range)!.key), write);
     }
     this.#loadAll({ requestTxn: txn });
     try {
@@ -176,9 +176,9 @@ export class SpeculativeReplay {
    * Assumes that a compare-and-swap is right about the mod revision of its key, if that record may be missing. The
    * client has read this revision, so the key was written then.
    */
-  #assume(guard: Compare): void {
-    const { key } = guard;
-    const main = expectedRevisionOf(guard) ?? 0;
+  #assume(compare: Compare): void {
+    const { key } = compare;
+    const main = expectedRevisionOf(compare) ?? 0;
     if (main <= 1 || main > this.revision || !this.#base.isIncomplete(main)) return;
     const id = this.#keys.find(key);
     if (id !== -1) this.#keys.seek(id);

@@ -34,7 +34,7 @@ export function groupFindings(
   path: string,
 ): Array<{ text: string; count: number }> {
   return [...new Set(findings.map(({ code }) => code))].map((code) => {
-    const group = findings.filter((one) => one.code === code);
+    const group = findings.filter((finding) => finding.code === code);
     const [first] = group as [Finding];
     const pages = [...new Set(group.flatMap(({ where }) => where.page ?? []))].sort((a, b) => a - b);
     const count = group.length;

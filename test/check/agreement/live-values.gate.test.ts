@@ -76,7 +76,7 @@ for (const [name, requests] of Object.entries(HISTORIES))
     });
   });
 
-test('lets a guarded put cover a long value that resembles no other', async (t) => {
+test('lets a conditional put cover a long value that resembles no other', async (t) => {
   const requests = [put('k', 'a value of another size'), locked('me', `${LONG}3`)];
   const [member, firstIndex] = await memberAfter(t, requests, {});
   assert.equal((await verify(await member.directory({ firstIndex }))).facts.valuesWithoutChecksum, 0);

@@ -28,17 +28,22 @@ export function drawRequest(random: Random, { keys, leases }: Applier, drawValue
   const newLease = BigInt(1 + random.below(1000));
   const lease = random.pick([newLease, ...leases.list()]);
   const [user, role] = [`user${random.below(NAME_COUNT)}`, `role${random.below(NAME_COUNT)}`];
-  const guarded = swap(key, value, seen).txn!;
+  const conditional = swap(key, value, seen).txn!;
   const deletion = { requestDeleteRange: remove(drawKey()).deleteRange };
-  if (random.chance(0.6)) return random.chance(0.5) ? put(key, value) : { txn: guarded };
+  if (random.chance(0.6)) return random.chance(0.5) ? put(key, value) : { txn: conditional };
   return random.pick<Request>([
     put(key, value, lease),
     put(key, value, lease),
     swap(key, value, 1),
     swap(key, value, 0),
-    { txn: { ...guarded, success: [{ requestDeleteRange: remove(key).deleteRange }] } },
-    { txn: { ...guarded, success: [...guarded.success!, { requestPut: put(`${key}/child`, value).put }] } },
-    { txn: { ...guarded, success: [deletion] } },
+    { txn: { ...conditional, success: [{ requestDeleteRange: remove(key).deleteRange }] } },
+    {
+      txn: {
+        ...conditional,
+        success: [...conditional.success!, { requestPut: put(`${key}/child`, value).put }],
+      },
+    },
+    { txn: { ...conditional, success: [deletion] } },
     remove(key),
     remove(key, `${key}~`),
     grant(newLease),
@@ -83,19 +88,20 @@ function drawRestriction(random: Random, applier: Applier): Request {
   ]);
 }
 
-/** Returns a request as kube-apiserver sends it: each write is guarded by the mod revision of its key. */
-export function drawGuarded(random: Random, { keys, leases }: Applier): Request {
+/** Returns a request as kube-apiserver sends it: each write compares the mod revision of its key. */
+export function drawConditional(random: Random, { keys, leases }: Applier): Request {
   const number = random.below(KEY_COUNT);
   const key = `/k/${String(number).padStart(2, '0')}`;
   const value = Buffer.from(random.bytes(60 + random.below(200))).toString('hex');
   const seen = keys.heads({ key: text(key), end: undefined })[0]?.modRevision ?? 0;
-  const guarded = swap(key, value, seen).txn!;
+  const conditional = swap(key, value, seen).txn!;
   const [lease] = leases.list();
   if (lease === undefined) return grant(BigInt(1 + random.below(1_000_000)));
   if (random.chance(0.02)) return { leaseRevoke: { id: lease } };
   // One key in eight is an event, which has a lease.
-  if (number % 8 === 0) return { txn: { ...guarded, success: [{ requestPut: put(key, value, lease).put }] } };
+  if (number % 8 === 0)
+    return { txn: { ...conditional, success: [{ requestPut: put(key, value, lease).put }] } };
   if (random.chance(0.1)) return swap(key, value, Math.max(0, seen - 1 - random.below(20)));
-  if (seen === 0 || random.chance(0.9)) return { txn: guarded };
-  return { txn: { ...guarded, success: [{ requestDeleteRange: remove(key).deleteRange }] } };
+  if (seen === 0 || random.chance(0.9)) return { txn: conditional };
+  return { txn: { ...conditional, success: [{ requestDeleteRange: remove(key).deleteRange }] } };
 }

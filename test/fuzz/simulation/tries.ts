@@ -13,7 +13,7 @@ import { drawHistory } from './history.ts';
 import { type Fault, judge } from './judge.ts';
 import { PROPERTIES, resultAsInput, type Try } from './properties.ts';
 import { describeRecovery, outcomeOf, type Recovery, runRecovery } from './recovery.ts';
-import { drawGuarded, drawRepeated, drawRequest, drawRestricted } from './requests.ts';
+import { drawConditional, drawRepeated, drawRequest, drawRestricted } from './requests.ts';
 
 export interface TryReport {
   number: number;
@@ -34,7 +34,7 @@ const DIGEST_LENGTH = 8;
 export const SCENARIOS = [
   { name: 'requests of all kinds', start: 0, workload: drawRequest, damage: withDamage },
   { name: 'authentication and alarms', start: 1_000_000, workload: drawRestricted, damage: withHiddenDamage },
-  { name: 'only guarded writes', start: 2_000_000, workload: drawGuarded, damage: withHiddenDamage },
+  { name: 'only conditional writes', start: 2_000_000, workload: drawConditional, damage: withHiddenDamage },
   { name: 'repeated values', start: 3_000_000, workload: drawRepeated, damage: withDamage },
 ];
 

@@ -16,7 +16,7 @@ import { compact, puts, swap } from '../../support/workloads.ts';
 const alarm = (action: number): Request => ({ alarm: { action, memberId: 1n, alarm: ALARM_TYPE.nospace } });
 const plan = (...inputs: string[]): Promise<GradedReport> => recoverGraded(inputs, {}, plainContext());
 
-describe('for a key that has only a guarded update in the WAL', () => {
+describe('for a key that has only a conditional update in the WAL', () => {
   /** The key `k0` has revision 2 before the WAL. */
   async function recovered(t: TestContext, { isLost }: { isLost: boolean }): Promise<GradedReport> {
     const member = await SimulatedMember.start(t);
@@ -124,7 +124,7 @@ describe('for a key below the compaction', () => {
     { authUserGrantRole: { user: 'root', role: 'root' } },
     { authEnable: {} },
   ];
-  const guarded = { compare: atRevision(2n), success: deletion };
+  const conditional = { compare: atRevision(2n), success: deletion };
   const cases: Record<string, [txn: Request['txn'], before: Request[], after: Request[], verdict: string]> = {
     'by its value': [
       { compare: [{ key, target: COMPARE_TARGET.value, value: text('v0') }], success: deletion },
@@ -133,9 +133,14 @@ describe('for a key below the compaction', () => {
       'PARTIAL',
     ],
     'in its second branch': [{ compare: atRevision(9n), failure: deletion }, [], [], 'PARTIAL'],
-    'as root': [guarded, root, [], 'PARTIAL'],
-    'before the roles changed': [guarded, root, [{ authRoleAdd: { name: 'r' } }], 'CONSISTENT with limits'],
-    'only if a false guard holds': [{ compare: atRevision(9n), success: deletion }, [], [], 'CONSISTENT'],
+    'as root': [conditional, root, [], 'PARTIAL'],
+    'before the roles changed': [
+      conditional,
+      root,
+      [{ authRoleAdd: { name: 'r' } }],
+      'CONSISTENT with limits',
+    ],
+    'only if a false compare holds': [{ compare: atRevision(9n), success: deletion }, [], [], 'CONSISTENT'],
   };
   for (const [name, [txn, before, after, verdict]] of Object.entries(cases)) {
     test(`is ${verdict} if it is live although it was deleted ${name}`, async (t) => {
@@ -156,10 +161,12 @@ describe('for a key below the compaction', () => {
 });
 
 describe('for an update below the compaction that can have failed', () => {
-  const guard = { key: text('k1'), target: COMPARE_TARGET.value, value: text('v1') };
+  const compare = { key: text('k1'), target: COMPARE_TARGET.value, value: text('v1') };
   const updates: Record<string, Request> = {
     'by its lease': put('k1', 'new', 7n),
-    'by a guard on the value': { txn: { compare: [guard], success: [{ requestPut: put('k1', 'new').put }] } },
+    'by a compare of the value': {
+      txn: { compare: [compare], success: [{ requestPut: put('k1', 'new').put }] },
+    },
   };
   for (const [name, update] of Object.entries(updates)) {
     test(`names the key if only that update explains a revision, ${name}`, async (t) => {

@@ -385,7 +385,7 @@ test('does not take an empty backup for an older one without evidence', async (t
   assert.match(limits.join(), /nothing shows that .*backup.db is older/);
 });
 
-test('ties a backup to the WAL of a restored member only by many common writes', async (t) => {
+test('needs many common writes to continue a backup with the WAL of a restored member', async (t) => {
   for (const [count, verdict] of [
     [2, 'PARTIAL'],
     [16, 'CONSISTENT'],

@@ -10,7 +10,7 @@ import { snapFile } from '../../check/directories.ts';
 import { mapDatabase } from '../../fuzz/database-map.ts';
 import { backupOf } from '../../fuzz/simulation/files.ts';
 import { REFUSALS } from '../../fuzz/simulation/judge.ts';
-import { drawGuarded, drawRequest, drawRestricted } from '../../fuzz/simulation/requests.ts';
+import { drawConditional, drawRequest, drawRestricted } from '../../fuzz/simulation/requests.ts';
 import { isSameState, stateOf, viewOf } from '../../fuzz/simulation/state.ts';
 import { grant, put, remove } from '../../store/apply/state-machine.ts';
 import { recoverGraded } from '../../support/graded-recovery.ts';
@@ -115,7 +115,7 @@ test('exits with 0 only for a true state, whatever the WAL had lost at a restart
   for (let number = 0; number < TRY_COUNT; number++) {
     const random = randomFor(1, 0, number);
     const member = await SimulatedMember.start(t);
-    const workload = random.pick([drawRequest, drawGuarded, drawRestricted]);
+    const workload = random.pick([drawRequest, drawConditional, drawRestricted]);
     const states = [stateOf(member.backend)];
     const run = (count: number, apply: (request: Request) => void): void => {
       for (let i = 0; i < count; i++) {

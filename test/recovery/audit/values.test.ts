@@ -19,7 +19,7 @@ import { compact, puts, swap } from '../../support/workloads.ts';
 const verdictOf = async (dataDir: string): Promise<string> =>
   (await recoverGraded([dataDir], {}, plainContext())).verdict;
 
-/** Returns a member that has stored `stored` for a guarded update to `written`, and the index of that update. */
+/** Returns a member that has stored `stored` for a conditional update to `written`, and the index of that update. */
 async function updated(t: TestContext, written: string, stored: string): Promise<[SimulatedMember, number]> {
   const member = await SimulatedMember.start(t);
   member.apply(...puts(3), put('before', 'the preceding entry'), swap('k0', written, 2));
@@ -45,7 +45,7 @@ for (const [stored, verdict] of Object.entries({ right: 'CONSISTENT', wrong: 'PA
 }
 
 for (const target of ['create', 'version', 'mod'] as const)
-  test(`does not confirm an update by the put that has created its key, with a guard on ${target}`, async (t) => {
+  test(`does not confirm an update by the put that has created its key, with a compare on ${target}`, async (t) => {
     const member = await SimulatedMember.start(t);
     const compare = [{ key: text('k'), target: COMPARE_TARGET[target] }];
     member.apply({ txn: { compare, success: [{ requestPut: put('k', 'replicas=2').put }] } });

@@ -54,7 +54,7 @@ test('takes the puts of a lost leaf, although deletions of ranges hide their rev
   );
 });
 
-test('applies the updates whose guards name a lost revision, but not a second update with the same guard', async (t) => {
+test('applies the updates whose compares name a lost revision, but not a second update with the same compare', async (t) => {
   const member = await SimulatedMember.start(t);
   for (let i = 0; i < KEY_COUNT; i++) member.apply(put(`k${i}`, valueOf(`${i}`)));
   const options = { database: await withoutLeaf(member, 32), firstIndex: member.lastIndex };

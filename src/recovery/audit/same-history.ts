@@ -1,6 +1,6 @@
 /**
  * Finds the WALs of the source's history. A restore can keep all ids, and uses indexes and terms again, so only a common
- * directory or common content ties a WAL to a database.
+ * directory or common content proves that a WAL and a database have the same history.
  */
 import { isForeignWal, isRestoredByOldEtcdctl } from '../../check/agreement/position.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';
@@ -16,84 +16,81 @@ import {
   compareState,
   lossOf,
   nameKeys,
-  type Objection,
-  type Objections,
+  type LossOrLimit,
+  type LossesAndLimits,
   type ProvenSource,
   type SourceGaps,
 } from './case.ts';
-import type { Witnesses } from './witnesses.ts';
-import { isCopy, type WalWitness } from './witnesses.ts';
+import type { Scans } from './scans.ts';
+import { isCopy, type ScannedWal } from './scans.ts';
 
 /** The relation between the source and one WAL. */
-interface Tie {
-  witness: WalWitness;
+interface WalRelation {
+  scan: ScannedWal;
   /** Whether the WAL lies beside the source, or beside a copy of it. */
   isOwn: boolean;
   /** Whether the source lacks the member that wrote the WAL. */
   isForeign: boolean;
-  isTied: boolean;
+  /** Whether a common directory or common content proves that both have the same history. */
+  isSameHistory: boolean;
 }
 
-/** Objects to the WALs that contradict the source. Returns those of its history, and what they leave open. */
-export async function* tieWals(
+/** Reports the WALs that contradict the source. Returns those of its history, and what they leave open. */
+export async function* findOwnWals(
   audit: AuditCase,
   source: ProvenSource,
-): Objections<SourceGaps & Pick<AuditCase, 'ownWals'>> {
-  const { witnesses, pacer } = audit;
-  const { witness: database } = source;
+): LossesAndLimits<SourceGaps & Pick<AuditCase, 'ownWals'>> {
+  const { scans, pacer } = audit;
+  const { scan: database } = source;
   const lastWrites = lastWritesOf(source.rows, source.revision);
-  const ties = witnesses.wals.map((witness) => tieOf(witness, { ...source, lastWrites }, witnesses));
-  const tied = ties.filter(({ isTied }) => isTied).map(({ witness }) => witness);
-  const continued = startsHistory(database?.origin) ? [] : tied;
-  const absentWrites = new Map<WalWitness, readonly AbsentWrite[]>();
+  const relations = scans.wals.map((scan) => relateWal(scan, { ...source, lastWrites }, scans));
+  const proven = relations.filter(({ isSameHistory }) => isSameHistory).map(({ scan }) => scan);
+  const continued = startsHistory(database?.origin) ? [] : proven;
+  const absentWrites = new Map<ScannedWal, readonly AbsentWrite[]>();
   let uncoveredRevisions: Set<number> | undefined;
-  for (const tie of database ? ties : []) {
-    const { witness } = tie;
-    if (tie.isOwn) yield* auditTerm(source, witness);
-    const comparison = isCompared(tie, source, audit) && (await compareState(source, witness, pacer));
+  for (const relation of database ? relations : []) {
+    const { scan } = relation;
+    if (relation.isOwn) yield* auditTerm(source, scan);
+    const comparison = isCompared(relation, source, audit) && (await compareState(source, scan, pacer));
     if (!comparison) continue;
     const { contradiction: found, uncoveredRevisions: uncovered } = comparison;
-    if (tie.isTied && !database!.isSealed) absentWrites.set(witness, comparison.absentWrites);
+    if (relation.isSameHistory && !database!.isSealed) absentWrites.set(scan, comparison.absentWrites);
     if (uncovered)
-      uncoveredRevisions = new Set(uncovered.filter((one) => uncoveredRevisions?.has(one) ?? true));
-    if (!found || mayHaveLaterLeases(found, tie, source, audit)) continue;
+      uncoveredRevisions = new Set(uncovered.filter((revision) => uncoveredRevisions?.has(revision) ?? true));
+    if (!found || mayHaveLaterLeases(found, relation, source, audit)) continue;
     yield lossOf(
-      continued.includes(witness) ? 'unproven' : 'history',
-      `${database!.name} contradicts ${witness.name}: ${found.message}`,
+      continued.includes(scan) ? 'unproven' : 'history',
+      `${database!.name} contradicts ${scan.name}: ${found.message}`,
     );
     if (found.where.key !== undefined) yield nameKeys([found.where.key], 'conflict');
   }
-  return { ownWals: withSameHistory(continued, witnesses), absentWrites, uncoveredRevisions };
+  return { ownWals: withSameHistory(continued, scans), absentWrites, uncoveredRevisions };
 }
 
-type TiedSource = ProvenSource & { lastWrites: ReturnType<typeof lastWritesOf> };
+type SourceWithLastWrites = ProvenSource & { lastWrites: ReturnType<typeof lastWritesOf> };
 
-function tieOf(witness: WalWitness, source: TiedSource, witnesses: Witnesses): Tie {
-  const { wal, member } = witness;
+function relateWal(scan: ScannedWal, source: SourceWithLastWrites, scans: Scans): WalRelation {
+  const { wal, member } = scan;
   const { schema, index, revision } = source;
-  const isOwn =
-    member !== undefined && (member === source.witness?.member || isUnusedCopy(witness, source, witnesses));
+  const isOwn = member !== undefined && (member === source.scan?.member || isUnusedCopy(scan, source, scans));
   const isForeign = schemaTraitsOf(schema).keepsBucketsCurrent && isForeignWal({ schema, wal });
-  const tie = { witness, isOwn, isForeign };
-  if (index === 0) return { ...tie, isTied: revision === EMPTY_STORE_REVISION && isFromStart(wal) };
-  if (isOwn) return { ...tie, isTied: !isForeign };
+  const relation = { scan, isOwn, isForeign };
+  if (index === 0)
+    return { ...relation, isSameHistory: revision === EMPTY_STORE_REVISION && isFromStart(wal) };
+  if (isOwn) return { ...relation, isSameHistory: !isForeign };
   const hasLastWrites = wal.termAt(index) !== undefined && leadsTo(wal, source.lastWrites, source);
   const hasNothingToCompare = revision === EMPTY_STORE_REVISION || beginsAfterWrites(wal, source);
-  return { ...tie, isTied: hasLastWrites || (hasNothingToCompare && !isForeign) };
+  return { ...relation, isSameHistory: hasLastWrites || (hasNothingToCompare && !isForeign) };
 }
 
 /** Returns whether the WAL lies in a copy of the source's directory, and has no writes that could show that. */
-function isUnusedCopy(
-  { wal, member }: WalWitness,
-  { witness }: ProvenSource,
-  { databases }: Witnesses,
-): boolean {
-  const original = witness?.member?.wal?.wal;
+function isUnusedCopy({ wal, member }: ScannedWal, { scan }: ProvenSource, { databases }: Scans): boolean {
+  const original = scan?.member?.wal?.wal;
   return (
     original?.lastIndex === wal.lastIndex &&
-    [wal, original].every((one) => !hasPutUpTo(one, one.lastIndex)) &&
+    [wal, original].every((copy) => !hasPutUpTo(copy, copy.lastIndex)) &&
     compareWals(wal, original) !== 'different' &&
-    databases.some((other) => other.member === member && isCopy(other, witness))
+    databases.some((other) => other.member === member && isCopy(other, scan))
   );
 }
 
@@ -108,23 +105,23 @@ export function isFromStart(wal: EffectiveWal): boolean {
 }
 
 function isCompared(
-  { witness, isTied, isForeign }: Tie,
+  { scan, isSameHistory, isForeign }: WalRelation,
   source: ProvenSource,
   { claim }: AuditCase,
 ): boolean {
   // `--until` can name a point before a restore, which `restores.ts` checks.
-  const mayBeLater = claim.until !== undefined && witness.wal.isRestored && source.witness!.isSealed;
-  return isTied || !(isForeign || mayBeLater);
+  const mayBeLater = claim.until !== undefined && scan.wal.isRestored && source.scan!.isSealed;
+  return isSameHistory || !(isForeign || mayBeLater);
 }
 
 /** etcd 3.4 can have changed its leases in entries that only a more recent WAL holds. */
 function mayHaveLaterLeases(
   { code, where }: Finding,
-  { witness, isOwn }: Tie,
+  { scan, isOwn }: WalRelation,
   { schema }: ProvenSource,
-  { witnesses }: AuditCase,
+  { scans }: AuditCase,
 ): boolean {
-  const isBehind = !isOwn && witnesses.wals.some((other) => isMoreRecent(other.wal, witness.wal));
+  const isBehind = !isOwn && scans.wals.some((other) => isMoreRecent(other.wal, scan.wal));
   const isAboutLeases = code === 'agreement.state' && where.key === undefined;
   return isBehind && isAboutLeases && !schemaTraitsOf(schema).keepsBucketsCurrent;
 }
@@ -136,21 +133,21 @@ function isMoreRecent(a: EffectiveWal, b: EffectiveWal): boolean {
 
 /** A member applies only entries of its own WAL. Its term otherwise makes later entries look replaced. */
 function* auditTerm(
-  { index, term, witness, schema }: ProvenSource,
-  { wal, name }: WalWitness,
-): Iterable<Objection> {
+  { index, term, scan, schema }: ProvenSource,
+  { wal, name }: ScannedWal,
+): Iterable<LossOrLimit> {
   if (term === undefined || index <= wal.lastForcedIndex || isRestoredByOldEtcdctl({ schema, wal })) return;
   const fits = (wal.termAt(index) ?? term) === term && (wal.termAt(index + 1) ?? term) >= term;
   if (!fits)
     yield lossOf(
       'unproven',
-      `${witness!.name} has applied entry ${index} in term ${term}, which contradicts ${name}`,
+      `${scan!.name} has applied entry ${index} in term ${term}, which contradicts ${name}`,
     );
 }
 
 /** Adds the WALs that share entries with one of these, directly or through another. */
-function withSameHistory(tied: readonly WalWitness[], { wals }: Witnesses): Set<WalWitness> {
-  const found = new Set(tied);
+function withSameHistory(proven: readonly ScannedWal[], { wals }: Scans): Set<ScannedWal> {
+  const found = new Set(proven);
   // Iterating a set also visits the items that are added meanwhile.
   for (const { wal } of found)
     for (const other of wals)

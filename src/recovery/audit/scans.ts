@@ -33,22 +33,22 @@ import type { DatabaseFacts, InputFacts } from '../facts.ts';
 import { locateDamage, type LocatedDamage } from './located-damage.ts';
 
 /** A data directory or a member directory. */
-export interface MemberWitness {
+export interface ScannedMember {
   name: string;
   input: OpenedInput;
   snapDir: string;
   walDir: string;
-  wal?: WalWitness;
+  wal?: ScannedWal;
 }
 
-export interface WalWitness extends ExaminedWal {
+export interface ScannedWal extends ExaminedWal {
   name: string;
-  member: MemberWitness | undefined;
+  member: ScannedMember | undefined;
 }
 
-export interface DatabaseWitness {
+export interface ScannedDatabase {
   name: string;
-  member: MemberWitness | undefined;
+  member: ScannedMember | undefined;
   facts: DatabaseFacts;
   /** The file. Unreadable sectors are zeros. */
   source: Source;
@@ -72,12 +72,12 @@ export interface DatabaseWitness {
   index: number;
 }
 
-export class Witnesses {
-  readonly members: MemberWitness[] = [];
-  readonly wals: WalWitness[] = [];
+export class Scans {
+  readonly members: ScannedMember[] = [];
+  readonly wals: ScannedWal[] = [];
   /** Segments that etcd or an operator has set aside, each on its own. */
   readonly renamed: Array<ExaminedWal & { name: string }> = [];
-  readonly databases: DatabaseWitness[] = [];
+  readonly databases: ScannedDatabase[] = [];
   /** The databases that lie in a member's directory without being a part of it, by path. */
   readonly unused = new Map<string, LastPosition>();
   /** Indexes of the raft snapshots that were passed as files. */
@@ -85,20 +85,20 @@ export class Witnesses {
   /** One sentence for each input, or part of one, that was not read and may hide any file. */
   readonly unreadable: string[] = [];
 
-  static async read(inputs: readonly OpenedInput[], facts: InputFacts): Promise<Witnesses> {
-    const witnesses = new Witnesses();
+  static async read(inputs: readonly OpenedInput[], facts: InputFacts): Promise<Scans> {
+    const scans = new Scans();
     const sorted = inputs.toSorted((a, b) => ascending(a.name, b.name));
-    for (const input of sorted) await witnesses.#add(input, facts);
+    for (const input of sorted) await scans.#add(input, facts);
     const holdsInput = (path: string): boolean =>
       inputs.some((input) => (resolve(input.path) + sep).startsWith(resolve(path) + sep));
     for (const path of sorted.flatMap(listUnusedData)) {
       if (holdsInput(path)) continue;
       const found = isFile(path) && (await examineDatabase(facts.database(path), undefined, facts.pacer));
-      if (found) witnesses.unused.set(path, { index: found.index, revision: found.revision });
+      if (found) scans.unused.set(path, { index: found.index, revision: found.revision });
       if (!holdsDatabase(path) || (found && found.isOpen))
-        witnesses.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
+        scans.unreadable.push(`${path} may hold data of etcd, and must be passed on its own`);
     }
-    return witnesses;
+    return scans;
   }
 
   async #add(input: OpenedInput, facts: InputFacts): Promise<void> {
@@ -106,7 +106,7 @@ export class Witnesses {
     const outerDamage = damage.find(countsAsDamage)?.message;
     if (outerDamage !== undefined) this.unreadable.push(`${name} is damaged: ${outerDamage}`);
     const { databases, segments, walDir, snapDir } = listMemberFiles(input);
-    const member: MemberWitness | undefined =
+    const member: ScannedMember | undefined =
       snapDir === undefined ? undefined : { name, input, snapDir, walDir };
     if (member) this.members.push(member);
     if (segments.length > 0) {
@@ -140,9 +140,9 @@ export class Witnesses {
 
 async function examineDatabase(
   facts: DatabaseFacts,
-  member: MemberWitness | undefined,
+  member: ScannedMember | undefined,
   pacer: Pacer,
-): Promise<DatabaseWitness> {
+): Promise<ScannedDatabase> {
   const checked = await checkFile(facts, member);
   const { source } = facts;
   const schema = orUndefined(() => schemaOfBolt(new BoltFile(source)));
@@ -167,11 +167,11 @@ async function examineDatabase(
 }
 
 type CheckedFile = Pick<
-  DatabaseWitness,
+  ScannedDatabase,
   'facts' | 'source' | 'metas' | 'damage' | 'isTreeIntact' | 'isSealed' | 'hasBadDigest'
 >;
 
-interface ReadTree extends CheckedFile, Pick<DatabaseWitness, 'schema'> {
+interface ReadTree extends CheckedFile, Pick<ScannedDatabase, 'schema'> {
   /** Undefined if the last leaf is unreadable. */
   treeRevision: number | undefined;
   /** The WAL in the same directory. */
@@ -179,7 +179,7 @@ interface ReadTree extends CheckedFile, Pick<DatabaseWitness, 'schema'> {
 }
 
 /** Judges the live tree, the SHA-256 and the meta pages. */
-async function checkFile(facts: DatabaseFacts, member: MemberWitness | undefined): Promise<CheckedFile> {
+async function checkFile(facts: DatabaseFacts, member: ScannedMember | undefined): Promise<CheckedFile> {
   const { source, metas } = facts;
   const backup = metas && readFileParts(source, metas);
   const { damage: treeDamage, digest } = await facts.check();
@@ -225,14 +225,14 @@ function credibleRevisionOf({ treeRevision = 0, isTreeIntact, schema, wal }: Rea
 }
 
 /** Returns whether a member is GOOD for `verify`, and has no damaged raft snapshot, even one that etcd would skip. */
-export async function isUndamaged({ input, snapDir }: MemberWitness): Promise<boolean> {
+export async function isUndamaged({ input, snapDir }: ScannedMember): Promise<boolean> {
   const { path, walDir, databaseCopy, context } = input;
   const report = await verify(path, { walDir, databaseCopy, signal: context.signal });
   return worstOutcome([report]) === 'good' && readSnapDirectory(snapDir).brokenSnaps.length === 0;
 }
 
 /** Returns whether two files hold the same commit of one database. */
-export function isCopy({ source, metas }: DatabaseWitness, other: DatabaseWitness | undefined): boolean {
+export function isCopy({ source, metas }: ScannedDatabase, other: ScannedDatabase | undefined): boolean {
   return source.size === other?.source.size && isDeepStrictEqual(metas?.live, other.metas?.live);
 }
 

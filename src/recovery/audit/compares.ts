@@ -1,7 +1,7 @@
 /**
- * Compares a replay with the mod revisions that clients saw. A guard that names a revision which its key never had shows that
- * the source is wrong, that the WAL had lost writes at a restart, or that the client has made the number up. One such guard is
- * therefore only a doubt, unless the source has the record under a damaged key. A second one is proof, unless a guard confirms
+ * Checks a replay against the mod revisions that clients saw. A compare that names a revision which its key never had shows that
+ * the source is wrong, that the WAL had lost writes at a restart, or that the client has made the number up. One such compare is
+ * therefore only a doubt, unless the source has the record under a damaged key. A second one is proof, unless a compare confirms
  * the numbering.
  */
 import { compareBytes } from '../../base/bytes/order.ts';
@@ -13,8 +13,8 @@ import { requestIn, rowsAt } from '../../replay/shared-history.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 
-/** A guard whose key never had the revision that it names. */
-export interface ImpossibleGuard {
+/** A compare whose key never had the revision that it names. */
+export interface ImpossibleCompare {
   index: number;
   key: Uint8Array;
   named: number;
@@ -30,18 +30,18 @@ export interface Restart {
   index: number;
   /** Revision of the replay before that entry. */
   revision: number;
-  /** The first of the later revisions that guards have named for a key which never had them. */
+  /** The first of the later revisions that compares have named for a key which never had them. */
   unmatched: Set<number>;
 }
 
 /** Number of different revisions from which clients have not just made them up, even if no entry can have made them. */
 const UNMATCHED_REVISIONS_MAX = 8;
 
-export class GuardCheck {
-  /** The guards that no later one has refuted, in the order of their entries. */
-  impossible: ImpossibleGuard[] = [];
+export class CompareCheck {
+  /** The compares that no later one has refuted, in the order of their entries. */
+  impossible: ImpossibleCompare[] = [];
   readonly #source: PlacedState;
-  /** The restarts after which no guard has confirmed a revision. Any new term can be a restart. */
+  /** The restarts after which no compare has confirmed a revision. Any new term can be a restart. */
   #restarts: Restart[] = [];
   #term: number | undefined;
   #hasRun: boolean;
@@ -54,24 +54,24 @@ export class GuardCheck {
     if (!this.#hasRun) this.#restarts.push({ index: 1, revision: source.revision, unmatched: new Set() });
   }
 
-  /** Whether the guards prove that the replay differs from what the cluster did. */
+  /** Whether the compares prove that the replay differs from what the cluster did. */
   get isRefuted(): boolean {
     const { impossible } = this;
     return impossible.some(({ named, damagedKey }) => damagedKey || named !== impossible[0]!.named);
   }
 
-  /** Whether no guard has held since entry 1, although many have named a revision. */
+  /** Whether no compare has held since entry 1, although many have named a revision. */
   get isRenumbered(): boolean {
     const [first] = this.#restarts;
     return first?.index === 1 && first.unmatched.size >= UNMATCHED_REVISIONS_MAX;
   }
 
-  /** Returns the first restart after entry `index` from which the guards name other revisions than the replay has. */
+  /** Returns the first restart after entry `index` from which the compares name other revisions than the replay has. */
   findRestart(index: number): Restart | undefined {
-    return this.#restarts.find((one) => one.index > Math.max(index, 1) && one.unmatched.size > 0);
+    return this.#restarts.find((restart) => restart.index > Math.max(index, 1) && restart.unmatched.size > 0);
   }
 
-  /** Judges the guards of an entry. Call it before the entry is applied to `keys` and `rows`. */
+  /** Judges the compares of an entry. Call it before the entry is applied to `keys` and `rows`. */
   add(entry: WalEntry, keys: MvccStore, rows: BackendView): void {
     const { index, term } = entry;
     if (this.#hasRun && term !== this.#term)
@@ -80,9 +80,9 @@ export class GuardCheck {
     this.#term = term;
     this.#hasRun ||= request !== undefined;
     const revisionMax = this.#source.revision + index - this.#source.index - 1;
-    for (const guard of request?.txn?.compare ?? []) {
-      const { key } = guard;
-      const named = expectedRevisionOf(guard) ?? 0;
+    for (const compare of request?.txn?.compare ?? []) {
+      const { key } = compare;
+      const named = expectedRevisionOf(compare) ?? 0;
       // No record has revision 1, and each entry adds at most one revision.
       if (named <= 1) continue;
       const stored = keys.heads({ key, end: undefined })[0]?.modRevision;
