@@ -67,12 +67,12 @@ export type AdvicePart = string | { command: ShellText };
 /** Returns the advice in words. */
 export function adviceParts(advice: Advice): AdvicePart[] {
   const { inputFlags = sh`` } = advice;
-  return partsOf(advice).map((part) =>
+  return partsWithoutFlags(advice).map((part) =>
     typeof part === 'string' ? part : { command: sh`${part.command}${inputFlags}` },
   );
 }
 
-function partsOf({ step, recover }: Advice): AdvicePart[] {
+function partsWithoutFlags({ step, recover }: Advice): AdvicePart[] {
   const parts = step ? stepParts(step) : [];
   if (!recover) return parts;
   const { reason, path, walDir, output } = recover;

@@ -20,7 +20,7 @@ import { findNewestRevision } from '../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../store/mvcc/store.ts';
 import { originOf, startsHistory } from '../store/schema/origin.ts';
 import { compareAccess } from './agreement/access.ts';
-import { alignmentInputOf, compareContent, type Coverage } from './agreement/content.ts';
+import { readAlignmentInput, compareContent, type Coverage } from './agreement/content.ts';
 import { compareLiveValues } from './agreement/live-values.ts';
 import { checkPosition, isForeignWal } from './agreement/position.ts';
 import { compareRebuilt } from './agreement/rebuilt.ts';
@@ -57,7 +57,7 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
   const sinkOfNewKeys = (finding: Finding): void => {
     if (!reportedKeys.has(finding.where.key)) sink(finding);
   };
-  const input = await alignmentInputOf(subject);
+  const input = await readAlignmentInput(subject);
   const coverage = await compareContent({ ...subject, sink }, input);
   const rebuild = async (): Promise<boolean> =>
     reportedKeys.size === 0 && (await compareRebuilt({ ...subject, sink }));

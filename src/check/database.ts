@@ -85,7 +85,7 @@ export async function walkDatabase(
   pacer: Pacer,
   { skipsRecords = false, rowHash, follower }: DatabaseWalkOptions = {},
 ): Promise<DatabaseWalk> {
-  const marks = marksOf(bolt, sinks);
+  const marks = readMarksLeniently(bolt, sinks);
   const history = sinks.history ? new HistoryCheck(bolt, marks) : undefined;
   const leases = new LeaseIdSet();
   const incomplete: DatabaseWalk['incomplete'] = new Set();
@@ -105,7 +105,7 @@ export async function walkDatabase(
   for (const bucket of bolt.buckets()) {
     if (bucket.sequence !== 0n) reportSequence(bolt, bucket, sinks);
     if (skipsRecords && bucket.label === 'key') continue;
-    const handler = handlerOf(bucket, walk);
+    const handler = chooseHandler(bucket, walk);
     rowHash?.bucket(bucket.name);
     const leaves = bolt.leaves(bucket, { onLost: (bounds) => follower?.lost?.(bucket, bounds) });
     let lost = 0;
@@ -144,7 +144,7 @@ export async function walkDatabase(
 /** Stands for marks that are unreadable. With it, a compaction explains any missing record. */
 export const UNREAD_MARKS: CompactionMarks = { scheduled: Number.MAX_SAFE_INTEGER, finished: undefined };
 
-function marksOf(bolt: BoltFile, sinks: DatabaseSinks): CompactionMarks {
+function readMarksLeniently(bolt: BoltFile, sinks: DatabaseSinks): CompactionMarks {
   try {
     return readMarks(bolt);
   } catch (error) {
@@ -155,7 +155,7 @@ function marksOf(bolt: BoltFile, sinks: DatabaseSinks): CompactionMarks {
   }
 }
 
-function handlerOf(bucket: Bucket, walk: DatabaseWalk): LeafHandler {
+function chooseHandler(bucket: Bucket, walk: DatabaseWalk): LeafHandler {
   if (bucket.label === 'key') return walk.history ?? { leaf() {} };
   if (bucket.label === 'lease') return { leaf: (page) => checkLeaseRows(page, walk.leases, walk.bolt) };
   const collector = new RowCollector();

@@ -8,7 +8,7 @@ import { isFile, isThere } from '../base/fs/directory.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { affectedBy, CorruptError, type ErrorCode, ToolError } from '../errors.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.ts';
-import { archiveOf } from '../input/archive.ts';
+import { splitArchivePath } from '../input/archive.ts';
 import type { Context } from '../context.ts';
 import { findFileCause, withCause } from '../input/file-cause.ts';
 import { displayNameOf } from '../input/input.ts';
@@ -44,7 +44,7 @@ export async function explainInputError(
   context: Pick<Context, 'signal' | 'fileCauses'>,
 ): Promise<unknown> {
   if (!(error instanceof ToolError)) return error;
-  const operand = operandOf(error, operands);
+  const operand = findFailedOperand(error, operands);
   const isAboutInput = error instanceof CorruptError || UNRECOGNISED.includes(error.code);
   if (operand === undefined || !isAboutInput) return classified(error);
   const name = displayNameOf(operand);
@@ -63,7 +63,7 @@ function isFailedWrite({ code, where }: ToolError): boolean {
 }
 
 /** Returns the input in which the error lies. An error without a file lies in the only input. */
-function operandOf({ where }: ToolError, operands: readonly string[]): string | undefined {
+function findFailedOperand({ where }: ToolError, operands: readonly string[]): string | undefined {
   const file = where?.file;
   if (file === undefined) return new Set(operands).size === 1 ? operands[0] : undefined;
   return operands.find((operand) => firstNameBelow(displayNameOf(operand), file) !== '..');
@@ -80,7 +80,7 @@ async function findLocalCause(
 ): Promise<ToolError | undefined> {
   const { where } = error;
   const path = where?.file !== undefined && isFile(where.file) ? where.file : localPathOf(operand);
-  if (path === undefined || archiveOf(path)) return undefined;
+  if (path === undefined || splitArchivePath(path)) return undefined;
   if (isFile(path)) {
     // The reader of a raft snapshot or a segment knows more than one of databases.
     if (/\.(?:snap|wal)$/.test(path) && error.code !== 'bolt.meta.none') return undefined;

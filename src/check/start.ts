@@ -19,7 +19,7 @@ import {
 } from '../store/versions.ts';
 import { isRestoredByOldEtcdctl } from './agreement/position.ts';
 import { faultOfAlarm } from './agreement/remaining.ts';
-import { v3RequestOf } from './agreement/writes.ts';
+import { decodeV3Request } from './agreement/writes.ts';
 import type { StartReport, VerifyReport } from './report.ts';
 
 type Found = (code: ErrorCode, severity: Severity, message: string, file?: string, hint?: string) => void;
@@ -128,7 +128,7 @@ function fatalAlarm(version: Version, after: number, { wal }: WalScan): string |
   if (!rules.panicsOnUnknownAlarm && !rules.panicsOnEmptyRequests) return undefined;
   for (const entry of wal.entries({ after, upTo: wal.commit })) {
     try {
-      const request = v3RequestOf(entry);
+      const request = decodeV3Request(entry);
       const fault = request && faultOfAlarm(request, rules);
       if (fault !== undefined) return `it cannot apply entry ${entry.index}: ${fault}`;
     } catch (error) {

@@ -299,7 +299,7 @@ class Pass {
     });
     this.#isTreeIntact = this.#findings.kept.every((finding) => !damagesTree(finding));
     if (!bolt.isRootLost)
-      this.#facts = factsOf(walk, state, { isCopy: level !== undefined, findings: this.#findings.kept });
+      this.#facts = collectFacts(walk, state, { isCopy: level !== undefined, findings: this.#findings.kept });
     this.#members = state.members;
     this.#history = walk.history;
     this.#origin = originOf(
@@ -384,7 +384,7 @@ function damagesTree(finding: Finding): boolean {
   return finding.severity !== 'note' && !['archive', 'meta', 'freelist'].includes(affectedBy(finding));
 }
 
-function factsOf(
+function collectFacts(
   walk: DatabaseWalk,
   state: SchemaState,
   { isCopy, findings }: { isCopy: boolean; findings: readonly Finding[] },

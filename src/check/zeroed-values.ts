@@ -54,7 +54,7 @@ export class ZeroSuspects {
     if (this.#byKey.size === 0) return [];
     // Loaded on demand, since a good backup rarely has a suspect.
     const { isMalformedKubeValue } = await import('../format/kube/value.ts');
-    const { flatten, v3RequestOf, writeOf } = await import('./agreement/writes.ts');
+    const { flatten, decodeV3Request, toWriteOp } = await import('./agreement/writes.ts');
     const read = ({ main, sub }: ZeroedValue): Uint8Array =>
       valueOf(rows.get('key', encodeRevision(main, sub))!);
     const damaged = new Map([...this.#byKey].filter(([, suspect]) => isMalformedKubeValue(read(suspect))));
@@ -63,7 +63,7 @@ export class ZeroSuspects {
       if (suspect && compareBytes(put.value, read(suspect)) === 0) damaged.delete(suspect.key);
     };
     for (const entry of damaged.size > 0 ? certainEntries(await wals(), { after: 0, upTo: Infinity }) : [])
-      flatten(writeOf(v3RequestOf(entry)) ?? {}).forEach(clear);
+      flatten(toWriteOp(decodeV3Request(entry)) ?? {}).forEach(clear);
     return [...damaged.values()];
   }
 }

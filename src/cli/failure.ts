@@ -15,14 +15,14 @@ export async function explainFailure(
   const { command, given } = line;
   if (!command || !(error instanceof ToolError)) return error;
   const { explainInputError } = await import('../check/input-error.ts');
-  const inputs = { operands: inputsOf(line), walDir: namedWalDir(command.flags, given) };
+  const inputs = { operands: listInputs(line), walDir: namedWalDir(command.flags, given) };
   const explained = 'call' in command ? error : await explainInputError(error, inputs, { fileCauses });
   const mayBeFolder = explained instanceof ToolError && explained.code === 'kind.unknown';
   if (!command.operands.isOneBackup || !mayBeFolder) return explained;
   return await (await import('./backup-directory.ts')).withNewestBackup(explained, line);
 }
 
-function inputsOf({ command, operands, given }: CommandLine): readonly string[] {
+function listInputs({ command, operands, given }: CommandLine): readonly string[] {
   const { isNotInput, areInputs, flags = [] } = command!.operands;
   if (isNotInput) return [];
   if (areInputs || command!.isComparison) return operands;

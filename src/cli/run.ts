@@ -53,12 +53,12 @@ export async function run(invocation: Invocation): Promise<number> {
     line = withOneSpelling(line);
     return await runCommand(line, style, { environment, fileCauses });
   } catch (caught) {
-    const thrown = firstErrorOf(caught);
+    const thrown = unwrapSuppressed(caught);
     const error = line && !style.compat ? await reportFailure(thrown, line, fileCauses) : thrown;
     writeError(describeError(error, style, { isVerbose: line?.given.get('log-level') === 'debug' }));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
-    return codeOf(exitStatusOf(error), style, { command: line?.command, error });
+    return chooseExitCode(exitStatusOf(error), style, { command: line?.command, error });
   } finally {
     setInputFlags(sh``);
   }
@@ -104,7 +104,7 @@ async function runCommand(
     if (path !== undefined) (await import('../base/hash/sha256.ts')).prepareSha256(path);
     return command.run(call);
   };
-  const outputs = outputsOf(command, flags);
+  const outputs = listOutputs(command, flags);
   const given = Object.entries(flags).filter(([name]) => line.flags.some((flag) => flag.name === name));
   const words = [...line.operands, ...given.flatMap(([, value]) => value)].filter(
     (word) => typeof word === 'string',
@@ -115,7 +115,7 @@ async function runCommand(
     ? start()
     : (await import('../ui/output-names.ts')).withOutputs(outputs, line.operands, start));
   endOutput();
-  return codeOf(ending ?? 'good', style, { command });
+  return chooseExitCode(ending ?? 'good', style, { command });
 }
 
 /** Throws `usage` if the line did not ask for help, so that a script does not take it for a success. */
@@ -129,7 +129,7 @@ async function printHelp(line: CommandLine, style: Style): Promise<void> {
   throw new UsageError('usage', `${[style.program, ...line.path].join(' ')} needs a command`);
 }
 
-function outputsOf(command: Command, values: Readonly<Record<string, unknown>>): NamedOutput[] {
+function listOutputs(command: Command, values: Readonly<Record<string, unknown>>): NamedOutput[] {
   return Object.entries(command.flags).flatMap(([flag, { writes: kind }]) => {
     const name = values[flag];
     return kind && typeof name === 'string'
@@ -138,7 +138,7 @@ function outputsOf(command: Command, values: Readonly<Record<string, unknown>>):
   });
 }
 
-function codeOf(
+function chooseExitCode(
   ending: ExitStatus,
   style: Style,
   { command, error }: { command: Command | undefined; error?: unknown },
@@ -249,6 +249,6 @@ async function repeatAsCobra(error: unknown, line: CommandLine, style: Style): P
 }
 
 /** Returns the error that ended the work, if disposing of a resource has failed after it. */
-function firstErrorOf(error: unknown): unknown {
-  return error instanceof Error && 'suppressed' in error ? firstErrorOf(error.suppressed) : error;
+function unwrapSuppressed(error: unknown): unknown {
+  return error instanceof Error && 'suppressed' in error ? unwrapSuppressed(error.suppressed) : error;
 }

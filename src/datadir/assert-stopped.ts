@@ -4,7 +4,7 @@ import { isLockedByOther, isSegmentLocked } from '../base/fs/lock.ts';
 import { RefusedError, ToolError } from '../errors.ts';
 import { WAL_DIRECTORY } from '../format/datadir.ts';
 import { listSegments } from '../format/wal/reader.ts';
-import { levelLockOf } from './locate.ts';
+import { levelLockPath } from './locate.ts';
 import { memberDatabaseOf } from './paths.ts';
 
 /**
@@ -26,7 +26,7 @@ export function isInUse(database: string): boolean {
 
 /** Throws `lock.held` for a file, or a LevelDB, that a running server has locked. */
 export function assertStopped(path: string): void {
-  if (isInUse(path) || isLockedByOther(levelLockOf(path))) throw runningMember(path);
+  if (isInUse(path) || isLockedByOther(levelLockPath(path))) throw runningMember(path);
 }
 
 /** Returns the error for a database that a running server has locked. */

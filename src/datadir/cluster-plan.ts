@@ -117,7 +117,7 @@ interface Advertised {
 type Resolve = (host: string) => Promise<string>;
 
 async function assertAdvertised({ name, own, advertised }: Advertised, resolve: Resolve): Promise<void> {
-  const why = await differenceOf(advertised, own, resolve);
+  const why = await describeUrlDifference(advertised, own, resolve);
   if (why === undefined) return;
   const missing = [...new Set(own)].filter((url) => !advertised.includes(url));
   const shown = advertised.join(',');
@@ -138,7 +138,7 @@ async function assertAdvertised({ name, own, advertised }: Advertised, resolve: 
 }
 
 /** Returns how two sorted URL lists differ, or undefined if they resolve to the same addresses. */
-async function differenceOf(
+async function describeUrlDifference(
   a: readonly string[],
   b: readonly string[],
   resolve: Resolve,

@@ -18,7 +18,7 @@ export function fingerprintOf({ memberDir, walDir }: Surroundings): string {
   for (const directory of directories.filter((path) => path !== undefined)) {
     for (const name of listNames(directory)) {
       const path = join(directory, name);
-      const stat = path === database ? undefined : statOf(path);
+      const stat = path === database ? undefined : statIfPresent(path);
       if (stat) lines.push(`${path} ${stat.ino} ${stat.size} ${stat.mtimeNs}`);
     }
   }
@@ -26,7 +26,7 @@ export function fingerprintOf({ memberDir, walDir }: Surroundings): string {
 }
 
 /** Returns the status of a file, or undefined if the file was removed in the meantime or is a dangling link. */
-function statOf(path: string): BigIntStats | undefined {
+function statIfPresent(path: string): BigIntStats | undefined {
   try {
     return statSync(path, { bigint: true });
   } catch {

@@ -13,13 +13,13 @@ import { engineAt } from '../store/backend/engine-name.ts';
 const PLACES = [join('member', 'snap', 'db'), join('snap', 'db')];
 
 /** Returns the path of LevelDB's lock file. No such file exists if `path` is a bbolt file. */
-export const levelLockOf = (path: string): string => join(path, 'LOCK');
+export const levelLockPath = (path: string): string => join(path, 'LOCK');
 
 /**
  * Returns the LevelDB directory for a path, or undefined if the database is a file or cannot be examined. A directory
  * at a member's `snap/db` always counts as a LevelDB, even if it is damaged.
  */
-export function levelDatabaseOf(path: string): string | undefined {
+export function findLevelDatabase(path: string): string | undefined {
   try {
     const inside = PLACES.map((place) => join(path, place)).find((at) => engineAt(at) === 'level');
     return inside ?? (isLevelDirectory(path) ? path : undefined);

@@ -5,7 +5,7 @@ import type { Version } from '../store/versions.ts';
 import type { ClusterLog } from './cluster-log.ts';
 import type { EffectiveWal } from './effective-wal.ts';
 import type { Snap } from './snap-reader.ts';
-import { type SnapPoint, startOf } from './start.ts';
+import { type SnapPoint, predictStart } from './start.ts';
 
 export interface MemberState {
   schema: SchemaState;
@@ -34,7 +34,7 @@ export interface MemberState {
  * The versions stored in the data are not checked.
  */
 export function startIndex(version: Version, { schema, ...member }: MemberState): number | string {
-  const start = startOf(version, {
+  const start = predictStart(version, {
     ...member,
     consistentIndex: schema.consistentIndex,
   });

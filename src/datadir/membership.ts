@@ -72,7 +72,7 @@ export function clusterOf(member: MemberState): V2Store {
     : { ...stored, members: correctRows(members, replayed.members) };
 }
 
-export const learnersOf = (members: readonly Member[]): Member[] =>
+export const listLearners = (members: readonly Member[]): Member[] =>
   members.filter((member) => member.isLearner);
 
 function correctRows(rows: readonly Member[], members: readonly Member[]): Member[] {
@@ -96,7 +96,7 @@ function replayedCluster(member: MemberState): V2Store | undefined {
     // Since etcd 3.6 the learner limit is set by a flag. Assume that it was high enough for the existing learners.
     ...(schema.storageVersion === undefined
       ? {}
-      : { learnersMax: Math.max(1, learnersOf(schema.members).length) }),
+      : { learnersMax: Math.max(1, listLearners(schema.members).length) }),
   });
   return replayed.members.length > 0 ? replayed : undefined;
 }

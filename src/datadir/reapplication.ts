@@ -43,7 +43,7 @@ export class Reapplication {
     if (rejection instanceof RestrictedError) {
       if (rejection.restriction === 'alarm' && !request.range) this.#refusedByAlarm ??= entry;
     } else if (rejection) {
-      for (const lease of leasesOf({ ...(put && { requestPut: put }), ...(txn && { requestTxn: txn }) }))
+      for (const lease of listLeaseIds({ ...(put && { requestPut: put }), ...(txn && { requestTxn: txn }) }))
         if (!this.#putByLease.has(lease)) this.#putByLease.set(lease, entry);
     } else if (leaseRevoke) this.#revoked.add(leaseRevoke.id);
     else if (leaseGrant) {
@@ -54,6 +54,6 @@ export class Reapplication {
   }
 }
 
-function leasesOf({ requestPut: put, requestTxn: txn }: RequestOp): bigint[] {
-  return txn ? [...txn.success, ...txn.failure].flatMap(leasesOf) : put?.lease ? [put.lease] : [];
+function listLeaseIds({ requestPut: put, requestTxn: txn }: RequestOp): bigint[] {
+  return txn ? [...txn.success, ...txn.failure].flatMap(listLeaseIds) : put?.lease ? [put.lease] : [];
 }

@@ -38,7 +38,7 @@ export interface Directory {
 /** `index` is the snapshot to start from; 0 means the beginning of the WAL. */
 export type Start = { index: number; obstacle?: undefined } | { index?: undefined; obstacle: string };
 
-export function startOf(version: Version, directory: Directory): Start {
+export function predictStart(version: Version, directory: Directory): Start {
   const point = chooseSnap(version, directory);
   const obstacle = obstacleAt(point.index, directory) ?? lackOfVoters(version, directory);
   return obstacle === undefined ? { index: point.index } : { obstacle };

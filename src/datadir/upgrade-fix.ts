@@ -70,12 +70,21 @@ export function planFix(target: MinorVersion, member: MemberState, nodeId: bigin
     ...(commit === undefined ? [] : [`commit index ${member.commit} → ${commit} in the WAL`]),
     `snapshot of the membership at entry ${point.index} of term ${point.term}${version === undefined ? '' : `, with cluster version ${version}`}`,
   ];
-  const idsOf = (isLearner: boolean): bigint[] =>
+  const listIds = (isLearner: boolean): bigint[] =>
     cluster.members
       .filter((listed) => listed.isLearner === isLearner)
       .map(({ id }) => id)
       .sort(ascending);
-  return { point, store, voters: idsOf(false), learners: idsOf(true), commit, needsRecord, edits, changes };
+  return {
+    point,
+    store,
+    voters: listIds(false),
+    learners: listIds(true),
+    commit,
+    needsRecord,
+    edits,
+    changes,
+  };
 }
 
 function validRecords({ records, commit }: MemberState): readonly SnapPoint[] {

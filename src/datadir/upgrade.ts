@@ -31,7 +31,7 @@ import {
   clusterOf,
   describeDifferences,
   findMarkedMembers,
-  learnersOf,
+  listLearners,
   membershipDifferences,
 } from './membership.ts';
 import type { Snap } from './snap-reader.ts';
@@ -121,7 +121,7 @@ export function obstaclesAsIs(target: MinorVersion, member: MemberState, limits?
  */
 export function obstaclesInDatabase(target: MinorVersion, schema: SchemaState): Obstacle[] {
   const obstacles = traitsOf(target).usesV2Store
-    ? [refusalOf(target, schema, undefined)]
+    ? [findVersionRefusal(target, schema, undefined)]
     : [newerStorage(target, schema), newerInBucket(target, schema), nonUtf8Name(schema, target)];
   return obstacles.filter((obstacle) => obstacle !== undefined);
 }
@@ -157,7 +157,7 @@ function obstaclesToV2Store(
   if (snap && !snap.store) return [unreadable(snap)];
   const version = snap?.store?.clusterVersion;
   let { downgrade } = schema;
-  const atStart = refusalOf(target, { downgrade }, version);
+  const atStart = findVersionRefusal(target, { downgrade }, version);
   if (atStart) {
     const source = atStart.kind === 'downgrade' ? 'bucket cluster' : snap!.name;
     return [{ ...atStart, message: `${atStart.message} in ${source}` }];
@@ -166,7 +166,7 @@ function obstaclesToV2Store(
     if (event.index <= start) continue;
     if (event.kind === 'downgrade') downgrade = event;
     if (event.kind !== 'version') continue;
-    const found = refusalOf(target, { downgrade }, event.version);
+    const found = findVersionRefusal(target, { downgrade }, event.version);
     if (found) return [{ ...found, index: event.index, message: played(found.message, event.index, target) }];
   }
   return [];
@@ -176,7 +176,7 @@ function obstaclesToV2Store(
  * Returns the obstacle that makes etcd 3.5 exit when it reads the cluster version `cluster`, if any. While a downgrade
  * is enabled, etcd checks only the target version of the downgrade.
  */
-function refusalOf(
+function findVersionRefusal(
   target: MinorVersion,
   { downgrade }: Pick<SchemaState, 'downgrade'>,
   cluster: string | undefined,
@@ -342,8 +342,8 @@ function membershipObstacles(
   // It applies promotions from the WAL only after that count.
   const isKnownVoter = (id: bigint): boolean =>
     snap?.store?.members.some((listed) => listed.id === id && !listed.isLearner) ?? false;
-  const learners = learnersOf(member.schema.members).filter(({ id }) => !isKnownVoter(id));
-  const max = learnersMax ?? Math.max(1, learnersOf(clusterOf(member).members).length);
+  const learners = listLearners(member.schema.members).filter(({ id }) => !isKnownVoter(id));
+  const max = learnersMax ?? Math.max(1, listLearners(clusterOf(member).members).length);
   const isTooMany = learners.length > max;
   if (isTooMany) {
     const ids = learners.map(({ id }) => formatId(id)).join(', ');
@@ -356,11 +356,11 @@ function membershipObstacles(
   if (differences.length === 0) return obstacles;
   // Each member publishes its attributes at startup. A server exits on that request if it has no row for the member.
   const { removedMembers } = member.schema;
-  const isUnheardOf = differences.some(({ id, is }) => is === 'missing' && !removedMembers.includes(id));
+  const hasUnknownMember = differences.some(({ id, is }) => is === 'missing' && !removedMembers.includes(id));
   const effect = isVoting ? 'reads the voters from the database' : 'reads the members from the database';
   obstacles.push({
     kind: 'membership',
-    severity: isUnheardOf || (isVoting && !hasQuorum(member)) ? 'fatal' : 'lossy',
+    severity: hasUnknownMember || (isVoting && !hasQuorum(member)) ? 'fatal' : 'lossy',
     message: `${etcd} ${effect}, but the member list there is wrong: ${describeDifferences(differences)}`,
   });
   return obstacles;

@@ -110,7 +110,7 @@ export async function examineWal(files: readonly Segment[], pacer: Pacer): Promi
   for (const file of sectors) file.isLenient = false;
   const isDamaged = findings.some(({ severity }) => severity !== 'note');
   const badSectorCount = sectors.reduce((sum, { count }) => sum + count, 0);
-  return { wal, isDamaged, endLoss: endLossOf(wal, sectors.at(-1)!), findings, badSectorCount };
+  return { wal, isDamaged, endLoss: describeEndLoss(wal, sectors.at(-1)!), findings, badSectorCount };
 }
 
 /** Returns whether the last segment is full and trimmed. etcd trims a segment only when it begins the next one. */
@@ -119,7 +119,7 @@ export function endsInFullSegment({ reader }: EffectiveWal): boolean {
   return end.verdict === 'end' && sizeBytes >= SEGMENT_SIZE;
 }
 
-function endLossOf(wal: EffectiveWal, sectors: BadSectors): string | undefined {
+function describeEndLoss(wal: EffectiveWal, sectors: BadSectors): string | undefined {
   const { end, sizeBytes } = wal.reader.summaries.at(-1)!;
   const last = wal.spans().at(-1);
   if (wal.isEndDamaged || (last && !isCertainSpan(last))) return 'is damaged at its end';

@@ -2,7 +2,7 @@
 import { createServer, isIP, isIPv6 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
-import { identityIfVisible, isSameFile, lockersOf, writersOf } from '../base/fs/open-file-holders.ts';
+import { identityIfVisible, isSameFile, findLockerPids, writersOf } from '../base/fs/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
 import { addressOf, isLoopbackUrl } from '../format/urls.ts';
 import { memberDatabaseOf } from '../datadir/paths.ts';
@@ -124,7 +124,7 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
       (one) => writers.includes(one) || hasSameSettings(one, host) || hasDeleted(one) || hasOnlyWal(one),
     )
     .filter((one) => !isStartedByHand(one, host));
-  const lockers = database ? lockersOf(database) : [];
+  const lockers = database ? findLockerPids(database) : [];
   // With reuse-port, a second etcd listens while it waits for the lock. One that has failed can keep only the lock.
   const pid =
     host.log && 'containerId' in host.log

@@ -21,13 +21,13 @@ export interface PackedPath {
 }
 
 /** Returns the stream or the archive that must be unpacked to read an operand, if there is one. */
-export function packedPathOf(
+export function findPackedPath(
   operand: string,
   options: { sizeBytes?: number | undefined },
   context: Context,
 ): PackedPath | undefined {
   const source = streamSourceOf(operand);
-  if (!source) return archiveOf(operand);
+  if (!source) return splitArchivePath(operand);
   const { label = operand } = source;
   return {
     path: label,
@@ -41,9 +41,9 @@ export function packedPathOf(
  * Splits `path` into an archive file and a path inside it. Returns undefined if `path` does not lead to an archive or
  * cannot be read.
  */
-export function archiveOf(path: string): PackedPath | undefined {
+export function splitArchivePath(path: string): PackedPath | undefined {
   for (let at = path; ; at = dirname(at)) {
-    const stat = statOf(at);
+    const stat = statIfReadable(at);
     if (stat) {
       const inner = relative(at, path).replaceAll(sep, '/');
       return stat.isFile() && containerOf(at) ? { path: at, inner } : undefined;
@@ -52,7 +52,7 @@ export function archiveOf(path: string): PackedPath | undefined {
   }
 }
 
-function statOf(path: string): Stats | undefined {
+function statIfReadable(path: string): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false });
   } catch {

@@ -90,7 +90,7 @@ export async function listInputs(
   for (const path of operands.length > 1 ? operands : []) {
     const name = basename(path);
     const own = name === MEMBER_DIRECTORY ? (await locate(dirname(path), context)).folder?.layout : undefined;
-    const reason = knownReasonOf([name, path], own, isExcluded);
+    const reason = findSkipReason([name, path], own, isExcluded);
     if (reason !== undefined) skipped.push({ path, reason, isKnown: true });
   }
   if (skipped.length === operands.length) skipped.length = 0;
@@ -103,7 +103,7 @@ export async function listInputs(
 }
 
 /** Returns why an entry is certainly not an input. `spellings` are its name, and then its paths. */
-function knownReasonOf(
+function findSkipReason(
   spellings: readonly [name: string, ...paths: string[]],
   own: BackupLayout | undefined,
   isExcluded: Walk['isExcluded'],
@@ -184,7 +184,7 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
   for (const entry of folder.entries.filter(({ name }) => !isDelta(name))) {
     const { name, sizeBytes, modifiedMs } = entry;
     const path = childOf(folder.path, name);
-    const known = knownReasonOf([name, [...parents, name].join('/'), path], layout, walk.isExcluded);
+    const known = findSkipReason([name, [...parents, name].join('/'), path], layout, walk.isExcluded);
     const reason = reasonToSkip(name);
     if (known !== undefined) list.skipped.push({ path, reason: known, isKnown: true });
     else if (entry.isDirectory) directories.push(entry);
@@ -194,7 +194,7 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
   const expected = layout?.folder?.backup;
   const isLost = list.backups.length === countBefore && folder.entries.every(({ name }) => name !== expected);
   if (expected !== undefined && isLost && !walk.isExcluded(expected))
-    list.backups.push({ path: childOf(folder.path, expected), modifiedMs: newestTimeOf(folder.entries) });
+    list.backups.push({ path: childOf(folder.path, expected), modifiedMs: newestModifiedMs(folder.entries) });
 
   list.backups.push(...backupsLostBesideCompanions(folder, walk));
 
@@ -254,7 +254,7 @@ async function datedFilesIn(folder: Folder | undefined, { exclude }: ListOptions
     ({ name, isDirectory }) =>
       !isDirectory &&
       timeInName(name) > 0 &&
-      (reasonToSkip(name) ?? knownReasonOf([name], undefined, isExcluded)) === undefined,
+      (reasonToSkip(name) ?? findSkipReason([name], undefined, isExcluded)) === undefined,
   );
   return [
     ...backupIn(folder),
@@ -272,7 +272,7 @@ async function readSubfolder(path: string, context: Context): Promise<Folder | u
   }
 }
 
-function newestTimeOf(entries: readonly FolderEntry[]): number | undefined {
+function newestModifiedMs(entries: readonly FolderEntry[]): number | undefined {
   return entries.reduce<number | undefined>(
     (newest, { modifiedMs }) => (modifiedMs === undefined ? newest : Math.max(newest ?? 0, modifiedMs)),
     undefined,
@@ -280,7 +280,7 @@ function newestTimeOf(entries: readonly FolderEntry[]): number | undefined {
 }
 
 /** Returns the time in a name from a layout, unless it is in the future. A copy or an upload gives the file a new time. */
-function namedTimeOf(path: string, nowMs: number): number | undefined {
+function pastTimeInName(path: string, nowMs: number): number | undefined {
   const timeMs = isNamedAsBackup(path) ? timeInName(path) : NaN;
   return timeMs <= nowMs + CLOCK_SKEW_MS + zoneErrorOf(path) ? timeMs : undefined;
 }
@@ -290,16 +290,16 @@ export function inOrderOfTime<T extends Pick<ListedBackup, 'path' | 'modifiedMs'
   backups: readonly T[],
   nowMs: number,
 ): T[] {
-  const timeOf = ({ path, modifiedMs }: T): number =>
-    namedTimeOf(path, nowMs) ?? modifiedMs ?? nowMs + CLOCK_SKEW_MS;
-  return backups.toSorted((a, b) => timeOf(a) - timeOf(b));
+  const backupTimeMs = ({ path, modifiedMs }: T): number =>
+    pastTimeInName(path, nowMs) ?? modifiedMs ?? nowMs + CLOCK_SKEW_MS;
+  return backups.toSorted((a, b) => backupTimeMs(a) - backupTimeMs(b));
 }
 
 /** Orders backups from oldest to newest. `postdated` are those with a time in the future, which can be the newest or not. */
 function byTime(backups: readonly ListedBackup[]): Record<'ordered' | 'postdated', ListedBackup[]> {
   const nowMs = Date.now();
   const isPostdated = ({ path, modifiedMs = 0 }: ListedBackup): boolean =>
-    modifiedMs > nowMs + CLOCK_SKEW_MS && namedTimeOf(path, nowMs) === undefined;
+    modifiedMs > nowMs + CLOCK_SKEW_MS && pastTimeInName(path, nowMs) === undefined;
   const dated = backups.filter((backup) => !isPostdated(backup));
   return {
     ordered: inOrderOfTime(dated, nowMs),

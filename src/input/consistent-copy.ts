@@ -76,7 +76,7 @@ interface Commit {
   ids: Set<number> | undefined;
 }
 
-const txidOf = (source: Source): bigint => readMetas(source).live.txid;
+const readTxid = (source: Source): bigint => readMetas(source).live.txid;
 
 /** Returns the size of the copy, or undefined if it has missed a commit. */
 function copyFollowingCommits(path: string, write: Write): number | undefined {
@@ -88,7 +88,7 @@ function copyFollowingCommits(path: string, write: Write): number | undefined {
   while (commit && offset < source.size) {
     const part = chunk.subarray(0, Math.min(CHUNK_SIZE, source.size - offset));
     source.readInto(offset, part);
-    if (txidOf(source) === commit.txid) {
+    if (readTxid(source) === commit.txid) {
       write(part, offset);
       offset += part.length;
       continue;
@@ -116,5 +116,5 @@ function followCommit(source: Source, previous: Commit | undefined, write: Write
   write(readAt(source, 0, Math.min(source.size, FIRST_DATA_PAGE * pageSize)), 0);
   // The file can have grown between its opening and the commit.
   const isWhole = bolt.sizeBytes <= source.size || statSync(source.name).size === source.size;
-  return isWhole && txidOf(source) === txid ? { txid, sizeBytes: source.size, ids } : undefined;
+  return isWhole && readTxid(source) === txid ? { txid, sizeBytes: source.size, ids } : undefined;
 }

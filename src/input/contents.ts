@@ -94,7 +94,7 @@ export class Contents {
     if (this.#isOfSeparateWal(name)) return;
     this.#names.add(name);
     const isData = isDatabase(head) || kindOfPath(name) === 'segment';
-    const directory = (isData ? dataDirAround(name) : undefined) ?? directoryOf(name);
+    const directory = (isData ? dataDirAround(name) : undefined) ?? enclosingDirectory(name);
     const wanted = this.#wantedPart(name);
     const found = directory ?? name;
     // If the path names one file of a member, select only that file.
@@ -124,7 +124,7 @@ export class Contents {
 
   /** The archives that the choice of one database would leave unread. */
   get otherArchives(): string[] {
-    return this.#databaseCount === 1 ? this.#namesOf('packed') : [];
+    return this.#databaseCount === 1 ? this.#listNames('packed') : [];
   }
 
   /** Returns the paths of the backups that a layout expects in the selected folders, but that the archive lacks. */
@@ -158,7 +158,7 @@ export class Contents {
     this.openFolder = undefined;
   }
 
-  #namesOf(meaning: Meaning): string[] {
+  #listNames(meaning: Meaning): string[] {
     return [...this.#found].filter(([, found]) => found === meaning).map(([name]) => name);
   }
 
@@ -167,7 +167,7 @@ export class Contents {
     this.#databaseCount += change;
     this.#found.set(path, meaning);
     if (change === 0) return;
-    const pair = this.#databaseCount === 2 ? this.#namesOf('database') : [];
+    const pair = this.#databaseCount === 2 ? this.#listNames('database') : [];
     this.openFolder = pair.find((folder) =>
       pair.some((other) => mayBeKubespray([MEMBER_DIRECTORY, relative(folder, other)])),
     );
@@ -182,11 +182,11 @@ export class Contents {
     if (this.#walDirectory !== undefined) return [this.#walDirectory];
     if (only !== undefined && more.length === 0 && !this.hasCertificates) return [this.#meantBy(only)];
     for (const meaning of ['database', 'packed'] as const) {
-      const names = this.#namesOf(meaning);
+      const names = this.#listNames(meaning);
       // Among several databases, no archive was opened, so its name decides.
       const zipped =
         meaning === 'database' && this.isAmbiguous
-          ? this.#namesOf('packed').filter((name) => isNamedAsBackup(`/${name}`))
+          ? this.#listNames('packed').filter((name) => isNamedAsBackup(`/${name}`))
           : [];
       if (names.length > 0) return [...names, ...zipped];
     }
@@ -249,7 +249,7 @@ function dataDirAround(name: string): string | undefined {
 }
 
 /** Returns the data directory, WAL directory or folder of gardener that contains a file. `.` is the archive's root. */
-function directoryOf(name: string): string | undefined {
+function enclosingDirectory(name: string): string | undefined {
   if (parseGardenerName(basename(name))) return dirname(name);
   if (kindOfPath(name) === 'foreign' && !isLevelFile(name)) return undefined;
   let directory = dirname(name);

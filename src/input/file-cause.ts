@@ -73,7 +73,7 @@ export function beginsWithZeros(path: string): boolean {
 }
 
 /** Yields the file in chunks that never split a CRLF pair. */
-async function* chunksOf(source: Source, pacer: Pacer): AsyncGenerator<Buffer> {
+async function* readChunks(source: Source, pacer: Pacer): AsyncGenerator<Buffer> {
   for (let at = 0; at < source.size;) {
     const chunk = Buffer.from(readAt(source, at, Math.min(CHUNK_SIZE, source.size - at)));
     const length = chunk.length > 1 && chunk.at(-1) === CR ? chunk.length - 1 : chunk.length;
@@ -86,7 +86,7 @@ async function* chunksOf(source: Source, pacer: Pacer): AsyncGenerator<Buffer> {
 /** Returns the number of CRLF pairs, or 0 if any LF has no CR. */
 async function countCrlf(source: Source, pacer: Pacer): Promise<number> {
   let count = 0;
-  for await (const chunk of chunksOf(source, pacer)) {
+  for await (const chunk of readChunks(source, pacer)) {
     for (let at = chunk.indexOf(LF); at >= 0; at = chunk.indexOf(LF, at + 1)) {
       if (chunk[at - 1] !== CR) return 0;
       count++;
@@ -103,7 +103,7 @@ async function matchesDigestWithoutCr(source: Source, size: number, pacer: Pacer
   const hash = createHash('sha256');
   let remaining = size - TRAILER_SIZE;
   let stored = '';
-  for await (const chunk of chunksOf(source, pacer)) {
+  for await (const chunk of readChunks(source, pacer)) {
     const original = chunk.toString('latin1').replaceAll('\r\n', '\n');
     hash.update(original.slice(0, remaining), 'latin1');
     stored += original.slice(remaining);

@@ -33,11 +33,11 @@ const MEMBER_DATABASE = [MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME].join('
 /** Lists a directory or a prefix. A missing one is empty. Throws `io.` and `s3.` errors. */
 export async function listFolder(path: string, context: Context): Promise<FolderEntry[]> {
   if (isS3Url(path)) return await (await import('./s3/read.ts')).listPrefix(path, context);
-  return listNames(path).map((name) => localEntryOf(join(path, name)));
+  return listNames(path).map((name) => readLocalEntry(join(path, name)));
 }
 
 /** Returns the entry for a local path. An unreadable one has no size; opening it reports the reason. */
-export function localEntryOf(path: string): FolderEntry {
+export function readLocalEntry(path: string): FolderEntry {
   const name = basename(path);
   try {
     const stat = statSync(path);
@@ -82,8 +82,8 @@ async function holdsV2Backup(folder: string, context: Context): Promise<boolean>
 }
 
 async function readDatabaseKind(path: string, context: Context): Promise<'v2' | 'other' | 'absent'> {
-  const kindOf = (open: () => Source): 'v2' | 'other' => (isV2Database(open) ? 'v2' : 'other');
-  if (!isS3Url(path)) return pathExists(path) ? kindOf(() => openFile(path)) : 'absent';
+  const detectKind = (open: () => Source): 'v2' | 'other' => (isV2Database(open) ? 'v2' : 'other');
+  if (!isS3Url(path)) return pathExists(path) ? detectKind(() => openFile(path)) : 'absent';
   const { readObject, statObject } = await import('./s3/read.ts');
   const object = await statObject(path, context);
   if (!object) return 'absent';
@@ -91,7 +91,7 @@ async function readDatabaseKind(path: string, context: Context): Promise<'v2' | 
   if (sizeBytes > V2_DATABASE_SIZE_MAX) return 'other';
   const chunks: Uint8Array[] = [];
   for await (const chunk of readObject(path, context)) chunks.push(chunk);
-  return kindOf(() => new MemorySource(Buffer.concat(chunks)));
+  return detectKind(() => new MemorySource(Buffer.concat(chunks)));
 }
 
 /** Returns `v3` if the WAL has a v3 request, and `unknown` if it is damaged before the first one, or is in S3. */

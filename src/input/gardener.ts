@@ -13,7 +13,7 @@ const APPLY_HINT = "gardener's etcdbrctl restore applies deltas";
 const HINT = `pass the path of one file Full-*; ${APPLY_HINT}`;
 
 /** Returns the name of the newest complete full backup. */
-function newestFullOf(entries: readonly FolderEntry[]): string | undefined {
+function findNewestFull(entries: readonly FolderEntry[]): string | undefined {
   const fulls = entries.flatMap(({ name, isDirectory }) => {
     const parsed = parseGardenerName(name);
     return parsed?.isFull && !parsed.isTemporary && !isDirectory ? { name, ...parsed } : [];
@@ -38,7 +38,7 @@ export async function describeLaterDeltas(given: string, context: Context): Prom
     .flatMap(({ name }) => parseGardenerName(name) ?? [])
     // gardener's compaction job stores a full backup after the deltas that continue it.
     .filter(({ isFull, timeMs, revision }) => !isFull && (timeMs > own.timeMs || revision > own.revision));
-  if (later.length === 0 || newestFullOf(entries) !== basename(path)) return undefined;
+  if (later.length === 0 || findNewestFull(entries) !== basename(path)) return undefined;
   return `${path} lacks the writes of ${plural(later.length, 'later delta')}; ${APPLY_HINT}`;
 }
 
@@ -55,7 +55,7 @@ export function assertNotDelta(path: string): void {
 /** Throws `kind.unknown` for a folder of gardener, because no single backup in it stands for the folder. */
 export function assertNotGardenerFolder({ path, entries, isMember }: Folder): void {
   const deltaCount = entries.filter(({ name }) => isDelta(name)).length;
-  if (isMember || (newestFullOf(entries) === undefined && deltaCount === 0)) return;
+  if (isMember || (findNewestFull(entries) === undefined && deltaCount === 0)) return;
   const unread = deltaCount > 0 ? `, with ${plural(deltaCount, 'delta')} that etcdkit does not read` : '';
   throw new ToolError('kind.unknown', `${path} is a folder of gardener${unread}`, {
     where: { file: path },

@@ -15,7 +15,7 @@ import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { isInUse } from '../datadir/assert-stopped.ts';
 import { fingerprintOf } from '../datadir/fingerprint.ts';
-import { databaseOf, levelDatabaseOf, levelLockOf } from '../datadir/locate.ts';
+import { databaseOf, findLevelDatabase, levelLockPath } from '../datadir/locate.ts';
 import {
   findMemberDir,
   memberDatabaseOf,
@@ -25,7 +25,7 @@ import {
   recogniseWal,
   type WalPaths,
 } from '../datadir/paths.ts';
-import { archiveOf, type PackedPath, packedPathOf } from './archive.ts';
+import { splitArchivePath, type PackedPath, findPackedPath } from './archive.ts';
 import type { Context } from '../context.ts';
 import { assertSound } from './damage.ts';
 import { childOf } from './folder-entry.ts';
@@ -92,14 +92,14 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
   const known = await shared?.get(operand);
   if (known) return borrowed(known, options);
   const { folder, object } = await locate(operand, context);
-  const only = folder && !options.isInPlace ? onlyBackupOf(folder) : undefined;
+  const only = folder && !options.isInPlace ? findOnlyBackup(folder) : undefined;
   if (only !== undefined) {
     context.notice?.(`${operand}: reading ${only}, the backup of ${folder!.layout!.writer}`);
     return await openOperand(only, options, context);
   }
   const origin = folder ? originOfFolder(folder) : originOfFile(operand, object, context);
-  const walInner = walInnerOf(options, origin?.archive);
-  if (!origin && (options.skipsLevelCopy || levelDatabaseOf(operand) === undefined))
+  const walInner = walPathInArchive(options, origin?.archive);
+  if (!origin && (options.skipsLevelCopy || findLevelDatabase(operand) === undefined))
     return new OpenedInput(operand, options, context);
 
   const prepare = async (): Promise<Scratch> => {
@@ -125,7 +125,7 @@ function originOfFile(
   context: Context,
 ): ScratchOrigin | undefined {
   assertNotDelta(operand);
-  const archive = packedPathOf(object?.url ?? operand, { sizeBytes: object?.sizeBytes }, context);
+  const archive = findPackedPath(object?.url ?? operand, { sizeBytes: object?.sizeBytes }, context);
   return (
     archive && {
       archive: { ...archive, ...(object && { inner: object.inner, modifiedMs: object.modifiedMs }) },
@@ -148,7 +148,7 @@ function borrowed(scratch: Scratch, options: InputOptions): OpenedInput {
 }
 
 /** Returns the backup in a folder that its layout makes for one backup. */
-function onlyBackupOf({ path, layout, entries }: Folder): string | undefined {
+function findOnlyBackup({ path, layout, entries }: Folder): string | undefined {
   const entry = entries.find(({ name }) => name === layout?.folder?.backup);
   return entry && childOf(path, entry.name);
 }
@@ -162,8 +162,8 @@ function severalBackups(url: string): ToolError {
 }
 
 /** Returns the path of the separate WAL directory, if it is in the archive of the database. */
-function walInnerOf({ walDir }: InputOptions, archive: PackedPath | undefined): string | undefined {
-  const walArchive = walDir === undefined ? undefined : archiveOf(walDir);
+function walPathInArchive({ walDir }: InputOptions, archive: PackedPath | undefined): string | undefined {
+  const walArchive = walDir === undefined ? undefined : splitArchivePath(walDir);
   if (!walArchive || walArchive.path === archive?.path) return walArchive?.inner || undefined;
   throw new UsageError('usage.arguments', `${walDir} is in another archive than the database`, {
     hint: 'unpack that archive, and pass the WAL directory',
@@ -175,7 +175,7 @@ function assertWalDirApplies(input: OpenedInput, { walDir, appliesWalToFile }: I
   // A mistyped path is not a member that has lost its WAL.
   if (!isThere(input.walDir!))
     throw new ToolError('io.not-found', `there is no WAL at ${walDir}`, { where: { file: walDir } });
-  const isDatabase = input.isFile || levelDatabaseOf(input.path) === input.path;
+  const isDatabase = input.isFile || findLevelDatabase(input.path) === input.path;
   if (!isDatabase || appliesWalToFile) return;
   throw new UsageError(
     'usage.arguments',
@@ -283,7 +283,7 @@ export class OpenedInput implements Disposable {
   /** Returns whether a server runs on the database. */
   isLocked(): boolean {
     const level = this.#scratch?.copy?.directory;
-    return level === undefined ? isInUse(this.files.database) : isLockedByOther(levelLockOf(level));
+    return level === undefined ? isInUse(this.files.database) : isLockedByOther(levelLockPath(level));
   }
 
   /** Returns a string that changes with every write to the WAL or the raft snapshots. */

@@ -9,7 +9,7 @@ import { containerOf } from '../format/archive/container.ts';
 import { hasTrailer } from '../format/backup/trailer.ts';
 import { parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
-import { archiveOf } from './archive.ts';
+import { splitArchivePath } from './archive.ts';
 import { DisplayNames } from '../base/text/display-names.ts';
 import { streamSourceOf } from './sources.ts';
 
@@ -26,9 +26,9 @@ export function linkLooseFiles(paths: readonly string[]): LinkedMember {
   for (const path of paths) {
     const stream = streamSourceOf(path);
     if (stream) throw new UsageError('usage.arguments', `${stream.label ?? path} must be bundled by itself`);
-    if (archiveOf(path)?.inner)
+    if (splitArchivePath(path)?.inner)
       throw new UsageError('usage.arguments', `${path} is in an archive, which must be bundled by itself`);
-    const place = placeOf(path);
+    const place = pathInDataDir(path);
     const other = places.get(place);
     if (other !== undefined) {
       const message = `${other} and ${path} cannot both be ${place} of one member`;
@@ -60,7 +60,7 @@ const DATABASE = join('member', 'snap', 'db');
  * Returns where a file belongs in a data directory. WAL segments and snapshots are recognised by name; any other file
  * is assumed to be the database.
  */
-function placeOf(path: string): string {
+function pathInDataDir(path: string): string {
   const name = basename(path);
   if (parseSegmentName(name)) return join('member', 'wal', name);
   return parseSnapName(name) ? join('member', 'snap', name) : DATABASE;

@@ -87,7 +87,7 @@ const fail = (field: string, message: string): never => {
   });
 };
 
-const textOf =
+const textMatching =
   (pattern: RegExp, what: string): Read<string> =>
   (value, field) =>
     typeof value === 'string' && pattern.test(value) ? value : fail(field, `is not ${what}`);
@@ -102,8 +102,8 @@ const integerFrom =
 const count = integerFrom(0);
 const id: Read<bigint> = (value, field) =>
   (typeof value === 'string' ? parseId(value) : undefined) ?? fail(field, 'is not an id in hex');
-const line = textOf(/^[^\n]{1,4096}$/, 'a line of text');
-const time = textOf(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/, 'a time as 2026-01-31T23:59:59.000Z');
+const line = textMatching(/^[^\n]{1,4096}$/, 'a line of text');
+const time = textMatching(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/, 'a time as 2026-01-31T23:59:59.000Z');
 
 /** The only part names that a bundle may have. All are safe to use as paths. */
 const PART_NAME =
@@ -169,9 +169,9 @@ const MANIFEST = record<Manifest>(
     parts: list(
       record<BundlePart>(
         {
-          name: textOf(PART_NAME, 'a valid part name'),
+          name: textMatching(PART_NAME, 'a valid part name'),
           sizeBytes: count,
-          sha256: textOf(/^[0-9a-f]{64}$/, 'a SHA-256 in hex'),
+          sha256: textMatching(/^[0-9a-f]{64}$/, 'a SHA-256 in hex'),
           cut: record<BundleCut>({ sizeBytes: count, reason: line }),
         },
         ['cut'],
@@ -213,7 +213,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
  */
 export function decodeManifest(bytes: Uint8Array): Manifest {
   if (bytes.length > MANIFEST_SIZE_MAX) fail('the text', `is longer than ${MANIFEST_SIZE_MAX} bytes`);
-  const { format, sha256, ...fields } = objectOf(bytes);
+  const { format, sha256, ...fields } = parseObject(bytes);
   if (typeof format === 'number' && format > FORMAT) {
     const message = `the bundle is of format ${format}, and this build knows ${FORMAT}`;
     const hint = 'use a newer etcdkit, or unpack it with tar';
@@ -234,7 +234,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   return manifest;
 }
 
-function objectOf(bytes: Uint8Array): JsonObject {
+function parseObject(bytes: Uint8Array): JsonObject {
   try {
     const value = parseJson(bytes, { file: MANIFEST_NAME });
     return isObject(value) ? value : fail('the text', 'is not an object');

@@ -76,7 +76,7 @@ export function listUnusedData(input: OpenedInput): string[] {
   const { databases, segments, walDir, snapDir } = listMemberFiles(input);
   if (input.isFile) return [];
   const folders = [input.path, walDir, ...(snapDir === undefined ? [] : [dirname(snapDir), snapDir])];
-  const renamed = listRenamedSegments(walDir).filter(({ path }) => isSegment(headOf(path)));
+  const renamed = listRenamedSegments(walDir).filter(({ path }) => isSegment(readHead(path)));
   const files = [...segments, ...renamed].map(({ path }) => path);
   // A LevelDB is read through a copy.
   const copied = input.databaseCopy && snapDir !== undefined ? [join(snapDir, DATABASE_NAME)] : [];
@@ -99,7 +99,7 @@ export function mayHoldData(path: string, depth = SEARCH_DEPTH): boolean {
     if (isFile(path)) {
       const kind = kindOfPath(path);
       if (kind === 'segment' || isBackup(path)) return true;
-      const head = headOf(path);
+      const head = readHead(path);
       if (KINDS_WITHOUT_KEYS.includes(kind)) return isSegment(head);
       return !isPlainText(head);
     }
@@ -116,7 +116,7 @@ export const isPlainText = (head: Uint8Array): boolean =>
   !head.some(isBinary) && !ENCODED_START.test(latin1(head));
 
 /** Returns whether the path is a bbolt file. Throws `io.` errors. */
-export const holdsDatabase = (path: string): boolean => isFile(path) && isDatabase(headOf(path));
+export const holdsDatabase = (path: string): boolean => isFile(path) && isDatabase(readHead(path));
 
 /** Returns whether a file is a database from a leader. An unfinished one can still show that the cluster got further. */
 function isReceived(path: string): boolean {
@@ -124,7 +124,7 @@ function isReceived(path: string): boolean {
   return kind === 'received-database' || (kind === 'receive-rest' && holdsDatabase(path));
 }
 
-function headOf(path: string): Uint8Array {
+function readHead(path: string): Uint8Array {
   using source = openFile(path);
   return readAt(new BadSectors().wrap(source), 0, Math.min(source.size, HEAD_SIZE));
 }
@@ -146,7 +146,7 @@ export function snapIndexOf(path: string): number | undefined {
 
 /** Only its name tells where a segment belongs. */
 function assertNotSegment({ name, path }: OpenedInput): void {
-  const head = headOf(path);
+  const head = readHead(path);
   if (isDatabase(head) || !isSegment(head)) return;
   throw new UsageError('kind.unknown', `${name} is a WAL segment without its name`, {
     hint: 'pass it as a file named SEQUENCE-INDEX.wal, or in a tar archive',

@@ -4,8 +4,8 @@ import { dirname, resolve } from 'node:path';
 import { isDirectory, isFile } from '../base/fs/directory.ts';
 import { isLockedByOther } from '../base/fs/lock.ts';
 import { RefusedError } from '../errors.ts';
-import { databaseOf, levelDatabaseOf, levelLockOf } from '../datadir/locate.ts';
-import { archiveOf } from './archive.ts';
+import { databaseOf, findLevelDatabase, levelLockPath } from '../datadir/locate.ts';
+import { splitArchivePath } from './archive.ts';
 import { localPathOf, streamSourceOf } from './sources.ts';
 
 /** Returns whether the operand names an existing local file or directory. */
@@ -27,15 +27,15 @@ export function isSameInput(a: string, b: string): boolean {
 
 /** Returns whether the operand is a LevelDB that another process has locked. */
 export function isLockedLevel(operand: string): boolean {
-  const level = streamSourceOf(operand) ? undefined : levelDatabaseOf(operand);
-  return level !== undefined && isLockedByOther(levelLockOf(level));
+  const level = streamSourceOf(operand) ? undefined : findLevelDatabase(operand);
+  return level !== undefined && isLockedByOther(levelLockPath(level));
 }
 
 /** Returns the status of the file, of the archive around it, or of a directory's database. Never throws. */
 export function statInput(operand: string): Stats | undefined {
   const path = localPathOf(operand);
   try {
-    return path === undefined ? undefined : statSync(archiveOf(path)?.path ?? databaseOf(path));
+    return path === undefined ? undefined : statSync(splitArchivePath(path)?.path ?? databaseOf(path));
   } catch {
     return undefined;
   }
@@ -54,7 +54,7 @@ export function locationOf(operand: string): string {
  */
 export function inPlacePathOf(operand: string, doing: string): string {
   const stream = streamSourceOf(operand);
-  if (!stream && !archiveOf(operand)) return operand;
+  if (!stream && !splitArchivePath(operand)) return operand;
   const other = `${operand} is ${stream ? 'not on this host' : 'an archive'}`;
   const what = stream?.label ? `${stream.label} is a stream` : other;
   throw new RefusedError('kind.packed', `${what}, and ${doing} changes files in place`, {

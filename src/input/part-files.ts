@@ -4,7 +4,7 @@
  */
 import { utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { oddByteOf } from '../base/fs/chunks.ts';
+import { findNonzeroByte } from '../base/fs/chunks.ts';
 import type { Disk } from '../base/fs/disk.ts';
 
 const DIRECTORY_MODE = 0o700;
@@ -38,7 +38,7 @@ export class PartFiles {
     let isHole = false;
     return {
       append(chunk) {
-        isHole = oddByteOf(chunk) === -1;
+        isHole = findNonzeroByte(chunk) === -1;
         if (!isHole) disk.write(fd, chunk, size);
         size += chunk.length;
       },

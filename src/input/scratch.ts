@@ -4,8 +4,8 @@ import { isDirectory } from '../base/fs/directory.ts';
 import { humanizeBytes } from '../base/text/humanize.ts';
 import { type Finding, ToolError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
-import { levelDatabaseOf } from '../datadir/locate.ts';
-import { archiveOf, type PackedPath } from './archive.ts';
+import { findLevelDatabase } from '../datadir/locate.ts';
+import { splitArchivePath, type PackedPath } from './archive.ts';
 import { type Context, withDisplayNames } from '../context.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { assertNotGardenerFolder } from './gardener.ts';
@@ -100,7 +100,7 @@ export class Scratch implements Disposable {
       this.manifest = unpacked.manifest;
       const verb = archive.isRemote ? 'downloaded' : 'unpacked';
       this.context.notice?.(`${label}: ${verb} to a temporary file, ${humanizeBytes(sizeBytes)}`);
-      archive = archiveOf(join(place, rest));
+      archive = splitArchivePath(join(place, rest));
     }
   }
 
@@ -117,7 +117,7 @@ export class Scratch implements Disposable {
   }
 
   async #copyLevel(): Promise<void> {
-    const directory = levelDatabaseOf(this.path);
+    const directory = findLevelDatabase(this.path);
     if (directory === undefined) return;
     const { copyLevel } = await import('./level.ts');
     const file = join(this.#directory.path, 'database copy');

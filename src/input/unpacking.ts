@@ -21,7 +21,7 @@ import { ChunkReader } from '../format/archive/chunk-reader.ts';
 import { type ArchiveLimits, readParts, type ReadPartsOptions } from '../format/archive/reader.ts';
 import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { emptyFile } from '../store/database.ts';
-import { archiveOf, type PackedPath } from './archive.ts';
+import { splitArchivePath, type PackedPath } from './archive.ts';
 import { Contents } from './contents.ts';
 import type { Context } from '../context.ts';
 import { assertSound } from './damage.ts';
@@ -161,7 +161,7 @@ async function unpackSelection(
   // The layout matters too: etcd exits at an empty `proxy`, and commands warn about the WAL beside a database.
   for (const subdirectory of directories) makeUnlessTaken(join(directory, subdirectory));
   const rest = contents.pathWithin(name);
-  if (rest !== '' && !archiveOf(place)) throw nothingAt(packed);
+  if (rest !== '' && !splitArchivePath(place)) throw nothingAt(packed);
   return {
     place,
     address: childOf(packed.address, name),
@@ -260,12 +260,12 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
         .filter((choice) => mayBeKubespray([MEMBER_DIRECTORY, basename(choice)]))
         .map((choice) => dirname(choice)),
     );
-    const rankOf = (name: string): number =>
+    const rank = (name: string): number =>
       Number(basename(name) === MEMBER_DIRECTORY && backupFolders.has(dirname(name)));
     // The member beside a backup of Kubespray has no keys, so it must not be the first suggestion.
     const selectors = choices
       .flatMap((choice) => contents.selectingPath(choice) ?? [])
-      .sort((a, b) => rankOf(a) - rankOf(b));
+      .sort((a, b) => rank(a) - rank(b));
     const names = selectors.slice(0, SHOWN_CHOICES).map((name) => argument(childOf(address, name)));
     const rest = selectors.length - names.length;
     const other = selectors.length < choices.length ? '; for the files around them, unpack the archive' : '';

@@ -22,7 +22,7 @@ import type { Loss } from '../replay/losses.ts';
 import { type Anchor, findAnchors } from '../replay/rebuild/anchors.ts';
 import {
   highestSeenRevision,
-  lastWritesOf,
+  readLastWrites,
   leadsTo,
   requestIn,
   rowsAt,
@@ -82,7 +82,7 @@ export interface ReadableInputs {
 
 /** Number of other databases with which a base is compared. */
 const COMPARED_MAX = 2;
-/** Number of common writes that prove the same history for a backup and a WAL. A client may have repeated a single one after a restore. */
+/** Number of common writes that prove the same history. A client may have repeated a single one after a restore. */
 const ANCHORS_MIN = 2;
 
 /** Returns the candidates from the newest to the oldest. For one member, the order is that of `replay/base.ts`. */
@@ -92,7 +92,7 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
   for (const database of databases)
     for (const tree of [database.live, database.older])
       if (tree?.index !== undefined && !tree.isOpenEnded && !repeatsEmptyBase(database, tree, wal))
-        candidates.push(await candidateOf(database, tree, readable));
+        candidates.push(await buildCandidate(database, tree, readable));
   candidates.sort((a, b) => b.revision - a.revision || b.point.index - a.point.index);
   // A member's database has the same history as the WAL beside it, so it is the better base if the WAL leads as far.
   const [newest] = candidates;
@@ -112,7 +112,7 @@ export async function listCandidates(readable: ReadableInputs): Promise<BaseCand
   return candidates;
 }
 
-/** Returns whether an earlier result has no record that could show a WAL's history, and the WAL leads to it on its own. */
+/** Returns whether an earlier result has no record to compare with a WAL, and that WAL leads to it on its own. */
 function repeatsEmptyBase(
   { origin }: InputDatabase,
   { revision, index }: StateTree,
@@ -129,7 +129,7 @@ export function emptyBase(path: string, version: Version): RecoveryBase & { poin
   return { ...state, kind: 'empty database', path, rows, losses: [] };
 }
 
-async function candidateOf(
+async function buildCandidate(
   database: InputDatabase,
   tree: StateTree,
   readable: ReadableInputs,
@@ -142,7 +142,7 @@ async function candidateOf(
     await findWalContradiction(database, tree, readable);
   const point = isRestoredFrom
     ? { index: 0, term: undefined }
-    : { index: tree.index!, term: termOf(database, tree, readable.wals) };
+    : { index: tree.index!, term: findLastTerm(database, tree, readable.wals) };
   const state = { point, revision, compactRevision };
   const open = async (): Promise<RecoveryBase | undefined> => {
     if (!(await isUsable(database, tree, { ...readable, wals: isRestoredFrom ? [] : readable.wals })))
@@ -155,7 +155,7 @@ async function candidateOf(
     const isReapplied =
       isComplete && findReapplied(wal.entriesIn(point.index, wal.lastIndex), { rows, schema: tree.schema });
     if (isReapplied && (await hasCertainOutcome(readable))) return undefined;
-    const base = { ...state, kind: kindOf(database, tree), path: database.name, rows, losses: [] };
+    const base = { ...state, kind: classifyBase(database, tree), path: database.name, rows, losses: [] };
     if (isRestoredFrom) return asRestored(base);
     return database.isOffWal ? { ...base, point: { ...point, term: nextTerm(readable.wals) } } : base;
   };
@@ -179,12 +179,12 @@ async function hasCertainOutcome({ wals, wal, version, pacer }: ReadableInputs):
 }
 
 /** Returns the term of a tree's last entry. If the WAL of its directory leads to it, that term has a checksum. */
-function termOf(
+function findLastTerm(
   { member, isOffWal }: InputDatabase,
   { schema: { term }, index = 0, source, revision }: StateTree,
   wals: readonly InputWal[],
 ): number | undefined {
-  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  const lastWrites = readLastWrites(new BoltView(source), revision);
   const isOn = (wal: EffectiveWal): boolean => leadsTo(wal, lastWrites, { index, term: undefined });
   const own = member?.wal?.wal;
   if (term === undefined) {
@@ -204,7 +204,7 @@ const nextTerm = (wals: readonly InputWal[]): number =>
 const endsInTail = ({ schema, index = 0 }: StateTree, wals: readonly InputWal[]): boolean =>
   schema.term === undefined && wals.length > 0 && wals.every(({ wal }) => wal.commit < index);
 
-function kindOf({ live, member, digest, name }: InputDatabase, tree: StateTree): RecoveryBaseKind {
+function classifyBase({ live, member, digest, name }: InputDatabase, tree: StateTree): RecoveryBaseKind {
   if (tree !== live) return 'older meta page';
   if (member && parseReceivedName(basename(name)) !== undefined) return 'received database';
   return digest === 'good' ? 'backup' : 'database';
@@ -254,7 +254,7 @@ async function findWalContradiction(
   // A partial recovery lacks writes of the WAL, and its origin record says so.
   if (database.origin?.isLossy && !database.member) return undefined;
   // If the term does not fit, the consistent index may be the damaged field, which only the records show.
-  const term = tree.index === undefined ? tree.schema.term : termOf(database, tree, wals);
+  const term = tree.index === undefined ? tree.schema.term : findLastTerm(database, tree, wals);
   const index = tree.schema.consistentIndex ?? 0;
   const own = database.member?.wal;
   const others = wals.filter(
@@ -486,9 +486,9 @@ async function isRestoreSource(
   if (origin?.isLossy && (await isLater())) return false;
   if (isForeignWal({ schema, wal: restored }) || wal.contradicts(point)) return true;
   if (point.index > wal.lastIndex)
-    return !(await isLater()) || (await lacksEndOf(restored, { source, revision }, pacer));
+    return !(await isLater()) || (await lacksWalEnd(restored, { source, revision }, pacer));
   // The restored cluster may have reached the same index in the same term.
-  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  const lastWrites = readLastWrites(new BoltView(source), revision);
   return lastWrites.length > 0 && !wals.some((input) => leadsTo(input.wal, lastWrites, point));
 }
 
@@ -505,7 +505,7 @@ function areEvidence(anchors: readonly Anchor[], rows: BackendView, wal: Effecti
  * Returns whether a tree is older than the end of a WAL, although they have common writes: a compare names a later revision,
  * or the tree lacks all the puts after the last common one. Clients repeat their first writes after a restore.
  */
-async function lacksEndOf(
+async function lacksWalEnd(
   wal: EffectiveWal,
   { source, revision }: Pick<StateTree, 'source' | 'revision'>,
   pacer: Pacer,
@@ -557,7 +557,7 @@ export async function findForeignWal({
     const isRenumbered = isNewer && live.index! < (memberTree.index ?? 0);
     const isOnWal = (): boolean =>
       wals.some((input) =>
-        leadsTo(input.wal, lastWritesOf(new BoltView(live.source), live.revision), {
+        leadsTo(input.wal, readLastWrites(new BoltView(live.source), live.revision), {
           ...live,
           term: schema.term,
         }),

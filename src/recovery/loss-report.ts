@@ -244,18 +244,19 @@ function* deletedKeys(result: Attempt): Generator<AffectedKey> {
 async function countSources(result: Attempt, { wals, pacer }: ReadableInputs): Promise<SourceCount[]> {
   const { base, salvaged, revision } = result;
   const sources: SourceCount[] = [];
-  const sourceOf = ({ path, by }: Omit<SourceCount, 'recordCount'>): SourceCount => {
+  const findOrAddSource = ({ path, by }: Omit<SourceCount, 'recordCount'>): SourceCount => {
     let source = sources.find((counted) => counted.by === by && counted.path === path);
     if (!source) sources.push((source = { path, by, recordCount: 0 }));
     return source;
   };
   if (salvaged) {
-    for (const { main, origin } of salvaged.records) if (main <= revision) sourceOf(origin).recordCount++;
+    for (const { main, origin } of salvaged.records)
+      if (main <= revision) findOrAddSource(origin).recordCount++;
   } else if (base.revision > 1) {
-    const source = sourceOf({ path: base.path, by: 'tree' });
+    const source = findOrAddSource({ path: base.path, by: 'tree' });
     await eachRecord(result.rows, { pacer }, ({ main }) => main <= base.revision && ++source.recordCount > 0);
   }
   for (const { value } of addedRecords(result))
-    if (value.length > 0) sourceOf({ path: wals[0]!.path, by: 'WAL' }).recordCount++;
+    if (value.length > 0) findOrAddSource({ path: wals[0]!.path, by: 'WAL' }).recordCount++;
   return sources;
 }

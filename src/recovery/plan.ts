@@ -4,7 +4,7 @@
  */
 import type { Pacer } from '../base/work/pacer.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
-import { OTHER_WRITES, v3RequestOf } from '../check/agreement/writes.ts';
+import { OTHER_WRITES, decodeV3Request } from '../check/agreement/writes.ts';
 import { CorruptError, type ErrorCode, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
 import { dataVersionOf } from '../datadir/data-version.ts';
 import type { Replay } from '../datadir/replay.ts';
@@ -76,7 +76,7 @@ export async function planRecovery(
   options: RecoveryOptions,
   pacer: Pacer,
 ): Promise<RecoveryPlan> {
-  const indexOf = ({ origin }: InputDatabase): number => origin!.consistentIndex;
+  const originIndex = ({ origin }: InputDatabase): number => origin!.consistentIndex;
   const hasOwnHistory = wals.length > 0 || databases.some(({ live }) => live);
   const [earlier] = derived.filter(({ origin }) => !isEdited(origin) || !hasOwnHistory).sort(byOrigin);
   const plan = await planOrUseRestore({ databases, wals, derived, warnings }, options, pacer).catch(
@@ -102,7 +102,7 @@ export async function planRecovery(
   const [index, revision] = isPlanWorse ? [reached, plan?.base.revision] : [reached + 1, plan?.revision];
   // A restore numbers the entries anew, so a higher index alone does not make it later.
   const isEarlierAhead =
-    earlier && !isReplaced && indexOf(earlier) >= index && earlier.origin!.revision >= (revision ?? 0);
+    earlier && !isReplaced && originIndex(earlier) >= index && earlier.origin!.revision >= (revision ?? 0);
   const keepsPlan = plan !== undefined && (options.until !== undefined || !isEarlierAhead);
   const chosen = keepsPlan
     ? plan
@@ -165,9 +165,9 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
   const attempt = until && 'deletedKey' in until ? await untilNextRevision(reached, planning) : reached;
   const { base, replay, rows, revision, isAtGoal, point } = attempt;
   const report = await reportLosses(attempt, planning);
-  const claimOf = (tried: Attempt): Pick<RecoveryClaim, 'rows' | 'source'> => ({
+  const toClaim = (tried: Attempt): Pick<RecoveryClaim, 'rows' | 'source'> => ({
     rows: tried.rows,
-    source: sourceOf(tried),
+    source: provableSource(tried),
   });
   const restoredFrom = base.point?.index === 0 && base.losses.length > 0 ? base.path : undefined;
   const origin = planning.databases.find(({ name }) => name === base.path)?.origin;
@@ -183,10 +183,10 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
     end:
       until && !isAtGoal ? ('index' in until ? `entry ${point?.index}` : `revision ${revision}`) : undefined,
     claim: {
-      ...claimOf(attempt),
+      ...toClaim(attempt),
       restoredFrom,
       salvagedFrom: attempt.salvaged && !attempt.behindGap ? base.path : undefined,
-      searched: searched && claimOf(searched),
+      searched: searched && toClaim(searched),
       until,
       keepTail,
       targetVersion,
@@ -197,18 +197,18 @@ async function planFrom(inputs: UsedInputs, options: RecoveryOptions, pacer: Pac
 /** Adds the changes of leases, users and roles that precede the next revision. */
 async function untilNextRevision(attempt: Attempt, planning: Planning): Promise<Attempt> {
   const { base, revision, point, isAtGoal } = attempt;
-  if (!point || !isAtGoal || !sourceOf(attempt)) return attempt;
+  if (!point || !isAtGoal || !provableSource(attempt)) return attempt;
   const next = (await replayTo(base, { ...planning, goal: { ...EVERYTHING, revision: revision + 1 } }))!;
   let { index } = point;
   for (const entry of planning.wal.entriesIn(index, next.isAtGoal ? next.point!.index - 1 : index)) {
-    const request = v3RequestOf(entry);
+    const request = decodeV3Request(entry);
     if (request?.leaseRevoke || OTHER_WRITES.some((name) => request?.[name])) index = entry.index;
   }
   if (index === point.index) return attempt;
   return (await replayTo(base, { ...planning, goal: { ...EVERYTHING, index } }))!;
 }
 
-function sourceOf({ base, behindGap }: Attempt): RecoveryClaim['source'] {
+function provableSource({ base, behindGap }: Attempt): RecoveryClaim['source'] {
   if (base.kind === 'salvaged records' || base.losses.length > 0 || behindGap) return undefined;
   return claimedSource(base.kind, base.path);
 }
@@ -277,10 +277,10 @@ async function startPlanning(
   options: RecoveryOptions,
   pacer: Pacer,
 ): Promise<Planning> {
-  const treeOf = ({ live, older }: InputDatabase): InputDatabase['live'] => live ?? older;
+  const newestTree = ({ live, older }: InputDatabase): InputDatabase['live'] => live ?? older;
   const databases = [
-    ...found.filter(treeOf).sort((a, b) => byRecency(treeOf(a)!, treeOf(b)!)),
-    ...found.filter((database) => !treeOf(database)),
+    ...found.filter(newestTree).sort((a, b) => byRecency(newestTree(a)!, newestTree(b)!)),
+    ...found.filter((database) => !newestTree(database)),
   ];
   const trees = databases
     .flatMap(({ live, older }) => [live, older])

@@ -285,7 +285,7 @@ async function openOneHistory(
     const report: RecoverReport = {
       paths: inputs.map(({ name }) => name),
       laterPaths: recoveryInputs.namesBeyond(revision),
-      downgradedVersion: downgradedVersionOf(schema),
+      downgradedVersion: findDowngradedVersion(schema),
       verdict,
       walEnds: audit.walEnds,
       limits: audit.limits,
@@ -306,7 +306,7 @@ async function openOneHistory(
         ...plan.warnings,
         ...unmentioned,
         ...rebuilt,
-        ...restoreWarningsOf(schema),
+        ...listRestoreWarnings(schema),
       ],
       backup: undefined,
       tookMs: 0,
@@ -344,11 +344,11 @@ async function openOneHistory(
 }
 
 /** Returns a sentence for each flag that the restore of a result needs. */
-function restoreWarningsOf(schema: SchemaState): string[] {
+function listRestoreWarnings(schema: SchemaState): string[] {
   const warnings: string[] = [];
   if (schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
     warnings.push('alarm CORRUPT is active in the result, so restore needs --accept-loss');
-  const version = downgradedVersionOf(schema);
+  const version = findDowngradedVersion(schema);
   if (version)
     warnings.push(
       `the cluster version is below the storage version, so restore needs --target-version ${version}`,
@@ -357,7 +357,7 @@ function restoreWarningsOf(schema: SchemaState): string[] {
 }
 
 /** Returns the cluster version if it is below the storage version. */
-function downgradedVersionOf({ clusterVersion, storageVersion }: SchemaState): Version | undefined {
+function findDowngradedVersion({ clusterVersion, storageVersion }: SchemaState): Version | undefined {
   const [cluster, storage] = [clusterVersion, storageVersion].map((version) => knownVersion(version ?? ''));
   return cluster && storage && compareVersions(cluster, storage) < 0 ? cluster : undefined;
 }
@@ -404,8 +404,8 @@ function mergeLosses(planned: readonly Loss[], audited: readonly Loss[]): Loss[]
 }
 
 function isSamePath(a: string, b: string): boolean {
-  const folderOf = (path: string): string => realpathSync(nearestExisting(dirname(resolve(path))));
-  return basename(a) === basename(b) && folderOf(a) === folderOf(b);
+  const resolveFolder = (path: string): string => realpathSync(nearestExisting(dirname(resolve(path))));
+  return basename(a) === basename(b) && resolveFolder(a) === resolveFolder(b);
 }
 
 function writeLost(losses: readonly Loss[], keys: Iterable<AffectedKey>, staged: StagedFile): void {

@@ -47,7 +47,7 @@ export function placeState(rows: BackendView, name: string): PlacedState {
 }
 
 /** Returns the number of changes of users and roles by which `a` is ahead of `b`. Each one raises the auth revision. */
-export function authLeadOf(a: PlacedState, b: PlacedState): number {
+export function authRevisionLead(a: PlacedState, b: PlacedState): number {
   return (a.schema.authRevision ?? 1) - (b.schema.authRevision ?? 1);
 }
 
@@ -74,7 +74,7 @@ function isSameValue(bucket: BucketName, a: Uint8Array, b: Uint8Array): boolean 
   // A member stores checkpoints only if it is configured to.
   if (bucket === 'lease') return isSameTtl(leaseMessage.decode(a).ttl, leaseMessage.decode(b).ttl);
   // etcd orders the permissions of one key in a way that a replay does not repeat.
-  if (bucket === 'authRoles') return isDeepStrictEqual(permissionsOf(a), permissionsOf(b));
+  if (bucket === 'authRoles') return isDeepStrictEqual(decodePermissions(a), decodePermissions(b));
   if (bucket !== 'authUsers') return false;
   // For a plain password in the WAL, each member and each replay computes another hash.
   const [x, y] = [a, b].map((bytes) => userMessage.decode(bytes)) as [User, User];
@@ -82,7 +82,7 @@ function isSameValue(bucket: BucketName, a: Uint8Array, b: Uint8Array): boolean 
   return isRehashed && isDeepStrictEqual({ ...x, password: y.password }, { ...y });
 }
 
-function permissionsOf(row: Uint8Array): string[] {
+function decodePermissions(row: Uint8Array): string[] {
   const { name, keyPermission } = roleMessage.decode(row);
   const lines = keyPermission.map(({ permType, key, rangeEnd }) =>
     JSON.stringify([permType, latin1(key), latin1(rangeEnd)]),

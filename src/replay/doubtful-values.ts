@@ -66,7 +66,7 @@ export class PutDigests {
     const digests: number[] = [];
     for (const span of spans)
       for (const { put } of putsIn(span, Infinity)) {
-        digests.push(digestOf(put.key, put.value), ...shapesOf(put.key, put.value));
+        digests.push(digestPut(put.key, put.value), ...partialDigests(put.key, put.value));
         if (pacer.isDue()) await pacer.yieldIfDue();
       }
     return new PutDigests(digests);
@@ -77,17 +77,17 @@ export class PutDigests {
   }
 
   has(key: Uint8Array, value: Uint8Array): boolean {
-    return this.#includes(digestOf(key, value));
+    return this.#includes(digestPut(key, value));
   }
 
   /** Returns whether a put has the key, and the size of the value. */
   hasSize(key: Uint8Array, value: Uint8Array): boolean {
-    return this.#includes(shapeOf(key, value));
+    return this.#includes(partialDigest(key, value));
   }
 
   /** Returns whether a put has the key and the size of the value, or the value and the size of the key. */
   hasSimilar(key: Uint8Array, value: Uint8Array): boolean {
-    return shapesOf(key, value).some((shape) => this.#includes(shape));
+    return partialDigests(key, value).some((shape) => this.#includes(shape));
   }
 
   #includes(digest: number): boolean {
@@ -211,13 +211,13 @@ async function* candidatesIn(
   const byShape = new Map<number, RecordPosition>();
   for (const position of unmatched) {
     const { key, value } = read(position);
-    for (const shape of shapesOf(key, value)) byShape.set(shape, position);
+    for (const shape of partialDigests(key, value)) byShape.set(shape, position);
   }
   for (const write of putsIn(span, state.index)) {
     const { put } = write;
-    const similar = shapesOf(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? []);
+    const similar = partialDigests(put.key, put.value).flatMap((shape) => byShape.get(shape) ?? []);
     const candidates = similar.map(read).flatMap((record) => {
-      const place = placeOf(write, anchors, span, state);
+      const place = placePut(write, anchors, span, state);
       return record.modRevision > place.after
         ? { write, record, place, isPossible: fitsRecord(write, record, record.lease) }
         : [];
@@ -227,7 +227,7 @@ async function* candidatesIn(
   }
 }
 
-function placeOf(
+function placePut(
   { put, op, index }: LoggedPut,
   anchors: readonly Anchor[],
   span: LoggedSpan,
@@ -290,15 +290,18 @@ function* putsIn(span: EntrySpan, upTo: number): Generator<LoggedPut> {
 }
 
 /** Returns a 52-bit digest of a put. */
-function digestOf(key: Uint8Array, value: Uint8Array): number {
+function digestPut(key: Uint8Array, value: Uint8Array): number {
   return crc32c(value, crc32c(key)) * 2 ** 20 + (crc32c(key, value.length) >>> 12);
 }
 
 /** Returns the digests that survive damage in the value, and damage in the key. */
-const shapesOf = (key: Uint8Array, value: Uint8Array): number[] => [shapeOf(key, value), shapeOf(value, key)];
+const partialDigests = (key: Uint8Array, value: Uint8Array): number[] => [
+  partialDigest(key, value),
+  partialDigest(value, key),
+];
 
 /** Returns a digest that survives damage in `other`. It is negative, unlike that of a put. */
-function shapeOf(intact: Uint8Array, other: Uint8Array): number {
+function partialDigest(intact: Uint8Array, other: Uint8Array): number {
   return -1 - (crc32c(intact) * 2 ** 20 + (other.length % 2 ** 20));
 }
 

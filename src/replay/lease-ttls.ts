@@ -1,6 +1,6 @@
 /** Compares the TTLs of the leases of a state with their grants. `verify` cannot, because a grant of a used id fails. */
 import type { Pacer } from '../base/work/pacer.ts';
-import { v3RequestOf } from '../check/agreement/writes.ts';
+import { decodeV3Request } from '../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../format/proto/leasepb.ts';
 import { certainEntries, type EffectiveWal } from '../datadir/effective-wal.ts';
 import { leaseKey, RAISED_TTL_MAX } from '../store/apply/leases.ts';
@@ -20,7 +20,7 @@ export async function hasAlteredTtl(
   const range = { after: wal.lastForcedIndex, upTo: wal.cluster.lastAccessEntry, skipsKeys: true };
   for (const entry of certainEntries([wal], range)) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const { leaseGrant: grant, leaseRevoke, header } = v3RequestOf(entry) ?? {};
+    const { leaseGrant: grant, leaseRevoke, header } = decodeV3Request(entry) ?? {};
     // etcd 3.4 also logs a request without a user, and refuses it if authentication is enabled.
     const mayNeedUser = schema.isAuthEnabled || entry.index < wal.cluster.lastAccessChange;
     const mayBeDenied = header?.username ? header.username !== ROOT : mayNeedUser;

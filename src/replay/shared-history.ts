@@ -4,7 +4,7 @@
  */
 import { compareBytes } from '../base/bytes/order.ts';
 import type { StoredChange } from '../check/agreement/revisions.ts';
-import { canProduce, flatten, v3RequestOf, writeOf } from '../check/agreement/writes.ts';
+import { canProduce, flatten, decodeV3Request, toWriteOp } from '../check/agreement/writes.ts';
 import { ignoreDamage } from '../errors.ts';
 import { keyValue } from '../format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../format/proto/raftpb.ts';
@@ -85,7 +85,7 @@ export function endsInBump(rows: BackendView, revision: number): boolean {
  * Returns the revisions that identify a state: the last one, and the last one with a put, because many entries can
  * have written a tombstone. The list is empty if the last revision is compacted or unreadable.
  */
-export function lastWritesOf(rows: BackendView, revision: number): Pair[][] {
+export function readLastWrites(rows: BackendView, revision: number): Pair[][] {
   const last = rowsAt(rows, revision) ?? [];
   if (last.length === 0) return [];
   for (let at = revision; at > Math.max(1, revision - SEARCHED_REVISIONS); at--) {
@@ -130,7 +130,7 @@ export function hasPutUpTo(wal: EffectiveWal, index: number): boolean {
 
 /** Returns whether one of the entries can have written the records of a revision. */
 export function hasWritten(entries: Iterable<WalEntry>, rows: readonly Pair[]): boolean {
-  const changes = changesOf(rows) ?? [];
+  const changes = decodeChanges(rows) ?? [];
   for (const entry of entries) {
     const op = writeIn(entry);
     if (op && canProduce(op, changes, 'exact')) return true;
@@ -140,13 +140,13 @@ export function hasWritten(entries: Iterable<WalEntry>, rows: readonly Pair[]): 
 
 /** Returns the operation of an entry that can change keys. An entry that does not decode has none. */
 export function writeIn(entry: WalEntry): RequestOp | undefined {
-  return writeOf(requestIn(entry));
+  return toWriteOp(requestIn(entry));
 }
 
 /** Returns the v3 request of an entry. An entry that does not decode has none. */
 export function requestIn(entry: WalEntry): InternalRaftRequest | undefined {
   try {
-    return v3RequestOf(entry);
+    return decodeV3Request(entry);
   } catch (error) {
     return ignoreDamage(error);
   }
@@ -161,7 +161,7 @@ export function highestSeenRevision(entries: Iterable<WalEntry>): number {
   return highest;
 }
 
-function changesOf(rows: readonly Pair[]): StoredChange[] | undefined {
+function decodeChanges(rows: readonly Pair[]): StoredChange[] | undefined {
   try {
     return rows.map((row) => {
       const { key, value, lease } = keyValue.decode(row.value);
@@ -176,9 +176,13 @@ function changesOf(rows: readonly Pair[]): StoredChange[] | undefined {
 
 /** Returns whether two databases list a common member, or one of them lists none. */
 export function shareMember(a: SchemaState, b: SchemaState): boolean {
-  const idsOf = ({ members, removedMembers }: SchemaState): bigint[] => [
+  const knownMemberIds = ({ members, removedMembers }: SchemaState): bigint[] => [
     ...members.map(({ id }) => id),
     ...removedMembers,
   ];
-  return a.members.length === 0 || b.members.length === 0 || idsOf(a).some((id) => idsOf(b).includes(id));
+  return (
+    a.members.length === 0 ||
+    b.members.length === 0 ||
+    knownMemberIds(a).some((id) => knownMemberIds(b).includes(id))
+  );
 }

@@ -295,7 +295,9 @@ async function openState(
     encryptionConfig === undefined
       ? stored
       : (await import('./decrypted-view.ts')).decryptedView(stored, encryptionConfig, damage.add);
-  const compactRevision = Math.max(...[SCHEDULED_KEY, FINISHED_KEY].map((key) => markOf(rows, key, damage)));
+  const compactRevision = Math.max(
+    ...[SCHEDULED_KEY, FINISHED_KEY].map((key) => readMark(rows, key, damage)),
+  );
   const current = Math.max(
     log?.revision ??
       lastRecordRevision(new BoltFile(database.source, { report: damage.add, isReread: true })),
@@ -349,7 +351,7 @@ async function openState(
   });
 }
 
-function markOf(rows: BackendView, key: string, damage: Damage): number {
+function readMark(rows: BackendView, key: string, damage: Damage): number {
   const value = rows.get('meta', Buffer.from(key));
   try {
     return value ? decodeMark(value, key) : -1;

@@ -1,5 +1,5 @@
 /** Finds the end of the database in a file, and the SHA-256 after it, also if the file was cut off or extended. */
-import { oddByteOf } from '../base/fs/chunks.ts';
+import { findNonzeroByte } from '../base/fs/chunks.ts';
 import { readAt, type Source } from '../base/fs/source.ts';
 import { plural } from '../base/text/humanize.ts';
 import type { Finding } from '../errors.ts';
@@ -92,6 +92,6 @@ export function holdsSecondDatabase(source: Source, { live, pageSize }: Metas): 
 /** Returns whether the file has only zeros from `start` on. */
 function isPadding(source: Source, start: number): boolean {
   for (let at = start; at < source.size; at += CHUNK_SIZE)
-    if (oddByteOf(readAt(source, at, Math.min(CHUNK_SIZE, source.size - at))) !== -1) return false;
+    if (findNonzeroByte(readAt(source, at, Math.min(CHUNK_SIZE, source.size - at))) !== -1) return false;
   return true;
 }

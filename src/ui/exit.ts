@@ -80,7 +80,7 @@ export function failureOf(error: unknown): {
   hint?: string | undefined;
 } {
   if (!(error instanceof ToolError))
-    return { code: isInterruption(error) ? 'interrupted' : 'unexpected', message: messageOf(error) };
+    return { code: isInterruption(error) ? 'interrupted' : 'unexpected', message: thrownMessage(error) };
   const { code, message, where, hint } = error;
   return {
     code,
@@ -117,7 +117,7 @@ export function describeError(
 }
 
 function describeDefect(error: unknown, isVerbose: boolean): string {
-  const message = messageOf(error);
+  const message = thrownMessage(error);
   const lines = [`Error: unexpected: ${message}`];
   if (isVerbose && error instanceof Error) {
     lines.push('  this is a defect in etcdkit', error.stack ?? '', ...describeCauses(error.cause));
@@ -132,13 +132,13 @@ function describeCauses(cause: unknown): string[] {
     at !== undefined && lines.length < 10;
     at = at instanceof Error ? at.cause : undefined
   ) {
-    lines.push(`  caused by: ${messageOf(at)}`);
+    lines.push(`  caused by: ${thrownMessage(at)}`);
   }
   return lines;
 }
 
 /** Returns the message of any thrown value. */
-function messageOf(thrown: unknown): string {
+function thrownMessage(thrown: unknown): string {
   if (thrown instanceof Error) return thrown.message;
   return typeof thrown === 'string' ? thrown : (JSON.stringify(thrown) ?? typeof thrown);
 }

@@ -91,13 +91,13 @@ export function flagText(name: string): string {
 }
 
 /**
- * Validates and converts the values of `flags`, and fills in defaults. Throws `usage` for an invalid value. `labelOf`
+ * Validates and converts the values of `flags`, and fills in defaults. Throws `usage` for an invalid value. `formatLabel`
  * names the source of a value in that error.
  */
 export function flagValues<F extends Flags>(
   flags: F,
   given: readonly GivenFlag[],
-  labelOf = flagText,
+  formatLabel = flagText,
 ): FlagValues<F> {
   const values: Record<string, unknown> = {};
   for (const [name, flag] of Object.entries(flags)) {
@@ -107,7 +107,7 @@ export function flagValues<F extends Flags>(
     const last = texts.at(-1);
     if (flag.kind === 'boolean') values[name] = last === 'true';
     else if (flag.kind === 'list') values[name] = readList(texts, flag);
-    else values[name] = last === undefined ? undefined : readValue(labelOf(name), flag, last);
+    else values[name] = last === undefined ? undefined : readValue(formatLabel(name), flag, last);
   }
   return values as FlagValues<F>;
 }

@@ -136,11 +136,11 @@ export function asGivenFlags(flags: Flags, options: Readonly<Record<string, unkn
       throw new UsageError('usage', `the option ${option} is required`);
     if (value === undefined || (value === false && flag.bare !== undefined)) return [];
     const items: unknown[] = flag.kind === 'list' && Array.isArray(value) ? value : [value];
-    return items.map((item) => ({ name, value: textOf(option, flag, item) }));
+    return items.map((item) => ({ name, value: toFlagText(option, flag, item) }));
   });
 }
 
-function textOf(option: string, flag: Flag, value: unknown): string {
+function toFlagText(option: string, flag: Flag, value: unknown): string {
   const types = [...KIND_TYPES[flag.kind], ...(flag.also ?? [])];
   const isDate = value instanceof Date && !Number.isNaN(value.getTime());
   if (!types.includes(isDate ? 'Date' : typeof value))

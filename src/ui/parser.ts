@@ -75,7 +75,7 @@ export function selectCommand(argv: readonly string[], roots: readonly Branch[],
   const selected: Branch[] = [];
   const register = (parser: Argv, branches: readonly Branch[]): Argv => {
     const prefixes = words.map((word) => ({ word, branch: abbreviated(word, branches) }));
-    const commandOf = (branch: Branch): CommandModule => ({
+    const toCommandModule = (branch: Branch): CommandModule => ({
       command: branch.word,
       aliases: [
         ...(branch.aliases ?? []),
@@ -89,7 +89,7 @@ export function selectCommand(argv: readonly string[], roots: readonly Branch[],
       },
       handler() {},
     });
-    return parser.command(branches.map(commandOf));
+    return parser.command(branches.map(toCommandModule));
   };
   const parser = register(bareParser(), [...roots, help]);
   const typed = parser.parseSync(words)._.map(String);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { databaseOf, levelDatabaseOf } from '../../src/datadir/locate.ts';
+import { databaseOf, findLevelDatabase } from '../../src/datadir/locate.ts';
 import { scratch } from '../support/scratch.ts';
 
 const cases: Array<[what: string, files: string[], path: string, found: string]> = [
@@ -49,10 +49,10 @@ test('treats a directory at snap/db as a LevelDB even if it is damaged', (t) => 
   const root = scratch(t);
   const database = join(root, 'data/member/snap/db');
   mkdirSync(database, { recursive: true });
-  assert.equal(levelDatabaseOf(join(root, 'data')), database);
-  assert.equal(levelDatabaseOf(join(root, 'data/member')), database);
-  assert.equal(levelDatabaseOf(database), undefined);
+  assert.equal(findLevelDatabase(join(root, 'data')), database);
+  assert.equal(findLevelDatabase(join(root, 'data/member')), database);
+  assert.equal(findLevelDatabase(database), undefined);
   writeFileSync(join(database, 'CURRENT'), 'MANIFEST-000001\n');
-  assert.equal(levelDatabaseOf(database), database);
-  assert.equal(levelDatabaseOf(join(root, 'none')), undefined);
+  assert.equal(findLevelDatabase(database), database);
+  assert.equal(findLevelDatabase(join(root, 'none')), undefined);
 });

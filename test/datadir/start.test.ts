@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Directory, startOf } from '../../src/datadir/start.ts';
+import { type Directory, predictStart } from '../../src/datadir/start.ts';
 import { VERSIONS } from '../../src/store/versions.ts';
 
 /** A healthy member with a snapshot at 21, in the WAL and in snap/, and all entries applied. */
@@ -22,7 +22,7 @@ type Outcome = number | RegExp;
 
 function assertStarts(directory: Partial<Directory>, outcomes: readonly Outcome[]): void {
   for (const [i, version] of VERSIONS.entries()) {
-    const { index, obstacle } = startOf(version, { ...SOUND, ...directory });
+    const { index, obstacle } = predictStart(version, { ...SOUND, ...directory });
     const expected = outcomes[outcomes.length === 1 ? 0 : i]!;
     if (typeof expected === 'number')
       assert.deepEqual([index, obstacle], [expected, undefined], `etcd ${version}`);

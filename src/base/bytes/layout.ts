@@ -94,12 +94,12 @@ export interface FieldAt<N extends string = string> {
 
 /** Returns the fields of the structure at `bytes[at]` in order, for an annotated dump. */
 export function fieldsAt<F extends Fields>(
-  layoutOf: Layout<F>,
+  structure: Layout<F>,
   bytes: Uint8Array,
   at: number,
 ): FieldAt<keyof F & string>[] {
-  const values = layoutOf.decode(bytes, at);
-  return Object.entries(layoutOf.fields).map(([name, { offset, size }]) => ({
+  const values = structure.decode(bytes, at);
+  return Object.entries(structure.fields).map(([name, { offset, size }]) => ({
     name,
     at: at + offset,
     size,

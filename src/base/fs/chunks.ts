@@ -62,7 +62,7 @@ export async function* stdinChunks(pace: Pace): AsyncGenerator<Uint8Array> {
 const ZEROS = Buffer.alloc(64 << 10);
 
 /** Returns the index of the first nonzero byte, or -1 if there is none. */
-export function oddByteOf(chunk: Uint8Array): number {
+export function findNonzeroByte(chunk: Uint8Array): number {
   for (let at = 0; at < chunk.length; at += ZEROS.length) {
     const piece = chunk.subarray(at, at + ZEROS.length);
     if (ZEROS.subarray(0, piece.length).equals(piece)) continue;

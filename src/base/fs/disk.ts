@@ -86,7 +86,7 @@ function withEmptyDirectory(path: string, use: (fd: number) => void): void {
 /** Returns a `Disk` backed by the file system. It tracks the paths of open descriptors for error messages. */
 export function realDisk(): Disk {
   const paths = new Map<number, string>();
-  const nameOf = (fd: number): string => paths.get(fd) ?? `descriptor ${fd}`;
+  const describeDescriptor = (fd: number): string => paths.get(fd) ?? `descriptor ${fd}`;
   const open = (path: string, run: () => number): number => {
     const fd = attempt('open', path, run);
     paths.set(fd, path);
@@ -94,7 +94,7 @@ export function realDisk(): Disk {
   };
 
   const change = (operation: string, target: number | string, run: (fd: number) => void): void => {
-    if (typeof target === 'number') attempt(operation, nameOf(target), () => run(target));
+    if (typeof target === 'number') attempt(operation, describeDescriptor(target), () => run(target));
     else attempt(operation, target, () => withEmptyDirectory(target, run));
   };
 
@@ -102,7 +102,7 @@ export function realDisk(): Disk {
     try {
       await run(fd);
     } catch (error) {
-      throw ioError(error, { operation, path: nameOf(fd) });
+      throw ioError(error, { operation, path: describeDescriptor(fd) });
     }
   };
 
@@ -110,7 +110,7 @@ export function realDisk(): Disk {
     create: (path, mode) => open(path, () => withResolvedParent(path, (at) => fs.openSync(at, 'wx+', mode))),
     openForUpdate: (path) => open(path, () => withResolved(path, 'write', (at) => fs.openSync(at, 'r+'))),
     write(fd, bytes, position) {
-      attempt('write', nameOf(fd), () => {
+      attempt('write', describeDescriptor(fd), () => {
         let done = 0;
         while (done < bytes.length) {
           const size = Math.min(WRITE_SIZE, bytes.length - done);
@@ -118,13 +118,14 @@ export function realDisk(): Disk {
         }
       });
     },
-    truncate: (fd, sizeBytes) => attempt('truncate', nameOf(fd), () => fs.ftruncateSync(fd, sizeBytes)),
+    truncate: (fd, sizeBytes) =>
+      attempt('truncate', describeDescriptor(fd), () => fs.ftruncateSync(fd, sizeBytes)),
     startSync: (fd) => later('fsync', fd, syncLater),
     startDataSync: (fd) => later('fdatasync', fd, dataSyncLater),
-    sync: (fd) => attempt('fsync', nameOf(fd), () => fs.fsyncSync(fd)),
-    dataSync: (fd) => attempt('fdatasync', nameOf(fd), () => fs.fdatasyncSync(fd)),
+    sync: (fd) => attempt('fsync', describeDescriptor(fd), () => fs.fsyncSync(fd)),
+    dataSync: (fd) => attempt('fdatasync', describeDescriptor(fd), () => fs.fdatasyncSync(fd)),
     close(fd) {
-      attempt('close', nameOf(fd), () => fs.closeSync(fd));
+      attempt('close', describeDescriptor(fd), () => fs.closeSync(fd));
       paths.delete(fd);
     },
     makeDirectory: (path, mode) => changeName('mkdir', path, (at) => fs.mkdirSync(at, { mode })),

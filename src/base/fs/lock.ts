@@ -108,7 +108,7 @@ function openLocked(path: string, lockFlag: number): Attempt {
 }
 
 function lockHeld(path: string): RefusedError {
-  const holder = holderOf(path);
+  const holder = describeHolder(path);
   return new RefusedError(
     'lock.held',
     `${path} is locked by ${holder ?? 'another process'}: a running etcd?`,
@@ -121,7 +121,7 @@ function lockHeld(path: string): RefusedError {
 
 /** Returns whether any process holds a lock on the file. Returns false if the system does not show it. */
 export function isLockedByOther(path: string): boolean {
-  if (process.platform !== 'darwin') return holderOf(path) !== undefined;
+  if (process.platform !== 'darwin') return describeHolder(path) !== undefined;
   // Opening and closing a pipe would end its writer.
   if (!isFile(path) && !isDirectory(path)) return false;
   const probe = openLocked(path, O_SHLOCK);
@@ -137,7 +137,7 @@ export function isSegmentLocked(path: string): boolean {
   return process.platform !== 'darwin' && isLockedByOther(path);
 }
 
-function holderOf(path: string): string | undefined {
+function describeHolder(path: string): string | undefined {
   let pid: string | undefined;
   try {
     const file = identityOf(path);
@@ -171,17 +171,17 @@ export function lockHolderIn(
     if (place?.split(':')[2] !== String(ino)) continue;
     const [major, minor] = place.split(':').map((part) => Number.parseInt(part, 16));
     // On btrfs and overlayfs, which have no device of their own, stat and /proc/locks report different devices.
-    const isComparable = isOnTmpfs || (major !== 0 && majorOf(dev) !== 0);
-    if (!isComparable || (major === majorOf(dev) && minor === minorOf(dev))) return pid;
+    const isComparable = isOnTmpfs || (major !== 0 && deviceMajor(dev) !== 0);
+    if (!isComparable || (major === deviceMajor(dev) && minor === deviceMinor(dev))) return pid;
   }
   return undefined;
 }
 
 /** Returns the major number of a Linux device number. */
-function majorOf(dev: bigint): number {
+function deviceMajor(dev: bigint): number {
   return Number(((dev >> 8n) & 0xfffn) | ((dev >> 32n) & 0xfffff000n));
 }
 
-function minorOf(dev: bigint): number {
+function deviceMinor(dev: bigint): number {
   return Number((dev & 0xffn) | ((dev >> 12n) & 0xffffff00n));
 }

@@ -32,7 +32,7 @@ export function isSameFile(path: string, otherPath: string): boolean {
  * as those of other users or containers.
  */
 export function writersOf(file: FileIdentity): number[] {
-  return process.platform === 'darwin' ? writersByLsof(file) : holdersOf(file, isWritable);
+  return process.platform === 'darwin' ? writersByLsof(file) : findHolderPids(file, isWritable);
 }
 
 /** Asks lsof(8), since macOS has no `/proc`. It lists all files, because this one may no longer have its name. */
@@ -52,10 +52,10 @@ function writersByLsof({ dev, ino }: FileIdentity): number[] {
 }
 
 /** Like {@link writersOf}, for the processes that hold a flock on the file. A child inherits the lock of its parent. */
-export const lockersOf = (file: FileIdentity): number[] =>
-  holdersOf(file, (fdinfo) => /^lock:\s+\d+: FLOCK /m.test(fdinfo));
+export const findLockerPids = (file: FileIdentity): number[] =>
+  findHolderPids(file, (fdinfo) => /^lock:\s+\d+: FLOCK /m.test(fdinfo));
 
-function holdersOf({ dev, ino }: FileIdentity, matches: (fdinfo: string) => boolean): number[] {
+function findHolderPids({ dev, ino }: FileIdentity, matches: (fdinfo: string) => boolean): number[] {
   const holds = (pid: number): boolean =>
     (attempt(() => readdirSync(`/proc/${pid}/fd`)) ?? []).some((name) => {
       const stat = identityIfVisible(`/proc/${pid}/fd/${name}`);

@@ -202,7 +202,7 @@ class StagedFile implements Staged {
   }
 
   prepare(): void {
-    if (inodeOf(this.path) === undefined) return;
+    if (readInode(this.path) === undefined) return;
     const kept = this.#options.rollbackPath ?? temporaryPath(this.path);
     this.#disk.link(this.path, kept);
     // If the link fails, a file at that path is not the old one, and a rollback must not rename it to `path`.
@@ -227,7 +227,7 @@ class StagedFile implements Staged {
     } catch (error) {
       if (!(error instanceof ToolError) || error.code === 'io.exists') throw error;
       // The link may have failed because the file system has no hard links. Fall back to a rename if `path` is free.
-      if (inodeOf(this.path) !== undefined) throw error;
+      if (readInode(this.path) !== undefined) throw error;
       this.commit();
       return;
     }
@@ -239,11 +239,11 @@ class StagedFile implements Staged {
   rollback(): void {
     const kept = this.#rollbackPath;
     if (kept === undefined && !this.#isCommitStarted) return;
-    const now = inodeOf(this.path);
+    const now = readInode(this.path);
     if (kept === undefined) {
       if (now !== undefined) this.#disk.remove(this.path);
-    } else if (inodeOf(kept) !== undefined) {
-      if (inodeOf(kept) === now) this.#disk.remove(kept);
+    } else if (readInode(kept) !== undefined) {
+      if (readInode(kept) === now) this.#disk.remove(kept);
       else this.#unlink(this.path, () => this.#disk.rename(kept, this.path));
     }
     this.#disk.syncDirectory(dirname(this.path));
@@ -388,7 +388,7 @@ export function syncTree(disk: Disk, path: string): void {
   disk.syncDirectory(path);
 }
 
-function inodeOf(path: string): number | undefined {
+function readInode(path: string): number | undefined {
   return lstatSync(path, { throwIfNoEntry: false })?.ino;
 }
 

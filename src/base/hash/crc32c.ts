@@ -61,10 +61,10 @@ function behindOneZero(crc: number): number {
   return next;
 }
 
-function zeroRunOf(power: number): Int32Array {
+function zeroRunTable(power: number): Int32Array {
   const known = zeroRuns[power];
   if (known) return known;
-  const half = power > 0 ? zeroRunOf(power - 1) : undefined;
+  const half = power > 0 ? zeroRunTable(power - 1) : undefined;
   const table = new Int32Array(4 * 256);
   for (let i = 0; i < table.length; i++) {
     const byte = (i & 0xff) << (8 * (i >>> 8));
@@ -78,6 +78,6 @@ function zeroRunOf(power: number): Int32Array {
 export function joinCrc32c(first: number, second: number, secondSize: number): number {
   let joined = first | 0;
   for (let rest = secondSize, power = 0; rest > 0; rest = Math.floor(rest / 2), power++)
-    if (rest & 1) joined = behind(zeroRunOf(power), joined);
+    if (rest & 1) joined = behind(zeroRunTable(power), joined);
   return (joined ^ second) >>> 0;
 }

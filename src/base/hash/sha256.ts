@@ -38,13 +38,13 @@ let waiting: Worker | undefined;
 
 /** Starts a worker for the next `startSha256` if the file needs one. Never throws. */
 export function prepareSha256(path: string): void {
-  if (waiting || !isWorthWorker(sizeOf(path))) return;
+  if (waiting || !isWorthWorker(readFileSize(path))) return;
   waiting = spawnWorker('sha256');
   waiting.unref();
 }
 
 /** Returns the size of the file, or 0 on error. The error is reported later, when the file is opened. */
-function sizeOf(path: string): number {
+function readFileSize(path: string): number {
   try {
     return statSync(path).size;
   } catch {

@@ -68,7 +68,7 @@ export function escapeText(bytes: Uint8Array): string {
   let text = '';
   for (let at = 0; at < bytes.length;) {
     let end = at;
-    for (let size = sizeOf(bytes, end); size > 0; size = sizeOf(bytes, end)) end += size;
+    for (let size = characterSize(bytes, end); size > 0; size = characterSize(bytes, end)) end += size;
     if (end === at) text += ALONE[bytes[at++]!]!;
     else {
       text += utf8(bytes.subarray(at, end)).replaceAll(UNPRINTABLE, escapeCharacter);
@@ -102,7 +102,7 @@ export function decodeString(bytes: Uint8Array): string {
   let length = 0;
   for (let at = 0; at < bytes.length;) {
     const byte = bytes[at]!;
-    const size = sizeOf(bytes, at);
+    const size = characterSize(bytes, at);
     if (size > 0) length += units.write(utf8(bytes.subarray(at, at + size)), length, 'utf16le');
     else length = units.writeUInt16LE(byte < 0x80 ? byte : RAW_BYTE_BASE + byte, length);
     at += size || 1;
@@ -134,7 +134,7 @@ function escapeCharacter(character: string): string {
 }
 
 /** Returns the size in bytes of the multi-byte character at `at`, or 0 if there is none. */
-function sizeOf(bytes: Uint8Array, at: number): number {
+function characterSize(bytes: Uint8Array, at: number): number {
   const first = bytes[at] ?? 0;
   if (first < 0xc2 || first > 0xf4) return 0;
   const size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;

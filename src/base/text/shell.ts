@@ -20,11 +20,11 @@ const NO_HOST = 'HOST.invalid';
 
 /** Builds a command. A placeholder must not stand directly inside quotes, or in a comment. */
 export function sh(source: TemplateStringsArray, ...parts: readonly ShellPart[]): ShellText {
-  return String.raw({ raw: source }, ...parts.map(textOf)) as ShellText;
+  return String.raw({ raw: source }, ...parts.map(joinPart)) as ShellText;
 }
 
-function textOf(part: ShellPart): string {
-  return Array.isArray(part) ? part.map(textOf).filter(Boolean).join(' ') : String(part);
+function joinPart(part: ShellPart): string {
+  return Array.isArray(part) ? part.map(joinPart).filter(Boolean).join(' ') : String(part);
 }
 
 /** Quotes a value. One that would be read as an option gets the prefix `./`, with which a path names the same file. */
@@ -56,11 +56,11 @@ export function isHostName(host: string): boolean {
 }
 
 /** ssh can pass a host to a shell through `ProxyCommand`, so one that is not a name or an address is replaced. */
-const safeHostOf = (host: string): string => (isHostName(host) ? host : NO_HOST);
+const sanitizeHost = (host: string): string => (isHostName(host) ? host : NO_HOST);
 
 /** Returns a command that runs on the host of a URL, with a terminal. It is quoted again for the shell there. */
 export function overSsh(host: string, command: ShellText): ShellText {
-  const name = safeHostOf(host).replaceAll(/[[\]]/g, '');
+  const name = sanitizeHost(host).replaceAll(/[[\]]/g, '');
   const isPlain = command.split(' ').every((word) => PLAIN_WORD.test(word));
   return sh`ssh -t ${argument(name)} ${isPlain ? command : argument(command)}`;
 }
@@ -69,7 +69,7 @@ export function overSsh(host: string, command: ShellText): ShellText {
 export function copyOverSsh(host: string, source: string, name: string): ShellText {
   // scp reads a colon before the first slash as the end of a host.
   const local = /^[^/]*:/.test(source) ? `./${source}` : source;
-  return sh`scp -rp ${argument(local)} ${argument(`${safeHostOf(host)}:${name}`)}`;
+  return sh`scp -rp ${argument(local)} ${argument(`${sanitizeHost(host)}:${name}`)}`;
 }
 
 /**

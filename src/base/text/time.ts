@@ -36,7 +36,7 @@ export function parseTime(given: string, nowMs: number): ParsedTime | undefined 
   const timeOn = (date: string): number =>
     Date.parse(`${date}T${(clock ?? '00:00').replace(/^\d:/, '0$&')}${offset}`);
   if (Number.isNaN(timeOn('2000-01-01'))) return undefined;
-  const [today, yesterday] = [0, 1].map((count) => dateOf(nowMs, offset, count)) as [string, string];
+  const [today, yesterday] = [0, 1].map((count) => dateBefore(nowMs, offset, count)) as [string, string];
   const date = { today, yesterday }[day ?? (timeOn(today) <= nowMs ? 'today' : 'yesterday')] ?? day!;
   const timeMs = timeOn(date);
   // `Date.parse` accepts February 31 as a day in March.
@@ -49,7 +49,7 @@ export function parseTime(given: string, nowMs: number): ParsedTime | undefined 
 }
 
 /** Returns the date some days before now, at an offset such as `+01:00`. An empty offset is the local zone. */
-function dateOf(nowMs: number, offset: string, daysBefore: number): string {
+function dateBefore(nowMs: number, offset: string, daysBefore: number): string {
   const shiftMs =
     offset === ''
       ? -new Date(nowMs).getTimezoneOffset() * 60_000

@@ -89,13 +89,13 @@ function haltTree(root: number): Set<number> {
     if (halted.has(pid)) continue;
     kill(pid, 'SIGSTOP');
     halted.add(pid);
-    waiting.push(...childrenOf(pid));
+    waiting.push(...listChildPids(pid));
   }
   return halted;
 }
 
 /** Returns the pids of the children of a process. Returns an empty list on systems other than Linux. */
-function childrenOf(pid: number): number[] {
+function listChildPids(pid: number): number[] {
   try {
     const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').trim();
     return text === '' ? [] : text.split(' ').map(Number);

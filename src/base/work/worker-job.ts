@@ -26,7 +26,7 @@ interface Failure {
 
 type Answer<Result> = { result: Result } | Failure;
 
-function errorOf({ isCorrupt, code, message, where }: Failure): ToolError {
+function reviveError({ isCorrupt, code, message, where }: Failure): ToolError {
   return new (isCorrupt ? CorruptError : ToolError)(code, message, where && { where });
 }
 
@@ -66,7 +66,7 @@ export function startJob<Result>(worker: Worker, request: unknown): PendingJob<R
   const result = new Promise<Result>((resolve, reject) => {
     worker.once('message', (answer: Answer<Result>) => {
       if ('result' in answer) resolve(answer.result);
-      else reject(errorOf(answer));
+      else reject(reviveError(answer));
     });
     worker.once('error', reject);
   });

@@ -26,7 +26,7 @@ import type { BucketName } from '../../store/schema/buckets.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import { mayHaveSeenOldUser } from './restrictions.ts';
 import type { Subject } from './subject.ts';
-import { damageBetween, v3RequestOf } from './writes.ts';
+import { damageBetween, decodeV3Request } from './writes.ts';
 
 /** The outcome of a request that is not refused. */
 interface Effect {
@@ -128,12 +128,12 @@ async function readAccessLog(subject: Subject, users: Users): Promise<AccessLog>
   for (const entry of wal.entries(range)) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { index } = entry;
-    const request = v3RequestOf(entry);
+    const request = decodeV3Request(entry);
     if (!request) continue;
     const { header, alarm, authEnable, authDisable, leaseGrant, leaseRevoke } = request;
     if (alarm && alarm.action !== ALARM_ACTION.get && alarms.length === 0) changedAt.set(ALARMS, index);
     if (!header?.username && hasSetPassword(request, users)) period.isAuthOff = true;
-    for (const effect of [...effectsOf(request, users, rows), ...alarmEffectsOf(request, alarms)]) {
+    for (const effect of [...listEffects(request, users, rows), ...listAlarmEffects(request, alarms)]) {
       withoutEntry.delete(effect.item);
       const isRepeated = effect.isAddition && additions.has(effect.item);
       if (isRepeated) additions.get(effect.item)!.repeatedAt = index;
@@ -180,7 +180,7 @@ function hasSetPassword({ authUserAdd, authUserChangePassword }: InternalRaftReq
   return stored !== undefined && compareBytes(stored, Buffer.from(hashedPassword, 'base64')) === 0;
 }
 
-function effectsOf(request: InternalRaftRequest, users: Users, rows: BackendView): Effect[] {
+function listEffects(request: InternalRaftRequest, users: Users, rows: BackendView): Effect[] {
   const { leaseGrant: grant, leaseRevoke: revoke, authEnable, authDisable } = request;
   const hasLease = (id: bigint): boolean => rows.get('lease', leaseKey(id)) !== undefined;
   if (grant && grant.id !== 0n && grant.ttl <= TTL_MAX)
@@ -196,19 +196,19 @@ function effectsOf(request: InternalRaftRequest, users: Users, rows: BackendView
       },
     ];
   if (authDisable) return [{ item: AUTHENTICATION, isShown: !users.isEnabled }];
-  if (!authEnable) return [...userEffectsOf(request, users), ...roleEffectsOf(request, users)];
+  if (!authEnable) return [...listUserEffects(request, users), ...listRoleEffects(request, users)];
   const isShown = users.isEnabled || !users.user(ROOT)?.roles.includes(ROOT);
   return [{ item: AUTHENTICATION, isShown, needs: adminItems(ROOT), permits: 'anyone' }];
 }
 
-function alarmEffectsOf({ alarm }: InternalRaftRequest, active: readonly AlarmMember[]): Effect[] {
+function listAlarmEffects({ alarm }: InternalRaftRequest, active: readonly AlarmMember[]): Effect[] {
   if (!alarm || alarm.action === ALARM_ACTION.get || alarm.alarm === ALARM_TYPE.none) return [];
   const item = alarmItem(alarm);
   const isActive = active.some((raised) => alarmItem(raised) === item);
   return [{ item, isShown: isActive === (alarm.action === ALARM_ACTION.activate), permits: 'anyone' }];
 }
 
-function userEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
+function listUserEffects(request: InternalRaftRequest, users: Users): Effect[] {
   const { authUserAdd: add, authUserDelete: remove, authUserChangePassword: change } = request;
   const { authUserGrantRole: grant, authUserRevokeRole: revoke } = request;
   const name = (add ?? remove ?? change ?? revoke)?.name ?? grant?.user;
@@ -241,7 +241,7 @@ function userEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
   return [{ item: password.item, isShown: false, needs: [item, VERSION] }];
 }
 
-function roleEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
+function listRoleEffects(request: InternalRaftRequest, users: Users): Effect[] {
   const { authRoleAdd: add, authRoleDelete: remove } = request;
   const { authRoleGrantPermission: grant, authRoleRevokePermission: revoke } = request;
   const name = (add ?? grant)?.name ?? (remove ?? revoke)?.role;
@@ -252,10 +252,10 @@ function roleEffectsOf(request: InternalRaftRequest, users: Users): Effect[] {
   if (remove) return [{ item, isShown: !role, permits: name === ROOT ? 'no one' : 'admin' }];
   const range = revoke ?? grant!.perm;
   if (!range) return [];
-  const textOf = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string =>
+  const formatRange = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string =>
     JSON.stringify([key, rangeEnd].map((bytes) => latin1(bytes)));
-  const stored = role?.keyPermission.filter((granted) => textOf(granted) === textOf(range)) ?? [];
-  const permission = `the permission ${textOf(range)} of ${item}`;
+  const stored = role?.keyPermission.filter((granted) => formatRange(granted) === formatRange(range)) ?? [];
+  const permission = `the permission ${formatRange(range)} of ${item}`;
   if (revoke) return [{ item: permission, isShown: stored.length === 0 }];
   const perm = grant!.perm!;
   const isShown = !role || !isPermissible(perm) || stored.some(({ permType }) => permType === perm.permType);

@@ -15,7 +15,7 @@ import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import type { EffectiveWal, EntryRange } from '../../datadir/effective-wal.ts';
 import type { AccessJudge } from './restrictions.ts';
 import type { RevisionReader } from './revisions.ts';
-import { canProduce, isDistinctive, mustWrite, v3RequestOf, writeOf } from './writes.ts';
+import { canProduce, isDistinctive, mustWrite, decodeV3Request, toWriteOp } from './writes.ts';
 
 export interface Difference {
   /** `content`: a value or lease differs. `keys`: the keys differ. `lost`: the entry has no revision. */
@@ -103,8 +103,8 @@ export async function align(input: AlignmentInput, onWrite?: (op: RequestOp) => 
     if (leader.low === floor && index < floorIndex) return leader;
     if (leader.differences.length >= DIFFERENCES_MAX) return leader;
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const request = v3RequestOf(entry);
-    const op = writeOf(request);
+    const request = decodeV3Request(entry);
+    const op = toWriteOp(request);
     if (!op) continue;
     onWrite?.(op);
     const isCertain =

@@ -5,7 +5,7 @@
 import { compareBytes } from '../../base/bytes/order.ts';
 import { type Compare, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { holdsFor } from '../../store/apply/txn.ts';
-import { expectedRevisionOf, flatten } from './writes.ts';
+import { expectedModRevision, flatten } from './writes.ts';
 
 /** The facts that the database shows about the time of one entry. */
 export interface LaterState {
@@ -16,7 +16,7 @@ export interface LaterState {
 }
 
 /** Returns the puts and deletes that are applied whenever alarms and permissions allow the request. */
-export function certainOpsOf(request: RequestOp, state: LaterState): RequestOp[] {
+export function listCertainOps(request: RequestOp, state: LaterState): RequestOp[] {
   const certain: RequestOp[] = [];
   const decide = (compare: Compare): boolean | undefined => {
     const record = compare.rangeEnd.length === 0 ? recordBefore(compare.key, request, state) : undefined;
@@ -46,11 +46,11 @@ export function recordBefore(key: Uint8Array, request: RequestOp, state: LaterSt
   if (!record || !flatten(request).some(isPut)) return record;
   // A client cannot name the mod revision that its own put will get.
   const namesRevision = (compare: Compare): boolean =>
-    expectedRevisionOf(compare) !== undefined &&
+    expectedModRevision(compare) !== undefined &&
     compareBytes(compare.key, key) === 0 &&
     holdsFor(compare, record);
-  const { compare = [], failure = [] } = request.requestTxn ?? {};
-  return compare.some(namesRevision) && !failure.flatMap(flatten).some(isPut) ? record : undefined;
+  const { compare: compares = [], failure = [] } = request.requestTxn ?? {};
+  return compares.some(namesRevision) && !failure.flatMap(flatten).some(isPut) ? record : undefined;
 }
 
 function succeeds({ requestPut: put, requestRange: range }: RequestOp, state: LaterState): boolean {

@@ -16,11 +16,11 @@ import {
 } from './alignment.ts';
 import { KeptParts } from './kept-parts.ts';
 import { checkLastWrite, type Description, lostWrite } from './last-write.ts';
-import { restrictionsOf } from './restrictions.ts';
+import { createAccessJudge } from './restrictions.ts';
 import { changeOf, keyOfChange, RevisionReader } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import { findUnreachedWrite } from './unreached-write.ts';
-import { differingPart, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
+import { differingPart, firstWrittenKey, flatten, decodeV3Request, toWriteOp } from './writes.ts';
 
 /** Counts that show how much of the database was compared with the WAL. */
 export interface Coverage {
@@ -61,7 +61,7 @@ export async function compareContent(subject: Subject, input: AlignmentInput): P
 }
 
 /** Returns the ranges of revisions and entries to compare. */
-export async function alignmentInputOf(subject: Subject): Promise<AlignmentInput> {
+export async function readAlignmentInput(subject: Subject): Promise<AlignmentInput> {
   const { rows, schema, wal, pacer } = subject;
   const { consistentIndex = 0 } = schema;
   const { compactRevision } = new MvccStore(new Overlay(rows));
@@ -81,7 +81,7 @@ export async function alignmentInputOf(subject: Subject): Promise<AlignmentInput
     revision,
     floor,
     floorIndex: wal.cluster.compactions.get(compactRevision) ?? 0,
-    judgeAccess: restrictionsOf(subject),
+    judgeAccess: createAccessJudge(subject),
     newestLease: deletedKey && (await leaseBefore(revision, deletedKey, subject)),
     isComplete: wal.whyIncomplete === undefined && after === 0,
     pacer,
@@ -130,8 +130,8 @@ const lossy = (code: ErrorCode, message: string): Description => ({ code, severi
 
 function describe({ kind, index, revision }: Difference, input: AlignmentInput): Description {
   const [entry] = input.wal.entries({ after: index - 1, upTo: index });
-  const op = writeOf(v3RequestOf(entry!))!;
-  if (kind === 'lost') return lostWrite({ index, key: firstKeyOf(op), revision });
+  const op = toWriteOp(decodeV3Request(entry!))!;
+  if (kind === 'lost') return lostWrite({ index, key: firstWrittenKey(op), revision });
   const puts = flatten(op).flatMap(({ requestPut }) => requestPut ?? []);
   for (const change of kind === 'content' ? input.revisions.changesAt(revision) : []) {
     const parts = puts.map((put) => differingPart(put, change)).filter((part) => part !== 'key');

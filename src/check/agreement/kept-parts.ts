@@ -8,7 +8,7 @@ import type { RequestOp } from '../../format/proto/rpcpb.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { AlignmentInput } from './alignment.ts';
 import type { Subject } from './subject.ts';
-import { flatten, v3RequestOf, writeOf } from './writes.ts';
+import { flatten, decodeV3Request, toWriteOp } from './writes.ts';
 
 /** The parts of a record that a put can keep. The value is represented by its checksum. */
 interface Parts {
@@ -37,7 +37,7 @@ export class KeptParts {
     const { file, sink, pacer } = subject;
     const changes = await this.#findChanges(subject, after);
     for (const entry of changes.size > 0 ? wal.entries(entries) : []) {
-      const op = writeOf(v3RequestOf(entry));
+      const op = toWriteOp(decodeV3Request(entry));
       for (const { requestPut: put } of op ? flatten(op) : []) {
         const ofKey = put && changes.get(latin1(put.key));
         if (ofKey && !put.ignoreValue) ofKey.delete(`value ${crc32c(put.value)}`);

@@ -26,7 +26,7 @@ import { schemaTraitsOf } from '../../store/schema/state.ts';
 import type { AlignmentInput } from './alignment.ts';
 import { mayHaveSeenOldUser } from './restrictions.ts';
 import type { Subject } from './subject.ts';
-import { canProduce, firstKeyOf, flatten, v3RequestOf, writeOf } from './writes.ts';
+import { canProduce, firstWrittenKey, flatten, decodeV3Request, toWriteOp } from './writes.ts';
 
 const LOST_HINT =
   'possible causes: a copy of a running member, a lost disk write, or a crash of etcd 3.5.0 to 3.5.2';
@@ -114,11 +114,11 @@ async function findLostWrite(tail: Tail): Promise<Description | undefined> {
   const { subject, input, last, newest, trial } = tail;
   // A trial keeps the effect of a write, so it serves only up to the first one.
   let doubtfulTrial = subject.onAbsentWrite && new Trial(subject);
-  for await (const { entry, op, isRefusable } of writesOf(tail)) {
+  for await (const { entry, op, isRefusable } of readWrites(tail)) {
     const { index } = entry;
     const checks = { alarms: index > last.alarm, auth: index > last.auth };
     if (!(await (isRefusable ? doubtfulTrial : trial)?.writes(entry, checks))) continue;
-    const key = firstKeyOf(op);
+    const key = firstWrittenKey(op);
     const restsOnNewest = newest !== undefined && !(checks.alarms && checks.auth);
     if (!isRefusable && (!restsOnNewest || (await tail.isNewestCertain())))
       return lostWrite({ index, key, revision: input.revision });
@@ -130,7 +130,7 @@ async function findLostWrite(tail: Tail): Promise<Description | undefined> {
 }
 
 /** Yields the puts, deletions and transactions whose leases the database shows. */
-async function* writesOf(
+async function* readWrites(
   tail: Tail,
 ): AsyncGenerator<{ entry: WalEntry; op: RequestOp; isRefusable: boolean }> {
   const { subject, input, after, last, newest } = tail;
@@ -139,10 +139,10 @@ async function* writesOf(
   for (const entry of wal.entries({ after, upTo: input.entries.upTo })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
     const { index } = entry;
-    const request = v3RequestOf(entry);
+    const request = decodeV3Request(entry);
     if (!request) continue;
     if (changesAccess(request)) forget(known, request);
-    const op = request.leaseRevoke ? undefined : writeOf(request);
+    const op = request.leaseRevoke ? undefined : toWriteOp(request);
     const hasLaterGrant = ({ requestPut }: RequestOp): boolean =>
       (last.grants.get(requestPut?.lease ?? 0n) ?? 0) > index;
     if (!op || wal.unverifiedIndexes.includes(index) || flatten(op).some(hasLaterGrant)) continue;
@@ -187,7 +187,7 @@ async function findLostRevocation({
   const upTo = Math.min(entries.upTo, wal.cluster.lastAccessEntry);
   for (const entry of wal.entries({ after: newest ? after : Math.max(floorIndex, entries.after), upTo })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const id = v3RequestOf(entry)?.leaseRevoke?.id;
+    const id = decodeV3Request(entry)?.leaseRevoke?.id;
     const isUsable = id !== undefined && !wal.unverifiedIndexes.includes(entry.index);
     const key = isUsable ? await trial.findOrphan(id) : undefined;
     if (key) return lostWrite({ index: entry.index, key, revision });
@@ -201,7 +201,7 @@ async function findLastChanges({ schema, wal, pacer }: Subject, after: number): 
   const upTo = schemaTraitsOf(schema).keepsBucketsCurrent ? (schema.consistentIndex ?? 0) : wal.lastIndex;
   for (const entry of wal.entries({ after, upTo })) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const request = v3RequestOf(entry);
+    const request = decodeV3Request(entry);
     if (request?.leaseGrant?.id) last.grants.set(request.leaseGrant.id, entry.index);
     if (!request || !changesAccess(request)) continue;
     // A restriction that is absent at the end has been absent since the last request that lifts it.
@@ -218,7 +218,7 @@ function newestPut(index: number, { wal, revisions, revision }: AlignmentInput):
   if (revisions.changesAt(revision).every(({ isTombstone }) => isTombstone)) return undefined;
   const [entry] = wal.entries({ after: index - 1, upTo: index });
   // The buffer of the entry is reused.
-  return { ...v3RequestOf({ ...entry!, data: Uint8Array.from(entry!.data) })!, index };
+  return { ...decodeV3Request({ ...entry!, data: Uint8Array.from(entry!.data) })!, index };
 }
 
 /** Returns whether no earlier entry can have written the newest revision. A refused retry would match it too. */
@@ -227,7 +227,7 @@ async function isOnlyMatch(index: number, input: AlignmentInput): Promise<boolea
   const changes = revisions.changesAt(revision);
   for (const entry of wal.entries({ after: entries.after, upTo: index - 1 }, 'backward')) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const op = writeOf(v3RequestOf(entry));
+    const op = toWriteOp(decodeV3Request(entry));
     if (op && canProduce(op, changes, 'exact')) return false;
   }
   return true;
@@ -273,7 +273,7 @@ class Trial {
   /** Returns whether an entry changes a key. `checks` selects what can refuse it. */
   async writes(entry: WalEntry, checks: { alarms: boolean; auth: boolean }): Promise<boolean> {
     const applier = await this.#applier();
-    const request = v3RequestOf(entry)!;
+    const request = decodeV3Request(entry)!;
     if (checks.alarms && !passes(() => this.#alarms.check(requestName(request)!, request))) return false;
     if (checks.auth && !this.permits(request)) return false;
     const { revision } = applier.keys;

@@ -27,7 +27,7 @@ import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import type { AlignmentInput } from './alignment.ts';
-import { certainOpsOf, type LaterState, recordBefore } from './certain-ops.ts';
+import { listCertainOps, type LaterState, recordBefore } from './certain-ops.ts';
 import { findLastGrants, MissingKeys } from './missing-keys.ts';
 import type { WriteAccess } from './restrictions.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
@@ -42,8 +42,8 @@ import {
   isInRange,
   isOnlyWrite,
   revisionBefore,
-  v3RequestOf,
-  writeOf,
+  decodeV3Request,
+  toWriteOp,
 } from './writes.ts';
 
 /** Layout of a key's record: 32-bit words, then floats. */
@@ -110,7 +110,7 @@ export async function compareLiveValues(
   await values.load(comparedAbove);
   const upTo = Math.min(input.floorIndex, input.entries.upTo);
   for (const entry of wal.entries({ after: input.entries.after, upTo }, 'backward')) {
-    values.compare(v3RequestOf(entry), entry.index);
+    values.compare(decodeV3Request(entry), entry.index);
     if (pacer.isDue()) await pacer.yieldIfDue();
   }
   return values.report();
@@ -183,9 +183,9 @@ class LiveValues {
 
   /** Compares the puts of an entry. Pass the entries from the newest to the oldest. */
   compare(request: InternalRaftRequest | undefined, index: number): void {
-    const op = writeOf(request);
+    const op = toWriteOp(request);
     const later = this.#laterState(index);
-    const certain = op && !request!.leaseRevoke ? certainOpsOf(op, later) : [];
+    const certain = op && !request!.leaseRevoke ? listCertainOps(op, later) : [];
     const access = (): WriteAccess => this.#input.judgeAccess(request!, index);
     const isApplied = (put: PutRequest): boolean => certain.some(({ requestPut }) => requestPut === put);
     this.#missing.compare(request, index, { access, isApplied });
@@ -224,11 +224,11 @@ class LiveValues {
       findRecord: (key) =>
         this.#keys.find(key, 0, key.length, false) && this.#isUndecided() ? this.#change().bytes : undefined,
       hasLease: (id) =>
-        this.#subject.rows.get('lease', leaseKey(id)) !== undefined && this.#lastGrantOf(id) < index,
+        this.#subject.rows.get('lease', leaseKey(id)) !== undefined && this.#findLastGrant(id) < index,
     };
   }
 
-  #lastGrantOf(id: bigint): number {
+  #findLastGrant(id: bigint): number {
     return (this.#grants ??= findLastGrants(this.#subject)).get(id) ?? 0;
   }
 

@@ -20,7 +20,7 @@ import { KeyTable } from '../../store/mvcc/key-table.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import type { WriteAccess } from './restrictions.ts';
 import type { Subject } from './subject.ts';
-import { flatten, isInRange, isOnlyWrite, mustWrite, v3RequestOf, writeOf } from './writes.ts';
+import { flatten, isInRange, isOnlyWrite, mustWrite, decodeV3Request, toWriteOp } from './writes.ts';
 
 const RECORD_WORDS = 4;
 /** Number of different range deletions from which earlier entries are not checked. */
@@ -74,7 +74,7 @@ export class MissingKeys {
       if (this.#hasLasted(revoked)) this.#grantedAgain.add(revoked);
       return void this.#revocations.set(revoked, index);
     }
-    const op = writeOf(request);
+    const op = toWriteOp(request);
     if (!op || this.#ranges.size >= RANGES_MAX) return;
     const ops = flatten(op);
     for (const { requestDeleteRange: range, requestPut: put } of ops) {
@@ -129,7 +129,7 @@ export class MissingKeys {
 export function findLastGrants({ wal, rows }: Subject): Map<bigint, number> {
   const grants = new Map<bigint, number>();
   for (const entry of wal.entries({ after: 0, upTo: wal.cluster.lastAccessEntry, skipsKeys: true })) {
-    const id = v3RequestOf(entry)?.leaseGrant?.id;
+    const id = decodeV3Request(entry)?.leaseGrant?.id;
     if (id && rows.get('lease', leaseKey(id))) grants.set(id, entry.index);
   }
   return grants;

@@ -22,7 +22,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { isSemanticVersion, schemaTraitsOf } from '../../store/schema/state.ts';
 import type { Subject } from './subject.ts';
-import { flatten, v3RequestOf, writeOf } from './writes.ts';
+import { flatten, decodeV3Request, toWriteOp } from './writes.ts';
 
 /** The state to which the entries are applied. */
 interface Trial {
@@ -98,7 +98,7 @@ export function faultOfAlarm({ alarm }: InternalRaftRequest, rules: ReplayRules)
  * Returns the fault of a request that etcd applies without a check. Source:
  * etcd v3.6 server/etcdserver/apply/apply.go, server/etcdserver/txn/txn.go.
  */
-function faultOf(request: InternalRaftRequest, { applier, memberIds, rules }: Trial): Problem | undefined {
+function findFault(request: InternalRaftRequest, { applier, memberIds, rules }: Trial): Problem | undefined {
   const { txn, clusterMemberAttrSet: attributes, clusterVersionSet, downgradeInfoSet } = request;
   const isEmpty = (op: RequestOp): boolean => !op.requestPut && !op.requestRange && !op.requestDeleteRange;
   if (txn && flatten({ requestTxn: txn }).some(isEmpty)) return 'its transaction has an empty operation';
@@ -125,13 +125,13 @@ function tryApply(entry: WalEntry, trial: Trial): Problem | typeof DEPENDS_ON_KE
   const { applier, appliesWrites, rules } = trial;
   try {
     if (entry.type === ENTRY_TYPE.confChange) return tryChange(entry, trial);
-    const request = v3RequestOf(entry);
-    const write = appliesWrites ? undefined : writeOf(request);
+    const request = decodeV3Request(entry);
+    const write = appliesWrites ? undefined : toWriteOp(request);
     if (write && mayPanic(write)) return DEPENDS_ON_KEYS;
     const applied = write ? undefined : applier.apply(entry, entry.at, rules);
     if (applied?.rejection instanceof PanicError) return applied.rejection.fault;
     if (applied?.rejection instanceof RestrictedError) return undefined;
-    return request && faultOf(request, trial);
+    return request && findFault(request, trial);
   } catch (error) {
     if (error instanceof CorruptError) return error.message;
     throw error;

@@ -10,7 +10,7 @@ import { ROOT, Users } from '../../store/apply/users.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { knownVersion } from '../../store/versions.ts';
 import type { Subject } from './subject.ts';
-import { countWrites, v3RequestOf } from './writes.ts';
+import { countWrites, decodeV3Request } from './writes.ts';
 
 /** The outcome of the checks for alarms and permissions. */
 export type WriteAccess = 'allowed' | 'refused' | 'unknown';
@@ -21,7 +21,7 @@ export type AccessJudge = (request: InternalRaftRequest, index: number) => Write
  * Returns a function that judges the request of an entry. The database shows the alarms and the permissions only after their
  * last change. Before that, root is still allowed if its token has the final auth revision, because that revision only grows.
  */
-export function restrictionsOf(subject: Subject): AccessJudge {
+export function createAccessJudge(subject: Subject): AccessJudge {
   const { rows, schema } = subject;
   const { cluster } = subject.wal;
   let users: Users | undefined;
@@ -71,7 +71,7 @@ export function* writesOfOldUsers(
   const reason = 'etcd 3.5 may have checked it against the earlier roles of its user';
   for (const entry of subject.wal.cluster.outdatedUsers.isEmpty ? [] : entries) {
     const { index } = entry;
-    const request = countWrites([entry]) > 0 ? v3RequestOf(entry) : undefined;
+    const request = countWrites([entry]) > 0 ? decodeV3Request(entry) : undefined;
     if (request && mayHaveSeenOldUser(subject, { ...request, index }, after))
       yield { index, what: requestName(request)!, reason };
   }

@@ -17,7 +17,7 @@ import type { AlignmentInput } from './alignment.ts';
 import { type Description, lostWrite } from './last-write.ts';
 import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
-import { canProduce, flatten, REVOCATION, v3RequestOf, writeOf } from './writes.ts';
+import { canProduce, flatten, REVOCATION, decodeV3Request, toWriteOp } from './writes.ts';
 
 /** Number of applied entries that are searched, from the last one. */
 const SEARCHED_ENTRIES_MAX = 10_000;
@@ -35,7 +35,7 @@ export async function findUnreachedWrite(
   if (!change) return undefined;
   for (const entry of wal.entries({ after: first - 1, upTo: Infinity }, 'backward')) {
     if (pacer.isDue()) await pacer.yieldIfDue();
-    const op = opOf(entry);
+    const op = decodeWrite(entry);
     if (!op || !flatten(op).some((part) => canProduce(part, [change], 'exact'))) continue;
     // A commit that never finished leaves the records of later entries.
     if (entry.index > entries.upTo) return undefined;
@@ -44,7 +44,7 @@ export async function findUnreachedWrite(
   return undefined;
 }
 
-const opOf = (entry: WalEntry): RequestOp | undefined => writeOf(v3RequestOf(entry));
+const decodeWrite = (entry: WalEntry): RequestOp | undefined => toWriteOp(decodeV3Request(entry));
 
 /** Returns the index of the first applied write after that of the newest revision, if there is one. */
 function firstWithoutRevision({ wal, entries, revisions, revision }: AlignmentInput): number | undefined {
@@ -52,7 +52,7 @@ function firstWithoutRevision({ wal, entries, revisions, revision }: AlignmentIn
   const after = Math.max(entries.after, entries.upTo - SEARCHED_ENTRIES_MAX);
   let first: number | undefined;
   for (const entry of wal.entries({ ...entries, after }, 'backward')) {
-    const op = opOf(entry);
+    const op = decodeWrite(entry);
     if (!op || op === REVOCATION) continue;
     if (canProduce(op, newest, 'exact')) break;
     first = entry.index;

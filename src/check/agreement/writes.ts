@@ -32,7 +32,7 @@ export const REVOCATION: RequestOp = {
  * Decodes the v3 request of a WAL entry. The result may lack the request header. Returns undefined if the entry has no
  * v3 request, and throws `CorruptError` if it does not decode.
  */
-export function v3RequestOf({ type, data, at }: WalEntry): InternalRaftRequest | undefined {
+export function decodeV3Request({ type, data, at }: WalEntry): InternalRaftRequest | undefined {
   if (type !== ENTRY_TYPE.normal) return undefined;
   const quick = quickRequest(data);
   if (quick) return quick;
@@ -41,7 +41,7 @@ export function v3RequestOf({ type, data, at }: WalEntry): InternalRaftRequest |
 }
 
 /** Returns a request as one operation, or undefined if it cannot change keys. */
-export function writeOf(request: InternalRaftRequest | undefined): RequestOp | undefined {
+export function toWriteOp(request: InternalRaftRequest | undefined): RequestOp | undefined {
   if (request?.put) return { requestPut: request.put };
   if (request?.txn) return { requestTxn: request.txn };
   if (request?.deleteRange) return { requestDeleteRange: request.deleteRange };
@@ -70,8 +70,8 @@ export function countWrites(entries: Iterable<WalEntry>, countMax = Infinity): n
   for (const entry of entries) {
     if (count >= countMax) break;
     try {
-      const request = v3RequestOf(entry);
-      if (writeOf(request) || OTHER_WRITES.some((name) => request?.[name])) count++;
+      const request = decodeV3Request(entry);
+      if (toWriteOp(request) || OTHER_WRITES.some((name) => request?.[name])) count++;
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
     }
@@ -84,7 +84,7 @@ export function countPossibleRevisions(entries: Iterable<WalEntry>): number {
   let count = 0;
   for (const entry of entries) {
     try {
-      if (writeOf(v3RequestOf(entry))) count++;
+      if (toWriteOp(decodeV3Request(entry))) count++;
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
       count++;
@@ -101,7 +101,7 @@ export function flatten(op: RequestOp): RequestOp[] {
 }
 
 /** Returns the first key that an operation can write, for messages. */
-export function firstKeyOf(op: RequestOp): Uint8Array {
+export function firstWrittenKey(op: RequestOp): Uint8Array {
   const writes = flatten(op).map(({ requestPut, requestDeleteRange }) => requestPut ?? requestDeleteRange);
   return writes.find((write) => write !== undefined)?.key ?? new Uint8Array();
 }
@@ -135,7 +135,7 @@ export function isDistinctive({ requestPut, requestTxn }: RequestOp): boolean {
 }
 
 /** Returns the mod revision that a compare-and-swap expects for its key. Returns undefined for any other compare. */
-export function expectedRevisionOf({ target, result, rangeEnd, modRevision }: Compare): number | undefined {
+export function expectedModRevision({ target, result, rangeEnd, modRevision }: Compare): number | undefined {
   const isSwap = target === COMPARE_TARGET.mod && result === COMPARE_RESULT.equal && rangeEnd.length === 0;
   return isSwap ? Number(modRevision ?? 0n) : undefined;
 }
@@ -153,11 +153,11 @@ type Strictness = 'exact' | 'keys';
 
 /** Returns whether some combination of the operation's branches produces the changes of one revision. */
 export function canProduce(op: RequestOp, changes: readonly StoredChange[], strictness: Strictness): boolean {
-  return changes.length > 0 && endsOf(op, changes, 0, strictness).includes(changes.length);
+  return changes.length > 0 && possibleEnds(op, changes, 0, strictness).includes(changes.length);
 }
 
 /** Returns each `end` for which the operation can produce `changes[start, end)`. */
-function endsOf(
+function possibleEnds(
   op: RequestOp,
   changes: readonly StoredChange[],
   start: number,
@@ -188,8 +188,8 @@ function endsOfBranch(
 ): number[] {
   let ends = [start];
   for (const op of ops) {
-    if (ends.length === 1) ends = endsOf(op, changes, ends[0]!, strictness);
-    else ends = [...new Set(ends.flatMap((end) => endsOf(op, changes, end, strictness)))];
+    if (ends.length === 1) ends = possibleEnds(op, changes, ends[0]!, strictness);
+    else ends = [...new Set(ends.flatMap((end) => possibleEnds(op, changes, end, strictness)))];
   }
   return ends;
 }
@@ -286,7 +286,7 @@ export function excludesRecord({ put, op }: EnclosedPut, record: RecordRevisions
 export function revisionBefore(put: PutRequest, op: RequestOp): number | undefined {
   return requiredCompares({ put, op })
     .filter(({ key }) => compareBytes(key, put.key) === 0)
-    .map(expectedRevisionOf)
+    .map(expectedModRevision)
     .find((revision) => revision !== undefined);
 }
 

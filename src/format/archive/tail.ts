@@ -1,5 +1,5 @@
 /** Checks the end of an archive or a compressed stream. Zeros after it are accepted as padding. */
-import { oddByteOf } from '../../base/fs/chunks.ts';
+import { findNonzeroByte } from '../../base/fs/chunks.ts';
 import type { Where } from '../../errors.ts';
 import type { Archive } from './archive.ts';
 import type { ChunkReader } from './chunk-reader.ts';
@@ -15,7 +15,7 @@ export async function passTail(
     const { position } = input;
     const chunk = await input.some();
     if (!chunk) return;
-    const odd = isTold ? -1 : oddByteOf(chunk);
+    const odd = isTold ? -1 : findNonzeroByte(chunk);
     if (odd === -1) continue;
     isTold = true;
     const { message, hint, whereOf } = told;

@@ -84,7 +84,7 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
     expectContinueHeader: false,
-    requestHandler: handlerOf(sdk, { region, timeoutMs, ca }),
+    requestHandler: createRequestHandler(sdk, { region, timeoutMs, ca }),
     // As in the AWS CLI, the variables come before a profile. The SDK would ignore them.
     ...(accessKeyId &&
       secretAccessKey && {
@@ -97,7 +97,7 @@ async function connect(timeoutMs: number): Promise<S3Connection> {
 type RequestHandler = Sdk.S3Client['config']['requestHandler'];
 
 /** Returns a handler that chooses the proxy for each request, because the credentials can come from another host. */
-function handlerOf(
+function createRequestHandler(
   sdk: typeof Sdk,
   { region, timeoutMs, ca }: { region: string; timeoutMs: number; ca: { ca?: Buffer } },
 ): RequestHandler {
@@ -114,7 +114,7 @@ function handlerOf(
       const requestHandler = {
         connectionTimeout: timeoutMs,
         socketTimeout: timeoutMs,
-        ...agentsOf(sdk, proxy, ca),
+        ...createAgents(sdk, proxy, ca),
       };
       // The package does not export the class of its handler.
       handlers.set(proxy, new sdk.S3Client({ region, requestHandler }).config.requestHandler);
@@ -167,7 +167,7 @@ function isInDirectRange(endpoint: string): boolean {
 }
 
 /** The SDK ignores the settings for a CA and for a proxy. */
-function agentsOf(sdk: typeof Sdk, proxy: string, tls: { ca?: Buffer }): object {
+function createAgents(sdk: typeof Sdk, proxy: string, tls: { ca?: Buffer }): object {
   if (proxy === '') return { httpsAgent: new Agent({ keepAlive: true, ...tls }) };
   const httpsAgent = new sdk.HttpsProxyAgent(proxy, tls);
   const tunnel = httpsAgent.connect.bind(httpsAgent);

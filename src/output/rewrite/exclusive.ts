@@ -10,7 +10,7 @@ import { type FileIdentity, identityOf, writersOf } from '../../base/fs/open-fil
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { parseReceivedName } from '../../format/snap/file.ts';
 import type { Context } from '../../context.ts';
-import { levelLockOf } from '../../datadir/locate.ts';
+import { levelLockPath } from '../../datadir/locate.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 
 /** Throws unless `path` is a database. Rejects a symbolic link to a file, because the rename would replace the link. */
@@ -69,7 +69,7 @@ export async function lockDatabase(
  * current or former path of the file.
  */
 export function assertNoWriter(path: string, file: FileIdentity | undefined): void {
-  if (isLockedByOther(levelLockOf(path)))
+  if (isLockedByOther(levelLockPath(path)))
     throw new RefusedError('lock.held', `another process has the LevelDB ${path} open`, {
       where: { file: path },
       hint: 'stop that process, then run this again',

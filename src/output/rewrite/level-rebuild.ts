@@ -31,8 +31,8 @@ export async function rebuildLevel(
   path: string,
   { edits, pacer }: { edits?: Edits; pacer: Pacer },
 ): Promise<LevelRebuild> {
-  const before = currentOf(path);
-  const isMoved = (): boolean => currentOf(path) !== before;
+  const before = readCurrentFile(path);
+  const isMoved = (): boolean => readCurrentFile(path) !== before;
   const firstNumber = 1 + Math.max(0, ...numberedFiles(path).map(({ number }) => number));
   const remove = (isOurs: (number: number) => boolean): string[] => removeFiles(disk, path, isOurs);
   const discard = (): void => {
@@ -67,7 +67,7 @@ export async function rebuildLevel(
  * Returns the content of the `CURRENT` file, or undefined if it is unreadable. The content changes whenever LevelDB
  * opens the directory.
  */
-function currentOf(path: string): string | undefined {
+function readCurrentFile(path: string): string | undefined {
   try {
     return readResolved(join(path, 'CURRENT')).toString('latin1');
   } catch {

@@ -16,7 +16,7 @@ import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import {
   type AuditCase,
-  lossOf,
+  reportLoss,
   nameKeys,
   type LossesAndLimits,
   type ProvenSource,
@@ -43,7 +43,7 @@ export async function* auditAbsentWrites(
   yield nameKeys(lost, 'not-applied');
   if (lost.size > 0) {
     const message = `${source.scan!.name} has more revisions than entries, unless it has lost some of ${plural(lost.size, 'key')}`;
-    yield lossOf('compacted-keys', message);
+    yield reportLoss('compacted-keys', message);
   }
   if (!doubtful || result.revision < source.revision) return;
   // Free pages can hold later revisions of an unfinished commit, but the WAL then leads to them too.
@@ -51,7 +51,7 @@ export async function* auditAbsentWrites(
   const { revision } = await facts.lastPosition();
   if (revision > result.revision && !audit.claim.until) {
     const message = `${name} lacks the write of entry ${doubtful.index}, and its free pages reach revision ${revision}`;
-    yield lossOf('entries', message);
+    yield reportLoss('entries', message);
   } else yield { doubt: `nothing shows that etcd refused entry ${doubtful.index}, whose write is absent` };
 }
 
@@ -120,7 +120,7 @@ export async function* auditDroppedPuts(
         continue;
       yield { keys: [{ key: Uint8Array.from(put.key), doubt: 'not-applied', index: entry.index }] };
       const message = `etcd has probably lost a put of entry ${entry.index} in its compaction at ${compactRevision}`;
-      yield lossOf('compacted-keys', message);
+      yield reportLoss('compacted-keys', message);
     }
   }
 }

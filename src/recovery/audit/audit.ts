@@ -15,7 +15,7 @@ import {
   type AuditCase,
   type CheckedSource,
   isIntact,
-  nameKeysOf,
+  nameWrittenKeys,
   type LossOrLimit,
   type LossesAndLimits,
   type ProvenSource,
@@ -109,7 +109,7 @@ async function auditFilled(claim: RecoveryClaim, setting: Setting): Promise<Clai
   if (path === undefined || until) return undefined;
   const record = new AuditRecord();
   const proof = await record.take(
-    proveSource(caseOf({ ...claim, source: { kind: 'filled', path } }, setting)),
+    proveSource(createCase({ ...claim, source: { kind: 'filled', path } }, setting)),
   );
   // After a guessed outcome, the proof has not compared the rows.
   return proof.source && record.guessedIndex === undefined ? await auditProof(record, proof) : undefined;
@@ -177,12 +177,12 @@ class AuditRecord {
   }
 }
 
-function caseOf(claim: RecoveryClaim, setting: Setting): AuditCase {
+function createCase(claim: RecoveryClaim, setting: Setting): AuditCase {
   return { ...setting, claim, result: placeState(claim.rows, 'the result'), ownWals: new Set() };
 }
 
 async function auditClaim(claim: RecoveryClaim, setting: Setting): Promise<ClaimAudit> {
-  const [record, audit] = [new AuditRecord(), caseOf(claim, setting)];
+  const [record, audit] = [new AuditRecord(), createCase(claim, setting)];
   return await auditProof(record, claim.source ? await record.take(proveSource(audit)) : { audit });
 }
 
@@ -266,7 +266,7 @@ async function nameAffectedKeys(
   if (losses.length === 0) return;
   // Another leader may have replaced the entries that are not committed.
   if (committedIndex !== undefined)
-    record.add(nameKeysOf(audit.scans.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted'));
+    record.add(nameWrittenKeys(audit.scans.wals, { after: committedIndex, upTo: Infinity }, 'uncommitted'));
   await record.take(nameDisputedKeys(audit, source, rivals));
   if (!source) await record.take(nameAlteredValues(audit));
 }

@@ -81,7 +81,7 @@ export type Rule<Facts extends unknown[]> = (
   ...facts: Facts
 ) => Iterable<LossOrLimit> | AsyncIterable<LossOrLimit>;
 
-export function lossOf(kind: Loss['kind'], message: string): LossOrLimit {
+export function reportLoss(kind: Loss['kind'], message: string): LossOrLimit {
   return { loss: { kind, message } };
 }
 
@@ -130,7 +130,11 @@ export async function compareState(
 }
 
 /** Names the keys that the entries of some WALs can write. */
-export function nameKeysOf(wals: readonly ScannedWal[], range: EntryRange, doubt: Uncertainty): LossOrLimit {
+export function nameWrittenKeys(
+  wals: readonly ScannedWal[],
+  range: EntryRange,
+  doubt: Uncertainty,
+): LossOrLimit {
   const entries = certainEntries(
     wals.map(({ wal }) => wal),
     range,

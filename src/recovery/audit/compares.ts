@@ -5,7 +5,7 @@
  * the numbering.
  */
 import { compareBytes } from '../../base/bytes/order.ts';
-import { damageBetween, expectedRevisionOf } from '../../check/agreement/writes.ts';
+import { damageBetween, expectedModRevision } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import type { WalEntry } from '../../datadir/effective-wal.ts';
 import type { PlacedState } from '../../replay/comparison.ts';
@@ -82,7 +82,7 @@ export class CompareCheck {
     const revisionMax = this.#source.revision + index - this.#source.index - 1;
     for (const compare of request?.txn?.compare ?? []) {
       const { key } = compare;
-      const named = expectedRevisionOf(compare) ?? 0;
+      const named = expectedModRevision(compare) ?? 0;
       // No record has revision 1, and each entry adds at most one revision.
       if (named <= 1) continue;
       const stored = keys.heads({ key, end: undefined })[0]?.modRevision;

@@ -1,21 +1,21 @@
 /** Requires that every database is placed, and agrees with the result or is explained. */
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
-import { isDamagedCopy, v3RequestOf } from '../../check/agreement/writes.ts';
+import { isDamagedCopy, decodeV3Request } from '../../check/agreement/writes.ts';
 import { findZeroedValues } from '../../check/zeroed-values.ts';
 import type { Finding } from '../../errors.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import {
   ACCOUNT_BUCKETS,
-  authLeadOf,
+  authRevisionLead,
   findConflictingKeys,
   findDifferentRow,
   findDisputedKeys,
   type PlacedState,
 } from '../../replay/comparison.ts';
 import type { Loss, Uncertainty } from '../../replay/losses.ts';
-import { lastWritesOf, leadsTo, requestIn, shareMember } from '../../replay/shared-history.ts';
+import { readLastWrites, leadsTo, requestIn, shareMember } from '../../replay/shared-history.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import type { BackendView } from '../../store/backend/backend.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
@@ -26,9 +26,9 @@ import {
   compareState,
   hasOwnWal,
   isIntact,
-  lossOf,
+  reportLoss,
   nameKeys,
-  nameKeysOf,
+  nameWrittenKeys,
   type LossOrLimit,
   type LossesAndLimits,
   placeTree,
@@ -86,7 +86,7 @@ async function findMisplacement(
   audit: AuditCase,
   source: ProvenSource | undefined,
 ): Promise<Loss | undefined> {
-  const isSource = isSourceOf(database, audit, source);
+  const isSource = isSourceDatabase(database, audit, source);
   if (isSource && isIntact(database)) return undefined;
   const loss = placeDatabase({ database, audit, isSource, isProven: source !== undefined });
   // A salvage may have mixed the records of any two files. Otherwise `agrees` compares the undamaged ones.
@@ -106,12 +106,12 @@ async function* confirms(
   // A derived backup is no evidence for its sources, but an exact one can contradict the result.
   const isEvidence = !origin || isEdited(origin);
   const isComparable = isIntact(database) && (isEvidence || !startsHistory(origin));
-  if (!isComparable || isSourceOf(database, audit, source)) return false;
+  if (!isComparable || isSourceDatabase(database, audit, source)) return false;
   return (yield* agrees(database, audit, source)) && isEvidence && !isCopy(database, source.scan);
 }
 
 /** If the source is the older tree of a file, the live tree is checked like any other database. */
-export function isSourceOf(
+export function isSourceDatabase(
   { name }: ScannedDatabase,
   { claim }: AuditCase,
   source: ProvenSource | undefined,
@@ -119,7 +119,7 @@ export function isSourceOf(
   return name === source?.scan?.name && claim.source?.kind !== 'older';
 }
 
-/** Returns a loss for foreign records, unless the WAL in the same directory proves that the database is of the result's history. */
+/** Returns a loss for foreign records, unless the WAL beside the database proves the same history as the result. */
 async function findForeignRecords(
   database: ScannedDatabase,
   audit: AuditCase,
@@ -161,7 +161,7 @@ async function* agrees(
   const isLaterLossy = later === result && source.scan?.origin?.isLossy;
   const conflicts = await findConflictingKeys(earlier, later, { pacer, disk, isLaterLossy });
   const difference = await findAccessDifference(state, audit);
-  const isReordered = state.revision < result.revision && authLeadOf(state, result) > 0;
+  const isReordered = state.revision < result.revision && authRevisionLead(state, result) > 0;
   const comparison = { database, state, conflicts, difference, isReordered };
   if (conflicts.size === 0 && difference === undefined) return yield* auditDescent(comparison, audit);
   const contradiction = await explainDifference(comparison, audit);
@@ -176,7 +176,7 @@ async function* auditDescent({ database, state }: Comparison, audit: AuditCase):
   const isEarlierBackup = isSealed && !origin && state.revision <= audit.result.revision;
   const found = isEarlierBackup && (await findRefutation(database, state, audit));
   if (found) {
-    yield lossOf('history', `${name} is damaged or of another history: ${found.message}`);
+    yield reportLoss('history', `${name} is damaged or of another history: ${found.message}`);
     yield { ...(await nameRivalKeys(state, 'other-history', audit)), foreign: database };
   } else if (!(await isShownToPrecede(database, state, audit)))
     yield { limit: `nothing shows that ${name} is older, and not of a newer cluster` };
@@ -222,9 +222,9 @@ async function* describeDifference(
 ): LossesAndLimits {
   const [{ name, member }, { result }] = [database, audit];
   if (difference !== undefined)
-    yield lossOf(isReordered ? 'history' : 'bucket', `${name} has ${difference} than the result`);
+    yield reportLoss(isReordered ? 'history' : 'bucket', `${name} has ${difference} than the result`);
   if (conflicts.size > 0)
-    yield lossOf(
+    yield reportLoss(
       'history',
       `${name} differs in ${plural(conflicts.size, 'key')}, so one side is damaged or of another history`,
     );
@@ -233,7 +233,7 @@ async function* describeDifference(
   if (isOtherHistory || isReordered) yield { foreign: database };
   // The WAL beside this database may have been applied to the source.
   if (isOtherHistory && member?.wal)
-    yield nameKeysOf([member.wal], { after: source.index, upTo: result.index }, 'replayed');
+    yield nameWrittenKeys([member.wal], { after: source.index, upTo: result.index }, 'replayed');
   // Damage in a common record is no sign of another history, so a key that only one side has is not disputed.
   const isDamage =
     !isOtherHistory && difference === undefined && (await isAltered(database, conflicts, audit));
@@ -250,7 +250,10 @@ async function nameRivalKeys(
   return { keys: disputed.map(({ key }) => ({ key, doubt })) };
 }
 
-/** Returns whether a WAL or a common record proves that a state is of the result's history. A new cluster has a low revision too. */
+/**
+ * Returns whether a WAL or a common record proves that a state and the result have the same history. A low revision does
+ * not, because a new cluster has one too.
+ */
 async function isShownToPrecede(
   { member }: ScannedDatabase,
   state: PlacedState,
@@ -264,14 +267,14 @@ async function isShownToPrecede(
     isShared = own !== undefined && compareBytes(own, value) === 0;
     return !isShared;
   });
-  const lastWrites = lastWritesOf(state.rows, state.revision);
+  const lastWrites = readLastWrites(state.rows, state.revision);
   return isShared || [...ownWals].some(({ wal }) => leadsTo(wal, lastWrites, state));
 }
 
 /** Returns how the leases, users or roles of a state contradict those of the result, if they do. */
 async function findAccessDifference(state: PlacedState, audit: AuditCase): Promise<string | undefined> {
   const { result, claim, ownWals, pacer } = audit;
-  const lead = authLeadOf(state, result);
+  const lead = authRevisionLead(state, result);
   if (lead === 0 && (await findDifferentRow(result.rows, state.rows, ACCOUNT_BUCKETS, pacer)))
     return 'other users or roles';
   if (claim.until) return undefined;
@@ -320,9 +323,9 @@ async function leadsToAccess(state: PlacedState, audit: AuditCase): Promise<bool
 /** Returns whether the leases of a state differ from those of the result in a way that no later entry explains. */
 function hasLaterLeases({ rows, index }: PlacedState, audit: AuditCase): boolean {
   const { result } = audit;
-  const idsOf = (view: BackendView): bigint[] =>
+  const listLeaseIds = (view: BackendView): bigint[] =>
     Array.from(view.scan('lease'), ({ value }) => leaseMessage.decode(value).id);
-  const [revoked, granted] = [new Set(idsOf(rows)), new Set(idsOf(result.rows))];
+  const [revoked, granted] = [new Set(listLeaseIds(rows)), new Set(listLeaseIds(result.rows))];
   for (const id of revoked) if (granted.delete(id)) revoked.delete(id);
   // A restore numbers the entries anew.
   const after = isRestored(audit) ? 0 : index;
@@ -346,10 +349,11 @@ function hasOtherTtl(state: PlacedState, { result, ownWals }: AuditCase): boolea
   }
   // A state from before a restore has an index of another history.
   const continuesState = ({ wal }: ScannedWal): boolean =>
-    wal.termAt(index) !== undefined && (!wal.isRestored || leadsTo(wal, lastWritesOf(rows, revision), state));
+    wal.termAt(index) !== undefined &&
+    (!wal.isRestored || leadsTo(wal, readLastWrites(rows, revision), state));
   const wal = changed.size > 0 ? [...ownWals].find(continuesState)?.wal : undefined;
   for (const entry of wal?.entries({ after: index, upTo: result.index }) ?? [])
-    changed.delete(v3RequestOf(entry)?.leaseGrant?.id ?? 0n);
+    changed.delete(decodeV3Request(entry)?.leaseGrant?.id ?? 0n);
   return wal !== undefined && changed.size > 0;
 }
 
@@ -374,7 +378,7 @@ async function findRefutation(
   state: StoredState,
   { ownWals, pacer }: AuditCase,
 ): Promise<Finding | undefined> {
-  const lastWrites = lastWritesOf(state.rows, state.revision);
+  const lastWrites = readLastWrites(state.rows, state.revision);
   for (const own of ownWals) {
     const isSameHistory =
       own === member?.wal || (isSealed && isFromStart(own.wal)) || leadsTo(own.wal, lastWrites, state);

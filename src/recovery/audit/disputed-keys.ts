@@ -3,7 +3,7 @@ import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { once } from '../../base/work/once.ts';
 import { flatten, isInRange } from '../../check/agreement/writes.ts';
 import { distinct, namedKeys } from '../../replay/losses.ts';
-import { lastWritesOf, leadsTo, requestIn, writeIn } from '../../replay/shared-history.ts';
+import { readLastWrites, leadsTo, requestIn, writeIn } from '../../replay/shared-history.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
@@ -12,13 +12,13 @@ import { MvccStore, scanOf } from '../../store/mvcc/store.ts';
 import {
   type AuditCase,
   nameKeys,
-  nameKeysOf,
+  nameWrittenKeys,
   type LossOrLimit,
   type LossesAndLimits,
   type ProvenSource,
   type Rivalry,
 } from './case.ts';
-import { isSourceOf } from './databases.ts';
+import { isSourceDatabase } from './databases.ts';
 import { comparePuts, FOREIGN_RECORDS_MIN } from './foreign-records.ts';
 import { looksRestored } from './placement.ts';
 import type { ScannedDatabase } from './scans.ts';
@@ -59,7 +59,7 @@ async function* nameKeysOfDatabase(
   const { audit, source, isDoubtful, isMixed } = dispute;
   // A WAL without entries cannot show that its member was restored later.
   const isUnplaced = source !== undefined && database.member?.wal?.wal.spans().length === 0;
-  const isSuspect = (isDoubtful || isUnplaced) && !isSourceOf(database, audit, source);
+  const isSuspect = (isDoubtful || isUnplaced) && !isSourceDatabase(database, audit, source);
   if (!rivalry && !isSuspect) return;
   if (rivalry) yield* nameReplayedKeys(database, dispute);
   const { different, later, sharesKey } = await compareKeys(database, rivalry, dispute);
@@ -71,13 +71,13 @@ async function* nameKeysOfDatabase(
     yield nameKeys(different, 'other-history');
 }
 
-/** A database that has applied the same entries with another outcome puts the history of its WAL in doubt. */
+/** A database that has applied the same entries with another outcome may be of another history than its WAL. */
 function* nameReplayedKeys(
   { member, index }: ScannedDatabase,
   { source, audit: { result } }: Dispute,
 ): Iterable<LossOrLimit> {
   if (source && member?.wal && index <= result.index)
-    yield nameKeysOf([member.wal], { after: source.index, upTo: result.index }, 'replayed');
+    yield nameWrittenKeys([member.wal], { after: source.index, upTo: result.index }, 'replayed');
 }
 
 /** Returns the `latin1` keys whose newest put in the database is not the live record of the result, and those where it is later. */
@@ -127,7 +127,7 @@ function mayBeBranch(
     result.revision - revision <= lastIndex - index &&
     looksRestored(database) === looksRestored({ revision: result.revision, index: lastIndex });
   if (fits || (sharesKey && databases.every((other) => other.revision <= revision))) return false;
-  const lastWrites = metas ? lastWritesOf(new BoltView(source), revision) : [];
+  const lastWrites = metas ? readLastWrites(new BoltView(source), revision) : [];
   return !wals.some(
     ({ wal }) => wal.lastIndex >= result.index && leadsTo(wal, lastWrites, { index, term: schema?.term }),
   );

@@ -7,7 +7,7 @@
 import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { align } from '../../check/agreement/alignment.ts';
-import { alignmentInputOf } from '../../check/agreement/content.ts';
+import { readAlignmentInput } from '../../check/agreement/content.ts';
 import { keyOfChange, type StoredChange } from '../../check/agreement/revisions.ts';
 import {
   countPossibleRevisions,
@@ -29,7 +29,7 @@ import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import { type AuditCase, lossOf, nameKeys, type LossesAndLimits, type ProvenSource } from './case.ts';
+import { type AuditCase, reportLoss, nameKeys, type LossesAndLimits, type ProvenSource } from './case.ts';
 import { type EntryLink, linkedEntries, replayLinks } from './links.ts';
 
 /** A contradiction between the source and an entry. The keys are `latin1`. */
@@ -64,7 +64,7 @@ export async function* auditEarlierSpans(audit: AuditCase, source: ProvenSource)
       (await findWrongTombstone(anchor, rest, source, audit).catch(ignoreDamage));
     if (!conflict) continue;
     const message = `a key may be wrong: ${source.scan!.name} contradicts ${link.owner.name}: ${conflict.message}`;
-    yield lossOf('values', message);
+    yield reportLoss('values', message);
     yield nameKeys(conflict.keys, 'conflict');
   }
 }
@@ -83,7 +83,7 @@ async function findWrongRevision(
   pacer: Pacer,
 ): Promise<Conflict | undefined> {
   if (revision <= source.compactRevision) return undefined;
-  const input = await alignmentInputOf({
+  const input = await readAlignmentInput({
     file: owner.name,
     rows: new AtRevision(source.rows, revision),
     schema: { ...source.schema, consistentIndex: index },

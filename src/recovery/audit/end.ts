@@ -15,8 +15,8 @@ import {
   databasesBeside,
   describeEntries,
   isIntact,
-  lossOf,
-  nameKeysOf,
+  reportLoss,
+  nameWrittenKeys,
   type LossOrLimit,
   type LossesAndLimits,
   type Rule,
@@ -70,9 +70,9 @@ export async function* auditEnd(audit: EndCase): LossesAndLimits<WalEnds | undef
   const { scans, claim, isProven, committed } = audit;
   const foreign = isProven ? scans.wals.filter((scan) => isOfOtherHistory(scan, audit)) : [];
   for (const { name } of foreign)
-    yield lossOf('history', `${name} is of another history, and may hold later writes`);
+    yield reportLoss('history', `${name} is of another history, and may hold later writes`);
   if (claim.until) return undefined;
-  yield nameKeysOf(foreign, ALL_ENTRIES, 'not-applied');
+  yield nameWrittenKeys(foreign, ALL_ENTRIES, 'not-applied');
   for (const scan of foreign) yield* markForeign(scan, audit);
   const wals = scans.wals.filter((scan) => !foreign.includes(scan));
   const ends = await readEnds(wals, audit);
@@ -116,7 +116,7 @@ const isOtherRestore = (scan: ScannedWal, { ownWals }: AuditCase): boolean =>
   scan.wal.isRestored && !ownWals.has(scan);
 
 function laterWrites(reason: string, { result }: AuditCase): LossOrLimit {
-  return lossOf('later-writes', `writes after revision ${result.revision} may be lost: ${reason}`);
+  return reportLoss('later-writes', `writes after revision ${result.revision} may be lost: ${reason}`);
 }
 
 /** A restore replaces the state without any write, and only the database shows by what. */
@@ -125,14 +125,14 @@ function* auditLaterRestores(ends: Ends): Iterable<LossOrLimit> {
     if (!isOtherRestore(scan, ends)) continue;
     const reason = `${scan.name} may be of a later restore`;
     if (databasesBeside(scan, ends).some(isIntact)) yield { limit: reason };
-    else yield { ...laterWrites(reason, ends), ...nameKeysOf([scan], ALL_ENTRIES, 'not-applied') };
+    else yield { ...laterWrites(reason, ends), ...nameWrittenKeys([scan], ALL_ENTRIES, 'not-applied') };
   }
 }
 
 function* auditTail(ends: Ends): Iterable<LossOrLimit> {
   const { wals, current, result } = ends;
   const loss = findTail(wals, current, ends);
-  if (loss) yield { loss, ...nameKeysOf(wals, { after: result.index, upTo: Infinity }, 'not-applied') };
+  if (loss) yield { loss, ...nameWrittenKeys(wals, { after: result.index, upTo: Infinity }, 'not-applied') };
 }
 
 function* auditGap(ends: Ends): Iterable<LossOrLimit> {
@@ -169,7 +169,7 @@ function* auditRenamedSegments({ wals, scans, result }: Ends): Iterable<LossOrLi
     const count = countWrites(dropped(wal.commit));
     if (count === 0) continue;
     const message = `the WAL has lost at least ${plural(count, 'committed write')}, which ${name} still holds`;
-    yield { ...lossOf('entries', message), keys: distinct(namedKeys(dropped(Infinity), 'not-applied')) };
+    yield { ...reportLoss('entries', message), keys: distinct(namedKeys(dropped(Infinity), 'not-applied')) };
   }
 }
 
@@ -185,7 +185,7 @@ async function* auditPlaces(ends: Ends): LossesAndLimits {
     if (place !== 'unplaced') continue;
     if (isProven) yield* [...markForeign(scan, ends), laterWrites(reason, ends)];
     else if (scans.databases.some(({ member }) => member !== scan.member))
-      yield lossOf('history', `${reason}, or of the same history`);
+      yield reportLoss('history', `${reason}, or of the same history`);
     yield {
       keys: distinct(...scan.wal.spans().map((span) => namedKeys(span.entries(ALL_ENTRIES), 'not-applied'))),
     };
@@ -376,10 +376,13 @@ function findGap(wals: readonly ScannedWal[], audit: AuditCase): string | undefi
 /** Like {@link lastWithoutGap}, for the entries that a hard state certainly refers to. */
 function lastCommittedWithoutGap(wals: readonly ScannedWal[], index: number): number {
   const states = wals.flatMap(({ wal }) => wal.reader.state ?? []);
-  const commitOf = (span: EntrySpan): number =>
+  const provenCommit = (span: EntrySpan): number =>
     Math.max(span.commit, ...states.map(({ term, commit }) => (span.termAt(commit) === term ? commit : 0)));
   const spans = wals.flatMap(({ wal }) => wal.spans()).sort((a, b) => a.firstIndex - b.firstIndex);
-  return spans.reduce((at, span) => (span.firstIndex <= at + 1 ? Math.max(at, commitOf(span)) : at), index);
+  return spans.reduce(
+    (at, span) => (span.firstIndex <= at + 1 ? Math.max(at, provenCommit(span)) : at),
+    index,
+  );
 }
 
 /** Returns the highest index in the name of a raft snapshot, or 0. All entries up to it are committed. */

@@ -11,7 +11,7 @@ import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   ACCOUNT_WRITES,
   type AuditCase,
-  lossOf,
+  reportLoss,
   type LossOrLimit,
   type LossesAndLimits,
   type ProvenSource,
@@ -25,7 +25,7 @@ export interface SearchedHistory {
   source: ProvenSource | undefined;
 }
 
-const missed = (message: string): LossOrLimit => lossOf('later-writes', message);
+const missed = (message: string): LossOrLimit => reportLoss('later-writes', message);
 
 export async function* auditGoal(
   audit: AuditCase,
@@ -111,18 +111,18 @@ export async function* auditRollback(audit: AuditCase, source: ProvenSource): Lo
     return anchor !== undefined && anchor.revision <= result.revision + 1;
   };
   // etcd 3.4 stores leases ahead of its consistent index.
-  if (!(await precedesResult(lastRequestOf(['leaseGrant', 'leaseRevoke'], wal, Infinity))))
+  if (!(await precedesResult(findLastRequest(['leaseGrant', 'leaseRevoke'], wal, Infinity))))
     yield { limit: `the leases are those of revision ${source.revision}` };
-  const changed = lastRequestOf(ACCOUNT_WRITES, wal, source.index);
+  const changed = findLastRequest(ACCOUNT_WRITES, wal, source.index);
   const hasHadAccounts = (source.schema.authRevision ?? 1) > 1;
   if (!hasHadAccounts || (await precedesResult(changed))) return;
   const message = `the users and roles are those of revision ${source.revision}`;
   if (changed === 0) yield { limit: message };
-  else yield lossOf('bucket', `${message}, and entry ${changed} has changed them`);
+  else yield reportLoss('bucket', `${message}, and entry ${changed} has changed them`);
 }
 
 /** Returns the index of the last entry with one of the requests, or 0. */
-function lastRequestOf(
+function findLastRequest(
   names: ReadonlyArray<keyof InternalRaftRequest>,
   wal: EffectiveWal | undefined,
   upTo: number,

@@ -12,7 +12,7 @@ import { Overlay } from '../../store/backend/overlay.ts';
 import { KeyTable, RECORD_START } from '../../store/mvcc/key-table.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { type AuditCase, lossOf, nameKeys, type LossesAndLimits } from './case.ts';
+import { type AuditCase, reportLoss, nameKeys, type LossesAndLimits } from './case.ts';
 import { type Hole, isInHole, type LocatedDamage } from './located-damage.ts';
 import type { ScannedDatabase } from './scans.ts';
 
@@ -95,12 +95,12 @@ export async function* auditBounds(
       yield { loss: count < Infinity ? { ...loss, recordCountMax: count } : loss };
   }
   for (const bucket of buckets)
-    yield lossOf('bucket', `bucket ${bucket} has a damaged page, so its rows may be missing or old`);
+    yield reportLoss('bucket', `bucket ${bucket} has a damaged page, so its rows may be missing or old`);
   // Located damage without a lost row is that of a meta page.
   if (holes.length + buckets.length === 0)
-    yield lossOf('later-writes', 'a meta page is invalid, so the last commit may be lost');
+    yield reportLoss('later-writes', 'a meta page is invalid, so the last commit may be lost');
   const range = claim.until && { to: encodeRevision(result.revision + 1, 0) };
-  const keys = await markKeys(pairsOf(intactRows.scan('key', range), result.rows.scan('key')), holes, pacer);
+  const keys = await markKeys(pairRows(intactRows.scan('key', range), result.rows.scan('key')), holes, pacer);
   let [trustedCount, disputedCount] = [0, 0];
   keys.forEach(() => {
     trustedCount += Number(keys.words[keys.at + STATE] === INTACT);
@@ -124,7 +124,7 @@ interface RowPair {
   isLater: boolean;
 }
 
-function* pairsOf(intactRows: Iterable<Pair>, ownRows: Iterable<Pair>): Generator<RowPair> {
+function* pairRows(intactRows: Iterable<Pair>, ownRows: Iterable<Pair>): Generator<RowPair> {
   const [left, right] = [intactRows[Symbol.iterator](), ownRows[Symbol.iterator]()];
   const next = (rows: Iterator<Pair>): Pair | undefined => rows.next().value as Pair | undefined;
   for (let [a, b] = [next(left), next(right)]; a ?? b;) {

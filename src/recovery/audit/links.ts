@@ -86,7 +86,7 @@ export async function replayLinks(
     hasTerm: false,
     keepsHistory,
     keepsTxnReads,
-    versionAt: claim.targetVersion ? undefined : versionsOf(links, source),
+    versionAt: claim.targetVersion ? undefined : versionsByIndex(links, source),
     passwordCost: THROWAWAY_PASSWORD_COST,
     pacer,
   };
@@ -105,7 +105,7 @@ export async function replayLinks(
 }
 
 /** Returns the cluster version by index. Before an upgrade, the older etcd has applied the entries with its own rules. */
-function versionsOf(
+function versionsByIndex(
   links: readonly EntryLink[],
   { schema }: PlacedState,
 ): (index: number) => Version | undefined {

@@ -124,7 +124,7 @@ class HoleFinder implements WalkFollower {
 
   lost({ label }: Bucket, { low }: KeyBounds): void {
     if (label !== 'key' || this.#openHole) return;
-    this.#start = this.#before && low && positionOf(low);
+    this.#start = this.#before && low && decodePosition(low);
     const first = this.#start?.main ?? EMPTY_STORE_REVISION + 1;
     this.holes.push({ first, last: Infinity, before: this.#before, after: undefined });
   }
@@ -135,10 +135,10 @@ class HoleFinder implements WalkFollower {
     if (this.zeroed.has(leaf.id) || this.#unreadable.has(leaf.id)) return this.lost(bucket, bounds);
     if (leaf.count === 0) return;
     const after = keyAt(leaf, 0);
-    const { main, sub } = positionOf(after);
+    const { main, sub } = decodePosition(after);
     if (this.#openHole && this.#start?.main === main) this.#openHole.recordCountMax = sub - this.#start.sub;
     if (this.#openHole) Object.assign(this.#openHole, { after, last: sub === 0 ? main - 1 : main });
-    else if (main > (this.#before ? positionOf(this.#before).main : EMPTY_STORE_REVISION) + 1)
+    else if (main > (this.#before ? decodePosition(this.#before).main : EMPTY_STORE_REVISION) + 1)
       this.missingRevision = Math.max(this.missingRevision, main - 1);
     this.#before = keyAt(leaf, leaf.count - 1);
   }
@@ -164,7 +164,7 @@ function keyAt(leaf: Page, index: number): Uint8Array {
   return Uint8Array.from(leaf.bytes.subarray(start, start + leaf.keySize(index)));
 }
 
-function positionOf(key: Uint8Array): RecordView {
+function decodePosition(key: Uint8Array): RecordView {
   const record = new RecordView();
   const problem = record.decodeRevision(key, 0, key.length);
   if (problem) throw malformedRecord(problem);

@@ -23,7 +23,7 @@ import {
   type AuditCase,
   hasOwnWal,
   isIntact,
-  lossOf,
+  reportLoss,
   type LossOrLimit,
   type LossesAndLimits,
   type ProvenSource,
@@ -100,7 +100,7 @@ async function compareUnchanged(
 }
 
 function guessedAt(guessedIndex: number, message: string, kind: Loss['kind'] = 'entries'): LossOrLimit {
-  return { ...lossOf(kind, message), guessedIndex };
+  return { ...reportLoss(kind, message), guessedIndex };
 }
 
 function findReappliedEntry(
@@ -126,7 +126,7 @@ function* describeDoubtful(doubtful: readonly RejectedEntry[]): Iterable<LossOrL
     `etcd may have applied or rejected ${count}; the first is entry ${index} (${what}: ${reason})`,
   );
   const other = doubtful.find((request) => !KEY_REQUESTS.includes(request.what));
-  if (other) yield lossOf('bucket', `leases, users or roles may be wrong from entry ${other.index} on`);
+  if (other) yield reportLoss('bucket', `leases, users or roles may be wrong from entry ${other.index} on`);
 }
 
 function isAccessCovered({ scan, schema }: ProvenSource, { ownWals }: AuditCase): boolean {

@@ -18,7 +18,7 @@ import {
   type PlacedState,
   placeState,
 } from '../../replay/comparison.ts';
-import { lastWritesOf, leadsTo, requestIn, rowsAt } from '../../replay/shared-history.ts';
+import { readLastWrites, leadsTo, requestIn, rowsAt } from '../../replay/shared-history.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -26,7 +26,7 @@ import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import type { MvccStore } from '../../store/mvcc/store.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
-import { type AuditCase, lossOf, type LossesAndLimits, type ProvenSource } from './case.ts';
+import { type AuditCase, reportLoss, type LossesAndLimits, type ProvenSource } from './case.ts';
 import { hasForeignRecords } from './foreign-records.ts';
 import { type EntryLink, linkEntries, replayLinks } from './links.ts';
 import type { ScannedDatabase } from './scans.ts';
@@ -45,13 +45,13 @@ export async function* auditRestarts(audit: AuditCase, source: ProvenSource): Lo
   const backup = backupBeforeGoal(source, audit);
   if (!backup && (result.index <= source.index || result.revision < source.revision)) return;
   let history: History | undefined = { ...source, firstRevisions: [] };
-  for (const database of scans.databases.toSorted((a, b) => indexOf(a) - indexOf(b))) {
+  for (const database of scans.databases.toSorted((a, b) => appliedIndex(a) - appliedIndex(b))) {
     const { name, schema, origin } = database;
-    const index = indexOf(database);
+    const index = appliedIndex(database);
     if (!schema || origin || index <= source.index) continue;
     if (claim.until && isAheadOfWal(database, audit)) {
       const message = `any key may be wrong: ${name} has applied entries that its WAL lacks, and is compacted`;
-      yield lossOf('values', message);
+      yield reportLoss('values', message);
     }
     const links = linkEntries(history.index, { index, term: schema.term }, audit);
     if (!links || !isSameHistory(database, audit)) continue;
@@ -84,12 +84,15 @@ async function* compareWithReplay(
 ): LossesAndLimits {
   const { name } = database;
   if (await differsInKeys(database, history, audit))
-    yield lossOf('values', `any key may be wrong: ${name} has other records than the WAL leads to, ${cause}`);
+    yield reportLoss(
+      'values',
+      `any key may be wrong: ${name} has other records than the WAL leads to, ${cause}`,
+    );
   if (await differsInAccess(database, history, audit).catch(ignoreDamage))
-    yield lossOf('bucket', `${name} has other leases, users or roles than the WAL leads to, ${cause}`);
+    yield reportLoss('bucket', `${name} has other leases, users or roles than the WAL leads to, ${cause}`);
 }
 
-const indexOf = ({ schema }: ScannedDatabase): number => schema?.consistentIndex ?? 0;
+const appliedIndex = ({ schema }: ScannedDatabase): number => schema?.consistentIndex ?? 0;
 
 /** Returns whether a database lacks the records that could confirm the result, and its WAL lacks its last entry. */
 function isAheadOfWal(
@@ -111,7 +114,7 @@ function isSameHistory(
 ): boolean {
   const { consistentIndex: index = 0, term } = schema!;
   if (member?.wal && ownWals.has(member.wal)) return true;
-  const lastWrites = lastWritesOf(new BoltView(source), revision);
+  const lastWrites = readLastWrites(new BoltView(source), revision);
   // Without a term, the database may have applied the entries that have replaced a tail.
   return [...ownWals].some(
     ({ wal }) => (term !== undefined || index <= wal.commit) && leadsTo(wal, lastWrites, { index, term }),
@@ -176,14 +179,14 @@ async function differsInKeys(
     const logged = history.rows.get('key', key);
     if (logged && compareBytes(logged, value) === 0) return true;
     isUnlogged = !logged || !isDamagedCopy(logged, value) || ++alteredCount > 1;
-    if (!isUnlogged) conflicts.delete(keyOf(logged!));
+    if (!isUnlogged) conflicts.delete(decodeKey(logged!));
     return !isUnlogged;
   });
   const isShifted = alteredCount > 0 && state.revision < history.revision;
   const mayBeSkipped = (revision: number): boolean => {
     const logged = rowsAt(history.rows, revision) ?? [];
     if (isDeepStrictEqual(logged, rowsAt(state.rows, revision))) return false;
-    return revision > state.revision || logged.some(({ value }) => conflicts.has(keyOf(value)));
+    return revision > state.revision || logged.some(({ value }) => conflicts.has(decodeKey(value)));
   };
   return isUnlogged || isShifted || history.firstRevisions.some(mayBeSkipped);
 }
@@ -197,4 +200,4 @@ async function sharesRecords(state: PlacedState, audit: AuditCase): Promise<bool
   );
 }
 
-const keyOf = (record: Uint8Array): string => latin1(keyValue.decode(record).key);
+const decodeKey = (record: Uint8Array): string => latin1(keyValue.decode(record).key);

@@ -14,7 +14,7 @@ import {
   type AuditCase,
   databasesBeside,
   isIntact,
-  lossOf,
+  reportLoss,
   type LossOrLimit,
   type LossesAndLimits,
   type ProvenSource,
@@ -71,7 +71,7 @@ export async function* auditRestores(audit: AuditCase, source: ProvenSource): Lo
   const isRefuted = own.some((restored) =>
     statesBeside(restored, audit).some(({ revision }) => revision >= source.revision),
   );
-  if (isRefuted) yield lossOf('history', `any key may be wrong: ${reason}`);
+  if (isRefuted) yield reportLoss('history', `any key may be wrong: ${reason}`);
   else yield { doubt: 'the WAL may be from another restore than the backup' };
 }
 
@@ -134,7 +134,7 @@ function* auditRestorePoint(owner: ScannedWal, sourceName: string, audit: AuditC
     if (result.revision <= restoredRevisionMax) yield { limit: otherRestore(owner, sourceName) };
     else {
       const message = `any key may be wrong: ${owner.name} has written revision ${result.revision}, but does not lead to ${sourceName}`;
-      yield lossOf('history', message);
+      yield reportLoss('history', message);
     }
   }
 }

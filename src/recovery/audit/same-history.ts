@@ -7,14 +7,14 @@ import type { AbsentWrite } from '../../check/agreement/subject.ts';
 import type { Finding } from '../../errors.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import type { PlacedState } from '../../replay/comparison.ts';
-import { compareWals, hasPutUpTo, lastWritesOf, leadsTo } from '../../replay/shared-history.ts';
+import { compareWals, hasPutUpTo, readLastWrites, leadsTo } from '../../replay/shared-history.ts';
 import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
 import { startsHistory } from '../../store/schema/origin.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
 import {
   type AuditCase,
   compareState,
-  lossOf,
+  reportLoss,
   nameKeys,
   type LossOrLimit,
   type LossesAndLimits,
@@ -42,7 +42,7 @@ export async function* findOwnWals(
 ): LossesAndLimits<SourceGaps & Pick<AuditCase, 'ownWals'>> {
   const { scans, pacer } = audit;
   const { scan: database } = source;
-  const lastWrites = lastWritesOf(source.rows, source.revision);
+  const lastWrites = readLastWrites(source.rows, source.revision);
   const relations = scans.wals.map((scan) => relateWal(scan, { ...source, lastWrites }, scans));
   const proven = relations.filter(({ isSameHistory }) => isSameHistory).map(({ scan }) => scan);
   const continued = startsHistory(database?.origin) ? [] : proven;
@@ -58,7 +58,7 @@ export async function* findOwnWals(
     if (uncovered)
       uncoveredRevisions = new Set(uncovered.filter((revision) => uncoveredRevisions?.has(revision) ?? true));
     if (!found || mayHaveLaterLeases(found, relation, source, audit)) continue;
-    yield lossOf(
+    yield reportLoss(
       continued.includes(scan) ? 'unproven' : 'history',
       `${database!.name} contradicts ${scan.name}: ${found.message}`,
     );
@@ -67,7 +67,7 @@ export async function* findOwnWals(
   return { ownWals: withSameHistory(continued, scans), absentWrites, uncoveredRevisions };
 }
 
-type SourceWithLastWrites = ProvenSource & { lastWrites: ReturnType<typeof lastWritesOf> };
+type SourceWithLastWrites = ProvenSource & { lastWrites: ReturnType<typeof readLastWrites> };
 
 function relateWal(scan: ScannedWal, source: SourceWithLastWrites, scans: Scans): WalRelation {
   const { wal, member } = scan;
@@ -139,7 +139,7 @@ function* auditTerm(
   if (term === undefined || index <= wal.lastForcedIndex || isRestoredByOldEtcdctl({ schema, wal })) return;
   const fits = (wal.termAt(index) ?? term) === term && (wal.termAt(index + 1) ?? term) >= term;
   if (!fits)
-    yield lossOf(
+    yield reportLoss(
       'unproven',
       `${scan!.name} has applied entry ${index} in term ${term}, which contradicts ${name}`,
     );

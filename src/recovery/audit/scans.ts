@@ -212,13 +212,13 @@ async function placeDamaged(tree: ReadTree): Promise<LastPosition> {
   // The root page of a damaged file can be stale. But the free pages of a restored member hold the index of the cluster before.
   const isIndexHidden = (!schema || !facts.hasBothMetas || hasBadDigest) && !wal?.isRestored;
   return {
-    revision: Math.max(scanned.revision, credibleRevisionOf(tree)),
+    revision: Math.max(scanned.revision, credibleRevision(tree)),
     index: Math.max(schema?.consistentIndex ?? 0, isIndexHidden ? scanned.index : 0),
   };
 }
 
 /** In a history without a restore, each revision has an entry. A higher one in a damaged tree is part of the damage. */
-function credibleRevisionOf({ treeRevision = 0, isTreeIntact, schema, wal }: ReadTree): number {
+function credibleRevision({ treeRevision = 0, isTreeIntact, schema, wal }: ReadTree): number {
   if (isTreeIntact || !wal || wal.whyIncomplete !== undefined) return treeRevision;
   const lastIndex = Math.max(wal.lastIndex, schema?.consistentIndex ?? Infinity);
   return treeRevision > EMPTY_STORE_REVISION + lastIndex ? 0 : treeRevision;

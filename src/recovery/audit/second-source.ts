@@ -9,13 +9,13 @@ import { dataVersionOf } from '../../datadir/data-version.ts';
 import { isCertainSpan, type WalEntry } from '../../datadir/effective-wal.ts';
 import {
   ACCOUNT_BUCKETS,
-  authLeadOf,
+  authRevisionLead,
   findConflictingKeys,
   findDifferentRow,
   type PlacedState,
   placeState,
 } from '../../replay/comparison.ts';
-import { lastWritesOf, leadsTo, requestIn, shareMember, writeIn } from '../../replay/shared-history.ts';
+import { readLastWrites, leadsTo, requestIn, shareMember, writeIn } from '../../replay/shared-history.ts';
 import { ROOT } from '../../store/apply/users.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -29,7 +29,7 @@ import {
   compareState,
   hasOwnWal,
   isIntact,
-  lossOf,
+  reportLoss,
   nameKeys,
   type LossOrLimit,
   type LossesAndLimits,
@@ -127,7 +127,7 @@ async function deriveFromBackup(audit: AuditCase, source: ProvenSource): Promise
     .toSorted((a, b) => a.revision - b.revision)
     .map(({ name, source: file }) => ({ name, state: placeState(new BoltView(file), name) }));
   const isOnWal = (state: PlacedState): boolean =>
-    wals.some((wal) => leadsTo(wal, lastWritesOf(state.rows, state.revision), state));
+    wals.some((wal) => leadsTo(wal, readLastWrites(state.rows, state.revision), state));
   for (const { name, state } of backups) {
     const isSameHistory =
       state.index < source.index &&
@@ -155,7 +155,7 @@ async function deriveFromRestore(
   const state = await replayFrom(withBump(backup, source), audit, { after: 0 });
   if (!state) return undefined;
   // A backup with a lower auth revision is older than the one that was restored.
-  const lead = authLeadOf(state, result);
+  const lead = authRevisionLead(state, result);
   if (lead >= 0 && state.revision === result.revision && backup.revision < result.revision)
     return { name, state };
   return lead === 0 && isRepeatable(audit) ? { name, state, hasOnlyAccounts: true } : undefined;
@@ -182,7 +182,7 @@ async function hasOtherAccounts(empty: PlacedState, audit: AuditCase): Promise<b
   const { result, ownWals, pacer } = audit;
   for (const owner of ownWals) {
     const { wal } = owner;
-    if (!isFromStart(wal) || wal.lastForcedIndex > 0 || authLeadOf(result, empty) === 0) continue;
+    if (!isFromStart(wal) || wal.lastForcedIndex > 0 || authRevisionLead(result, empty) === 0) continue;
     const links = wal
       .spans()
       .filter(isCertainSpan)
@@ -190,7 +190,7 @@ async function hasOtherAccounts(empty: PlacedState, audit: AuditCase): Promise<b
     if (links.slice(1).some(hasRefusableChange)) continue;
     const replayed = links.length > 0 ? await replayLinks(links, empty, audit, {}) : undefined;
     if (!replayed || replayed.ambiguous.length + replayed.disputed.length > 0) continue;
-    if (authLeadOf(placeState(replayed.rows, 'the replay'), result) !== 0) continue;
+    if (authRevisionLead(placeState(replayed.rows, 'the replay'), result) !== 0) continue;
     if (await findDifferentRow(result.rows, replayed.rows, ACCOUNT_BUCKETS, pacer)) return true;
   }
   return false;
@@ -221,16 +221,16 @@ async function* compareDerived(
   if (!isRepeatable(audit) && !isAtResult) return false;
   const [earlier, later] = state.revision <= result.revision ? [state, result] : [result, state];
   const conflicts = await findConflictingKeys(earlier, later, audit);
-  if (!isAtResult) yield lossOf('entries', `${subject} leads to revision ${state.revision} instead`);
+  if (!isAtResult) yield reportLoss('entries', `${subject} leads to revision ${state.revision} instead`);
   if (conflicts.size > 0)
-    yield lossOf('history', `${subject} leads to other records of ${plural(conflicts.size, 'key')}`);
+    yield reportLoss('history', `${subject} leads to other records of ${plural(conflicts.size, 'key')}`);
   yield nameKeys(conflicts, 'conflict');
   if (isRepeatable(audit) && !(await hasSameAccess(state, audit))) yield otherAccess(subject);
   return isAtResult && conflicts.size === 0;
 }
 
 function otherAccess(subject: string): LossOrLimit {
-  return lossOf('bucket', `${subject} leads to other leases, users or roles than the result has`);
+  return reportLoss('bucket', `${subject} leads to other leases, users or roles than the result has`);
 }
 
 /** Returns whether a state has the leases, users and roles of the result. */

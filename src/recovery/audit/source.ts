@@ -20,8 +20,8 @@ import type { Version } from '../../store/versions.ts';
 import {
   type AuditCase,
   isIntact,
-  lossOf,
-  nameKeysOf,
+  reportLoss,
+  nameWrittenKeys,
   type LossesAndLimits,
   placeTree,
   type ProvenSource,
@@ -46,12 +46,15 @@ export interface Proof {
 export async function* proveSource(unproven: AuditCase): LossesAndLimits<Proof> {
   const opened = await openSource(unproven);
   if (typeof opened === 'string') {
-    yield lossOf('unproven', opened);
+    yield reportLoss('unproven', opened);
     return { audit: unproven };
   }
   const { scan, index } = opened;
   if (scan?.origin?.isLossy)
-    yield lossOf('unproven', `${scan.name} is itself a partial recovery: ${scan.origin.changes.join('; ')}`);
+    yield reportLoss(
+      'unproven',
+      `${scan.name} is itself a partial recovery: ${scan.origin.changes.join('; ')}`,
+    );
   const { ownWals, ...gaps } = yield* findOwnWals(unproven, opened);
   const audit = { ...unproven, ownWals };
   const { result } = audit;
@@ -63,8 +66,8 @@ export async function* proveSource(unproven: AuditCase): LossesAndLimits<Proof> 
     const term = result.term ?? links!.at(-1)?.span.termAt(result.index) ?? opened.term;
     return { audit: { ...audit, result: { ...result, term } }, source: { ...opened, ...gaps } };
   }
-  yield nameKeysOf(audit.scans.wals, { after: index, upTo: result.index }, 'replayed');
-  yield lossOf(
+  yield nameWrittenKeys(audit.scans.wals, { after: index, upTo: result.index }, 'replayed');
+  yield reportLoss(
     'unproven',
     `any key may be wrong or missing: the result does not provably follow from ${scan?.name ?? EMPTY_NAME} (${problem})`,
   );
@@ -106,7 +109,7 @@ async function openSource({ claim, result, scans, pacer }: AuditCase): Promise<P
   const kind = source!.kind;
   const state = await readSourceState(kind, scan, pacer);
   if (!state) return `${scan.name} is damaged: ${scan.damage}`;
-  const original = scans.databases.find((other) => mayBeCopyOf(other, scan));
+  const original = scans.databases.find((other) => mayHoldSameCommit(other, scan));
   const damage =
     scan.damage ??
     (original && `it may be a copy of ${original.name}, which fails its SHA-256`) ??
@@ -133,7 +136,7 @@ async function readSourceState(
 }
 
 /** Returns whether a file without a SHA-256 holds the same commit as one that fails its own. */
-function mayBeCopyOf(original: ScannedDatabase, { isSealed, member, metas }: ScannedDatabase): boolean {
+function mayHoldSameCommit(original: ScannedDatabase, { isSealed, member, metas }: ScannedDatabase): boolean {
   return (
     !isSealed && !member && original.hasBadDigest && isDeepStrictEqual(original.metas?.live, metas!.live)
   );
@@ -151,7 +154,7 @@ const OBSTACLES: readonly Obstacle[] = [
   findUnknownVersion,
 ];
 
-const lastForcedIndexOf = (links: readonly EntryLink[]): number =>
+const highestForcedIndex = (links: readonly EntryLink[]): number =>
   Math.max(...links.map(({ owner }) => owner.wal.lastForcedIndex));
 
 function findRewrittenWal(
@@ -164,7 +167,7 @@ function findRewrittenWal(
 }
 
 function findReplacedEntries(links: readonly EntryLink[], { index, scan }: ProvenSource): string | undefined {
-  const forcedIndex = lastForcedIndexOf(links);
+  const forcedIndex = highestForcedIndex(links);
   // A member's current database has every replaced entry that it has applied.
   const isCurrent = scan?.member?.wal === links[0]!.owner && isIntact(scan);
   if (index >= forcedIndex || isCurrent) return undefined;
@@ -173,7 +176,7 @@ function findReplacedEntries(links: readonly EntryLink[], { index, scan }: Prove
 
 function findOtherEntry(links: readonly EntryLink[], { index, term }: ProvenSource): string | undefined {
   const walTerm = links[0]!.span.termAt(index) ?? term;
-  return index > lastForcedIndexOf(links) && walTerm !== (term ?? walTerm)
+  return index > highestForcedIndex(links) && walTerm !== (term ?? walTerm)
     ? `the WAL has another entry ${index}`
     : undefined;
 }

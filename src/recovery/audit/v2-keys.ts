@@ -5,7 +5,7 @@ import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
 import { TRAITS } from '../../store/versions.ts';
-import { type AuditCase, lossOf, type LossOrLimit } from './case.ts';
+import { type AuditCase, reportLoss, type LossOrLimit } from './case.ts';
 import { lastWithoutGap } from './end.ts';
 import type { Scans } from './scans.ts';
 
@@ -15,11 +15,11 @@ export function* auditV2Keys({ scans, result }: AuditCase): Iterable<LossOrLimit
   const { usesV2Store } = TRAITS[dataVersionOf(result.schema, first?.wal)];
   if (usesV2Store && first && !showsV2Store(scans, result.index)) {
     const message = `any keys of the v2 API may be lost: ${first.member?.name ?? first.name} lacks entries that no .snap file covers`;
-    yield lossOf('bucket', message);
+    yield reportLoss('bucket', message);
   }
   for (const { name, wal, member } of scans.wals) {
     const message = findV2Keys({ name: member?.name ?? name, snapDir: member?.snapDir, wal });
-    if (message) yield lossOf('bucket', `${message}; etcd --force-new-cluster keeps them`);
+    if (message) yield reportLoss('bucket', `${message}; etcd --force-new-cluster keeps them`);
   }
 }
 

@@ -24,7 +24,7 @@ import {
   type AuditCase,
   type CheckedSource,
   isIntact,
-  lossOf,
+  reportLoss,
   nameKeys,
   type LossOrLimit,
   type LossesAndLimits,
@@ -69,7 +69,7 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Los
   const { name, damage } = scan;
   yield { keys };
   if (disputedCount > 0)
-    yield lossOf(
+    yield reportLoss(
       'values',
       `a damaged input has another copy of ${plural(disputedCount, 'value')} of ${name}, and no WAL entry decides`,
     );
@@ -77,19 +77,19 @@ export async function* auditValues(audit: AuditCase, source: CheckedSource): Los
   for (const span of unmatched.length > 0 ? spans : [])
     for (const key of await findAltered(unmatched, span, source, audit.pacer)) altered.add(key);
   if (altered.size > 0)
-    yield lossOf('values', `${name} contradicts its WAL in ${plural(altered.size, 'key')}`);
+    yield reportLoss('values', `${name} contradicts its WAL in ${plural(altered.size, 'key')}`);
   yield nameKeys(altered, 'conflict');
   // Without a WAL, only a later copy shows that a damaged file has lost no key.
   const hasAllKeys = (!puts.isEmpty && audit.ownWals.size > 0) || isConfirmed;
   if (damage !== undefined && !source.locatedDamage && (uncoveredCount > 0 || !hasAllKeys))
-    yield lossOf(
+    yield reportLoss(
       'values',
       `a value may be wrong: ${name} is damaged (${damage}), and nothing confirms ${plural(uncoveredCount, 'value')}`,
     );
   return isSealed ? 0 : uncoveredCount;
 }
 
-/** A WAL that ends before the source lacks the entry that would prove the same history, but still holds a copy of its writes. */
+/** A WAL that ends before the source cannot prove the same history, but still holds a copy of its writes. */
 function spansOfSource({ scans, ownWals }: AuditCase, { index }: ProvenSource): LoggedSpan[] {
   return scans.wals
     .filter((scan) => ownWals.has(scan) || scan.wal.lastIndex < index)
@@ -200,7 +200,7 @@ function hasZeroPages(value: Uint8Array): boolean {
 export async function* auditLeaseTtls({ ownWals, pacer }: AuditCase, source: ProvenSource): LossesAndLimits {
   const wal = [...ownWals].find((own) => own.wal.termAt(source.index) !== undefined)?.wal;
   if (wal && (await hasAlteredTtl(source, wal, pacer)))
-    yield lossOf('bucket', `a lease of ${source.scan!.name} has another TTL than its grant in the WAL`);
+    yield reportLoss('bucket', `a lease of ${source.scan!.name} has another TTL than its grant in the WAL`);
 }
 
 /** A CORRUPT alarm shows that some member differs from the others, and the source may be that one. */
@@ -217,5 +217,5 @@ export function* auditAlarms(
   );
   if (confirmedRevision >= revision && new Set(memberIds).size > 1) return;
   const message = `a value may be wrong: alarm CORRUPT is active, and no other member confirms ${scan.name}`;
-  yield lossOf('values', message);
+  yield reportLoss('values', message);
 }

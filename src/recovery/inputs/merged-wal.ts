@@ -106,9 +106,13 @@ export class MergedWal {
 
   /** Returns the last entry that is committed by the rule, whether or not a gap precedes it. */
   lastCommitted(rule: TailRule): number {
-    const limitOf = (span: InputSpan): number =>
-      rule.keepTail ? span.lastIndex : this.#lastAgreed(span, span.firstIndex - 1, rule.voters());
-    return Math.max(0, ...this.#spans.map((span) => (limitOf(span) < span.firstIndex ? 0 : limitOf(span))));
+    const lastIndexes = this.#spans.map((span) => {
+      const last = rule.keepTail
+        ? span.lastIndex
+        : this.#lastAgreed(span, span.firstIndex - 1, rule.voters());
+      return last < span.firstIndex ? 0 : last;
+    });
+    return Math.max(0, ...lastIndexes);
   }
 
   /** Returns whether a WAL continues a state without a gap. */
@@ -143,9 +147,9 @@ export class MergedWal {
       (span) => this.#lastAgreed(span, point.index, rule.voters()),
       ({ lastIndex }) => (rule.keepTail ? lastIndex : 0),
     ];
-    for (const limitOf of limits) {
+    for (const lastUsableIndex of limits) {
       for (const span of spans) {
-        const upTo = limitOf(span);
+        const upTo = lastUsableIndex(span);
         if (upTo > point.index) return { span, upTo };
       }
     }

@@ -15,7 +15,7 @@ interface Shared extends Pick<FoundRecord, 'origin' | 'holders' | 'doubt' | 'isR
   offsetBase: number;
 }
 
-const baseOf = (value: number): number => value - (value >>> 0);
+const highBits = (value: number): number => value - (value >>> 0);
 
 class Chunk {
   count = 0;
@@ -54,7 +54,7 @@ class Chunk {
   }
 
   #share({ origin, holders, doubt, isRevisionEnd, isTombstone, main, offset }: FoundRecord): number {
-    const [mainBase, offsetBase] = [baseOf(main), baseOf(offset)];
+    const [mainBase, offsetBase] = [highBits(main), highBits(offset)];
     for (let i = this.#shared.length - 1; i >= 0; i--) {
       const shared = this.#shared[i]!;
       const isSameState = shared.isRevisionEnd === isRevisionEnd && shared.isTombstone === isTombstone;
@@ -104,7 +104,7 @@ export class RecordList implements Iterable<FoundRecord> {
   /** Returns a copy of a record, or undefined for an index outside of the list. */
   get(index: number): FoundRecord | undefined {
     if (!(index >= 0 && index < this.length)) return undefined;
-    const at = this.#chunkOf(index);
+    const at = this.#findChunk(index);
     return this.#chunks[at]!.get(index - this.#starts[at]!);
   }
 
@@ -114,11 +114,11 @@ export class RecordList implements Iterable<FoundRecord> {
 
   /** Stores the changed copy of a record. */
   set(index: number, record: FoundRecord): void {
-    const at = this.#chunkOf(index);
+    const at = this.#findChunk(index);
     this.#chunks[at]!.set(index - this.#starts[at]!, record);
   }
 
-  #chunkOf(index: number): number {
+  #findChunk(index: number): number {
     const start = this.#starts[this.#lastUsed]!;
     if (index < start || index >= start + this.#chunks[this.#lastUsed]!.count)
       this.#lastUsed = partitionPoint(this.#starts, (chunkStart) => chunkStart <= index) - 1;

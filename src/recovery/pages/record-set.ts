@@ -92,7 +92,7 @@ export class RecordSet {
   /** Adds records in any order. Throws `agreement.cluster` if most of them contradict those of another file. */
   add(records: RecordList): void {
     this.records = this.records.mergedWith(records, (copies) => {
-      const [best, ...others] = copies.sort((a, b) => rankOf(a) - rankOf(b));
+      const [best, ...others] = copies.sort((a, b) => distrustRank(a) - distrustRank(b));
       for (const other of others) this.#merge(best!, other);
       return best!;
     });
@@ -157,7 +157,7 @@ export class RecordSet {
     if (best.origin.source === other.origin.source && best.origin.by === 'tree') return;
     const isEqual =
       best.isTombstone === other.isTombstone && compareBytes(readRecord(best), readRecord(other)) === 0;
-    const [rank, otherRank] = [rankOf(best), rankOf(other)];
+    const [rank, otherRank] = [distrustRank(best), distrustRank(other)];
     const isUndecided =
       rank === otherRank || otherRank === RANK.tree || (rank === RANK.scan && otherRank === RANK.alteredTree);
     if (!isEqual && isUndecided) best.doubt = 'conflict';
@@ -182,7 +182,7 @@ export class DifferentHistories extends RefusedError {
   readonly paths: readonly [string, string];
 
   constructor(a: string, b: string, message = `${a} and ${b} hold different histories`) {
-    const inputs = dataDirOf(a) === dataDirOf(b) ? [a, b] : [a, b].map(dataDirOf);
+    const inputs = toDataDir(a) === toDataDir(b) ? [a, b] : [a, b].map(toDataDir);
     super('agreement.cluster', message, {
       hint: `recover each with its own files:${inputs.map((path) => `\n  ${recoverCommand(path, undefined)}`).join('')}`,
     });
@@ -191,11 +191,11 @@ export class DifferentHistories extends RefusedError {
 }
 
 /** Returns how little a copy is trusted. */
-function rankOf({ origin, doubt }: FoundRecord): number {
+function distrustRank({ origin, doubt }: FoundRecord): number {
   if (doubt === 'zero-sector') return RANK.zeroSector;
   if (origin.by === 'WAL' || origin.digest === 'good') return RANK.checksummed;
   if (origin.digest === 'wrong') return origin.by === 'tree' ? RANK.alteredTree : RANK.alteredScan;
   return origin.by === 'tree' ? RANK.tree : RANK.scan;
 }
 
-const dataDirOf = (path: string): string => path.replace(/\/member\/(?:snap\/[^/]+|wal)$/, '');
+const toDataDir = (path: string): string => path.replace(/\/member\/(?:snap\/[^/]+|wal)$/, '');

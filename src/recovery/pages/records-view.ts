@@ -7,7 +7,8 @@ import { type FoundRecord, readRecord } from './found-record.ts';
 import type { RecordList } from './record-list.ts';
 
 const WINDOW_SIZE = 256 << 10;
-const keyOf = ({ main, sub, isTombstone }: FoundRecord): Uint8Array => encodeRevision(main, sub, isTombstone);
+const encodeRecordKey = ({ main, sub, isTombstone }: FoundRecord): Uint8Array =>
+  encodeRevision(main, sub, isTombstone);
 
 /** Reads the values of a list in its order. Records that are close together in one file are read at once. */
 export class FoundValueReader {
@@ -68,7 +69,7 @@ export class RecordsView implements BackendView {
     if (bucket !== 'key') return this.#others.get(bucket, key);
     if (this.#wanted.decodeRevision(key, 0, key.length)) return undefined;
     const record = this.#records.get(this.#records.indexOf(this.#wanted));
-    return record && compareBytes(keyOf(record), key) === 0 ? readRecord(record) : undefined;
+    return record && compareBytes(encodeRecordKey(record), key) === 0 ? readRecord(record) : undefined;
   }
 
   scan(bucket: string, { from, to }: ScanRange = {}): Iterable<Pair> {
@@ -77,7 +78,7 @@ export class RecordsView implements BackendView {
   }
 
   #indexOf(key: Uint8Array): number {
-    return this.#records.partitionPoint((record) => compareBytes(keyOf(record), key) < 0);
+    return this.#records.partitionPoint((record) => compareBytes(encodeRecordKey(record), key) < 0);
   }
 
   *#rows(start: number, end: number): Generator<Pair> {
@@ -86,12 +87,12 @@ export class RecordsView implements BackendView {
       const record = this.#records.get(at)!;
       const valueStart = reader.load(record, at);
       yield {
-        key: keyOf(record),
-        value: reader.bytes.subarray(valueStart, valueStart + valueSizeOf(record)),
+        key: encodeRecordKey(record),
+        value: reader.bytes.subarray(valueStart, valueStart + storedValueSize(record)),
       };
     }
   }
 }
 
 /** A record from a WAL may have dropped its user value. */
-export const valueSizeOf = ({ bytes, size }: FoundRecord): number => bytes?.length ?? size;
+export const storedValueSize = ({ bytes, size }: FoundRecord): number => bytes?.length ?? size;

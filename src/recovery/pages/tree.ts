@@ -50,7 +50,7 @@ export async function readStateTree(source: Source, pacer: Pacer): Promise<State
   const schema = checkSchema(walk, report);
   const leases = readRows(new BoltFile(source, { report }), 'lease');
 
-  const { revision, isOpenEnded } = lastRecordOf(source);
+  const { revision, isOpenEnded } = readLastRecord(source);
   const marks = damaged.has('meta') ? { scheduled: undefined, finished: undefined } : walk.marks;
   const finishedRevision = marks.finished ?? -1;
   // No checksum covers the marks, and a compaction cannot be scheduled above the newest record.
@@ -69,7 +69,7 @@ export async function readStateTree(source: Source, pacer: Pacer): Promise<State
   };
 }
 
-function lastRecordOf(source: Source): { revision: number; isOpenEnded: boolean } {
+function readLastRecord(source: Source): { revision: number; isOpenEnded: boolean } {
   const bolt = new BoltFile(source, { report: () => {} });
   const bucket = bolt.bucket('key');
   if (!bucket) return { revision: 0, isOpenEnded: true };
@@ -113,7 +113,7 @@ function hasOwnRoot({ source, compactRevision }: StateTree): boolean {
   if (bucket.inline) return true;
   const leaves = bolt.leaves(bucket, {});
   const hasLeaves = leaves.next() !== undefined && leaves.next() !== undefined;
-  return hasLeaves && lastRecordOf(source).revision >= compactRevision;
+  return hasLeaves && readLastRecord(source).revision >= compactRevision;
 }
 
 /** Orders trees from the newest. A tree whose end is lost may be newer than its last readable record shows. */

@@ -8,7 +8,7 @@
  */
 import { latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
-import { countWrites, expectedRevisionOf, flatten, writeOf } from '../../check/agreement/writes.ts';
+import { countWrites, expectedModRevision, flatten, toWriteOp } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
@@ -132,7 +132,7 @@ function withoutLostState(entry: WalEntry, applier: Applier, translator: Compare
   if (request.compaction) return { ...entry, data: new Uint8Array() };
   if (request.leaseGrant) translator.knownLeases.add(request.leaseGrant.id);
   if (request.leaseRevoke) translator.knownLeases.add(request.leaseRevoke.id);
-  const op = request.leaseRevoke ? undefined : writeOf(request);
+  const op = request.leaseRevoke ? undefined : toWriteOp(request);
   for (const { requestPut: put } of op ? flatten(op) : []) {
     if (!put?.lease || translator.knownLeases.has(put.lease)) continue;
     translator.knownLeases.add(put.lease);
@@ -179,7 +179,7 @@ class CompareTranslator {
 
   translate(compare: Compare, index: number): Compare {
     const { key } = compare;
-    const seen = expectedRevisionOf(compare) ?? 0;
+    const seen = expectedModRevision(compare) ?? 0;
     if (seen <= this.#exactRevision || seen > this.#revisionMax(index)) return compare;
     const stored = this.#keys.heads({ key, end: undefined })[0]?.modRevision;
     if (seen < (stored ?? this.deletions.get(latin1(key)) ?? 0)) return compare;

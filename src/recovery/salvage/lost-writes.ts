@@ -3,7 +3,7 @@
  * behind a gap. The last write of a key is taken if it can have a lost revision, and no record of the key is as new.
  */
 import { compareBytes, fromLatin1, latin1, partitionPoint } from '../../base/bytes/order.ts';
-import { expectedRevisionOf, flatten, isDamagedCopy } from '../../check/agreement/writes.ts';
+import { expectedModRevision, flatten, isDamagedCopy } from '../../check/agreement/writes.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { type Compare, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { WalEntry } from '../../datadir/effective-wal.ts';
@@ -144,7 +144,7 @@ export function withLostCompares(entry: WalEntry, { keys, lost, unknown }: Repai
   const request = lost.length + unknown.length > 0 ? requestIn(entry) : undefined;
   if (!request?.txn) return entry;
   const translate = (compare: Compare): Compare => {
-    const seen = expectedRevisionOf(compare) ?? 0;
+    const seen = expectedModRevision(compare) ?? 0;
     if (!includesRevision(lost, seen) && !includesRevision(unknown, seen)) return compare;
     const id = keys.find(compare.key);
     const isLive = id !== -1 && keys.seek(id);

@@ -9,7 +9,7 @@ import { malformedRecord } from '../../store/mvcc/records.ts';
 import type { FoundRecord } from '../pages/found-record.ts';
 import { RecordList } from '../pages/record-list.ts';
 import type { RecordSet } from '../pages/record-set.ts';
-import { FoundValueReader, valueSizeOf } from '../pages/records-view.ts';
+import { FoundValueReader, storedValueSize } from '../pages/records-view.ts';
 import { appendRange, type RevisionRange, subtractRanges } from '../../replay/ranges.ts';
 
 const RECORDS_PER_PACER_CHECK = 256;
@@ -178,7 +178,7 @@ export async function repairHistory(job: RepairJob): Promise<Repaired> {
 /** Decodes the record at `index` into `view`, whose positions then refer to the bytes of the reader. */
 function decodeRecord(record: FoundRecord, view: RecordView, reader: FoundValueReader, index: number): void {
   const start = reader.load(record, index);
-  const problem = view.decodeValue(reader.bytes, start, start + valueSizeOf(record));
+  const problem = view.decodeValue(reader.bytes, start, start + storedValueSize(record));
   if (problem) throw malformedRecord(problem);
   view.main = record.main;
   view.sub = record.sub;

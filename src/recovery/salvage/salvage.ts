@@ -150,11 +150,11 @@ async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
     ((term === undefined && walTerm) || !rows.get('meta', Buffer.from('term')))
   )
     rows.put('meta', Buffer.from('term'), encodeIndex(walTerm || term || 1));
-  const entriesOf = ({ first, last }: RevisionRange): EntryRange => ({
+  const toEntryRange = ({ first, last }: RevisionRange): EntryRange => ({
     after: anchors.findLast((anchor) => anchor.revision < first)?.index ?? 0,
     upTo: anchors.find((anchor) => anchor.revision >= last)?.index ?? historyEnd.index ?? 0,
   });
-  const isInWal = ({ last }: RevisionRange): boolean => last > floorOf(historyEnd, job);
+  const isInWal = ({ last }: RevisionRange): boolean => last > findWalFloor(historyEnd, job);
   const isCut = revision < historyEnd.revision;
   // The small buckets are those of the tree, which may have applied entries whose records are lost.
   const [index, treeIndex = 0] = [historyEnd.index, trees[0]?.index];
@@ -177,8 +177,8 @@ async function salvageRecords(job: SalvageJob): Promise<Salvaged | undefined> {
       job.databases.every(({ origin }) => !origin) &&
       anchors.slice(-1).some((last) => revision - last.revision > job.wal.lastIndex - last.index),
     isSameHistory: set.isSameHistory,
-    unapplied: repaired.lost.filter(isInWal).map(entriesOf),
-    uncovered: repaired.unknown.filter(isInWal).map(entriesOf),
+    unapplied: repaired.lost.filter(isInWal).map(toEntryRange),
+    uncovered: repaired.unknown.filter(isInWal).map(toEntryRange),
     warnings,
     losses: [
       ...describeHoles(repaired, trees),
@@ -203,9 +203,9 @@ async function repairWithEstimates(
   const repaired = await repairHistory(repair);
   if (index === undefined || revision < historyEnd.revision || known.anchors.length === 0) return repaired;
   const rows = [
-    ...repairValues(contradictedKeysOf(job), repaired, job.wal.entriesIn(0, index)),
+    ...repairValues(collectContradictedKeys(job), repaired, job.wal.entriesIn(0, index)),
     ...(await estimateLostWrites(
-      { ...known, found: set.records, repaired, index, floor: floorOf(historyEnd, job) },
+      { ...known, found: set.records, repaired, index, floor: findWalFloor(historyEnd, job) },
       job,
     )),
   ];
@@ -216,11 +216,11 @@ async function repairWithEstimates(
 }
 
 /** Returns a revision up to which no entry of the WALs has written. */
-function floorOf({ index, revision, isOpenEnded }: HistoryEnd, { wal }: SalvageJob): number {
+function findWalFloor({ index, revision, isOpenEnded }: HistoryEnd, { wal }: SalvageJob): number {
   return isOpenEnded || index === undefined ? 0 : walFloor({ index, revision }, wal.firstIndex);
 }
 
-function contradictedKeysOf({ databases }: SalvageJob): Set<string> {
+function collectContradictedKeys({ databases }: SalvageJob): Set<string> {
   return new Set(databases.flatMap(({ contradictedKeys }) => [...contradictedKeys]));
 }
 
@@ -279,7 +279,7 @@ async function collect(
   let hasSkippedPage = false;
   for (const database of job.databases.slice(0, DATABASES_MAX)) {
     const paged = { source: database.lenient, pageSize: database.pageSize, pacer };
-    const { trees, by } = await treesOf(database, paged);
+    const { trees, by } = await findTrees(database, paged);
     const known = database.takeLeaves(trees[0]);
     const usedPages = known?.usedPages ?? database.newPageSet();
     // A tree without its compaction marks cannot show which records are missing, so the previous one is read too.
@@ -334,7 +334,7 @@ function lastCredibleRevision(records: RecordList): number {
 }
 
 /** Returns the trees of a file, newest first, and how the newest one was found. */
-async function treesOf(
+async function findTrees(
   database: InputDatabase,
   paged: PagedFile,
 ): Promise<{ trees: StateTree[]; by: RecordOrigin['by'] }> {
@@ -422,7 +422,7 @@ async function fillFromWal(
   const origin: RecordOrigin = { path: job.walPath, by: 'WAL' };
   const added = new RecordList();
   // The absence of such a record does not show that a compaction has deleted it.
-  const contradicted = contradictedKeysOf(job);
+  const contradicted = collectContradictedKeys(job);
   let reached: Anchor | undefined = anchors.at(-1);
   const windows = rebuildRecords({
     rows,
@@ -485,7 +485,7 @@ function planReplay(
   const { revision, index, isOpenEnded } = historyEnd;
   const isLocal = job.databases.every(({ damage }) => !damage || UNREADABLE_PAGE.has(damage.code));
   if (!isLocal || isOpenEnded || index === undefined) return { floor: 0, wanted: [ALL_REVISIONS] };
-  const floor = floorOf(historyEnd, job);
+  const floor = findWalFloor(historyEnd, job);
   const needed = [
     ...unknownRevisions(set, compactRevision, []),
     ...lostRevisions(set.records, compactRevision, revision),

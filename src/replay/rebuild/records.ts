@@ -8,7 +8,7 @@
  */
 import { compareBytes, latin1, partitionPoint } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
-import { v3RequestOf } from '../../check/agreement/writes.ts';
+import { decodeV3Request } from '../../check/agreement/writes.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { isKeyRequest } from '../../format/wal/quick-request.ts';
@@ -84,7 +84,7 @@ export async function* rebuildRecords(job: RebuildJob): AsyncGenerator<Confirmed
     const anchor = anchors[next];
     if (!anchor && index > openEnd) return;
     if (steps.at(-1)?.index !== index - 1) [steps, speculation] = [[], undefined];
-    const request = v3RequestOf(entry);
+    const request = decodeV3Request(entry);
     const hole = wanted[partitionPoint(wanted, ({ last }) => last <= (steps[0]?.revision ?? 0))];
     if (!hole) return;
     if (hole.first > (anchor?.revision ?? Infinity)) [steps, speculation] = [[], undefined];
@@ -126,7 +126,7 @@ async function firstLeases({ rows, entries, pacer }: RebuildJob, after: number):
   const leases = new Set(Array.from(rows.scan('lease'), ({ value }) => leaseMessage.decode(value).id));
   const seen = new Set<bigint>();
   for (const entry of entries(after)) {
-    const { leaseGrant, leaseRevoke } = (isKeyRequest(entry.data) ? undefined : v3RequestOf(entry)) ?? {};
+    const { leaseGrant, leaseRevoke } = (isKeyRequest(entry.data) ? undefined : decodeV3Request(entry)) ?? {};
     const id = (leaseGrant ?? leaseRevoke)?.id;
     if (pacer.isDue()) await pacer.yieldIfDue();
     if (id === undefined || seen.has(id)) continue;
@@ -226,7 +226,7 @@ class History implements SpeculationBase {
     const records = pairs.map(({ row, old }, at) => {
       const isStored = matches[at] === 'equal' || matches[at] === 'version';
       const { key } = row;
-      const value = matches[at] === 'value' && !isExact ? withVersionOf(old!, row) : row.value;
+      const value = matches[at] === 'value' && !isExact ? withStoredVersion(old!, row) : row.value;
       const { main } = this.#index(isStored ? old! : { key, value });
       if (!isStored && main > this.#job.compactRevision) this.rows.put('key', key, value);
       return { key, value, isStored };
@@ -253,7 +253,7 @@ class History implements SpeculationBase {
 }
 
 /** Returns a rebuilt record with the version and the create revision of a stored one, whose value is damaged. */
-function withVersionOf(stored: Pair, rebuilt: Pair): Uint8Array {
+function withStoredVersion(stored: Pair, rebuilt: Pair): Uint8Array {
   const { createRevision, version } = keyValue.decode(stored.value);
   return keyValue.encode({ ...keyValue.decode(rebuilt.value), createRevision, version });
 }

@@ -4,7 +4,7 @@
  * the state may lack keys, so the caller must confirm the result.
  */
 import { latin1 } from '../../base/bytes/order.ts';
-import { expectedRevisionOf, flatten, writeOf } from '../../check/agreement/writes.ts';
+import { expectedModRevision, flatten, toWriteOp } from '../../check/agreement/writes.ts';
 import { ToolError } from '../../errors.ts';
 import { type Compare, type InternalRaftRequest, type RequestOp } from '../../format/proto/rpcpb.ts';
 import { withoutReads } from '../../store/apply/replay-rules.ts';
@@ -88,7 +88,7 @@ export class SpeculativeReplay {
 
   /** Applies a request. A request that does not write, or that fails, has no effect. */
   apply(request: InternalRaftRequest): Certainty {
-    const op = request.leaseRevoke ? this.#revocation(request.leaseRevoke.id) : writeOf(request);
+    const op = request.leaseRevoke ? this.#revocation(request.leaseRevoke.id) : toWriteOp(request);
     if (!op) return 'certain';
     const txn = op.requestTxn ? withoutReads(op.requestTxn) : { compare: [], success: [op], failure: [] };
     const isOutcomeKnown = txn.compare.every((compare) => this.#isKnown(compare));
@@ -178,7 +178,7 @@ export class SpeculativeReplay {
    */
   #assume(compare: Compare): void {
     const { key } = compare;
-    const main = expectedRevisionOf(compare) ?? 0;
+    const main = expectedModRevision(compare) ?? 0;
     if (main <= 1 || main > this.revision || !this.#base.isIncomplete(main)) return;
     const id = this.#keys.find(key);
     if (id !== -1) this.#keys.seek(id);

@@ -65,9 +65,9 @@ export function printItems<Listed extends object>(
 type Opener = (call: Pick<CommandCall, 'style' | 'environment'>) => ListPrinter;
 
 const PRINTERS: Record<Format, Opener> = {
-  simple: () => linesOf((entry) => printSimple({ entries: [entry] })),
-  fields: () => linesOf((entry) => printFields({ entries: [entry] })),
-  jsonl: () => linesOf((entry) => `${encodeJson(documentOf(entry))}\n`),
+  simple: () => linePrinter((entry) => printSimple({ entries: [entry] })),
+  fields: () => linePrinter((entry) => printFields({ entries: [entry] })),
+  jsonl: () => linePrinter((entry) => `${encodeJson(documentOf(entry))}\n`),
   json: () => new JsonList(),
   table: ({ style, environment }) => {
     const { width } = terminalOf(environment);
@@ -75,7 +75,7 @@ const PRINTERS: Record<Format, Opener> = {
   },
 };
 
-function linesOf(print: (entry: ReportEntry) => string): ListPrinter {
+function linePrinter(print: (entry: ReportEntry) => string): ListPrinter {
   return { add: (entry) => writeBuffered(print(entry)), end: () => {} };
 }
 

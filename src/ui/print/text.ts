@@ -68,13 +68,14 @@ export function messageLines(start: string, message: string, commandIndent = sta
   return `${wrapped(start, `${words || 'run'}:`)}${' '.repeat(commandIndent)}${escapeControls(command)}\n`;
 }
 
-const labelOf = (label: string): string => `  ${label} `.padEnd(LABEL_WIDTH);
+const padLabel = (label: string): string => `  ${label} `.padEnd(LABEL_WIDTH);
 
 /** Formats an indented message of a report. */
-export const labeledLine = (label: string, message: string): string => messageLines(labelOf(label), message);
+export const labeledLine = (label: string, message: string): string => messageLines(padLabel(label), message);
 
 /** Formats an indented line of a report that holds data, such as a key. */
-export const dataLine = (label: string, data: string): string => `${labelOf(label)}${escapeControls(data)}\n`;
+export const dataLine = (label: string, data: string): string =>
+  `${padLabel(label)}${escapeControls(data)}\n`;
 
 /** Names a member with the size of its cluster, which is 0 if it is unknown. */
 export function memberText(name: string, memberCount = 0): string {

@@ -32,7 +32,7 @@ test('reads exactly the requested bytes', (t) => {
   }
 });
 
-test('startOf limits a source to a prefix', (t) => {
+test('predictStart limits a source to a prefix', (t) => {
   for (const source of both(t)) {
     const start = prefixOf(source, 300);
     assert.deepEqual([start.name, start.size], [source.name, 300]);
