@@ -10,15 +10,10 @@ import type { Disk } from '../../base/fs/disk.ts';
 import { latin1 } from '../../base/bytes/order.ts';
 import { ToolError } from '../../errors.ts';
 import { assertPair } from '../../format/bolt/transaction.ts';
+import { decodeValue, encodeBucket, encodeRow, levelKeyOf } from '../../format/level/rows.ts';
 import type { DurableView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import { Changes } from '../../store/backend/changes.ts';
-import {
-  decodeValue,
-  encodeBucket,
-  encodeRow,
-  levelKeyOf,
-  LevelView,
-} from '../../store/backend/level-files.ts';
+import { LevelView } from '../../store/backend/level-files.ts';
 import { LARGE_BUCKETS, RowCounts } from '../../store/backend/row-counts.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import type { HeldLock } from './bolt.ts';

@@ -123,7 +123,7 @@ export class WatchSession {
   }
 
   #create(request: WatchCreateRequest, caller: Caller): void {
-    const cancelReason = this.#objection(request, caller);
+    const cancelReason = this.#findCancelReason(request, caller);
     if (cancelReason !== undefined) {
       this.#answer({ watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason });
       return;
@@ -151,7 +151,7 @@ export class WatchSession {
   }
 
   /** Returns the reason for rejecting a watch, or undefined if it is valid. */
-  #objection(request: WatchCreateRequest, caller: Caller): string | undefined {
+  #findCancelReason(request: WatchCreateRequest, caller: Caller): string | undefined {
     const { key, rangeEnd, startRevision, watchId } = request;
     if (startRevision < 0n) return COMPACTED;
     const denial = denialOf(request, caller);

@@ -3,8 +3,9 @@
  * are written with every change, and a full scan of a bucket checks them.
  */
 import { Pacer } from '../../base/work/pacer.ts';
+import { encodeBucket, levelKeyOf, type LevelRow } from '../../format/level/rows.ts';
 import type { Changes } from './changes.ts';
-import { encodeBucket, levelKeyOf, type LevelRow, type LevelView, rowCountOf } from './level-files.ts';
+import { type LevelView, rowCountOf } from './level-files.ts';
 
 /** The buckets whose rows are counted. They are large because they have one row per change or per lease. */
 export const LARGE_BUCKETS = ['key', 'lease'];
