@@ -96,7 +96,7 @@ export type FindingJson = {
   where: WhereJson;
   /** The fault in words. The wording may change. */
   message: string;
-  /** What the operator can do next. */
+  /** Next step for the operator. */
   hint: string | null;
   /** The layer of `verify` that has found it. */
   layer: Layer | null;
