@@ -5,6 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { existsSync, rmSync } from 'node:fs';
 import { get } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { createServer } from 'node:net';
@@ -215,17 +216,20 @@ export const STEADY = ['--heartbeat-interval=100', '--election-timeout=3000'];
 
 /**
  * Starts several members at once, as a new cluster or from prepared data directories, and waits until all are healthy.
- * If one fails, kills them all.
+ * If one fails, kills them all. Retries with other ports if it chose them and another process took one.
  */
 export async function startCluster(
   version: Version,
   members: readonly (StartOptions & { name: string })[],
+  attempt = 1,
 ): Promise<EtcdServer[]> {
   const placed: (StartOptions & { name: string; ports: Ports })[] = [];
   for (const member of members) {
     placed.push({ ...member, ports: member.ports ?? (await freeMemberPorts()) });
   }
   const initialCluster = placed.map((member) => `${member.name}=${peerUrlOf(member.ports)}`).join(',');
+  const directories = members.flatMap(({ dataDir, walDir = dataDir }) => [dataDir, walDir]);
+  const isNew = !directories.some((path) => existsSync(path));
   const etcd = etcdProgram(version);
   const servers = placed.map((member) =>
     launch(etcd, { initialCluster, ...member, args: [...STEADY, ...(member.args ?? [])] }, member.ports),
@@ -234,7 +238,12 @@ export async function startCluster(
     await Promise.all(servers.map((server, index) => untilStarted(server, etcd.readyText, members[index]!)));
   } catch (error) {
     await Promise.all(servers.map((server) => server.kill()));
-    throw error;
+    const canMove = members.every(({ ports, initialCluster }) => !ports && initialCluster === undefined);
+    const isPortTaken = servers.some((server) => server.log().includes('address already in use'));
+    // A member that has started has stored the old ports, so only directories of this call may be reset.
+    if (attempt === 3 || !canMove || !isPortTaken || !isNew) throw error;
+    for (const path of directories) rmSync(path, { recursive: true, force: true });
+    return await startCluster(version, members, attempt + 1);
   }
   return servers;
 }

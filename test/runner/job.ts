@@ -19,8 +19,6 @@ export interface Job {
   env?: Readonly<Record<string, string>>;
   /** Names of the jobs that must pass first. */
   needs?: readonly string[];
-  /** True for tests beside real etcd, whose elections and timeouts depend on the machine's load. */
-  canRetry?: boolean;
   /** True if the files with a skipped test run again after the queue, as the user and with the programs of this run. */
   defersSkips?: boolean;
 }

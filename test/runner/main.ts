@@ -173,7 +173,7 @@ async function runPasses(
   return passes;
 }
 
-/** Prints the skips, retries, failures and costs, and returns whether the run passed. */
+/** Prints the skips, failures and costs, and returns whether the run passed. */
 function summarize(
   { tier, jobs, minutes }: Request,
   passes: readonly Pass[],
@@ -188,7 +188,6 @@ function summarize(
     print(`skipped ${skips.filter((each) => each === reason).length}: ${reason}`);
   for (const { seed, results } of passes) {
     const suffix = minutes === undefined ? '' : `, ETCDKIT_SEED=${seed}`;
-    for (const line of results.flatMap(({ retried }) => retried)) print(`retried ${line}${suffix}`);
     for (const line of results.flatMap(({ failures }) => failures)) print(`FAILED ${line}${suffix}`);
   }
 

@@ -103,10 +103,10 @@ function buildJobs(tier: Tier): Job[] {
 function fileJob(name: string, tier: Tier): Job {
   const job = { name, command: [process.execPath], files: [compiled(name)] };
   const area = areaOf(name);
-  if (area === 'oracle' || area === 'doctor') return { ...job, needs: ['build etcd'], canRetry: true };
+  if (area === 'oracle' || area === 'doctor') return { ...job, needs: ['build etcd'] };
   if (area !== 'release') return job;
   const browser = tier === 'full' ? ['install chromium'] : [];
-  return { ...job, needs: ['build etcd', 'build release', ...browser], canRetry: true };
+  return { ...job, needs: ['build etcd', 'build release', ...browser] };
 }
 
 /** Returns one job for each top folder, because loading the modules takes longer than most unit tests. */

@@ -99,25 +99,6 @@ test('returns the file of a deferred skip', async (t) => {
   assert.deepEqual([skips, deferredFiles, failures], [[], job.files, []]);
 });
 
-test('retries once, only where that is allowed, and prints the retry', needs('wc'), async (t) => {
-  const folder = scratch(t);
-  const passingAt = (name: string, attempt: number, canRetry: boolean): Job => ({
-    ...shellJob(name, `cd ${shellQuote(folder)}; echo >> ${name}; test $(wc -l < ${name}) -eq ${attempt}`),
-    canRetry,
-  });
-  const jobs = [passingAt('second', 2, true), passingAt('third', 3, true), passingAt('plain', 2, false)];
-  const { results, output } = await run(t, jobs);
-  assert.deepEqual(
-    results.map(({ retried, failures }) => [retried.length, failures.length]),
-    [
-      [1, 0],
-      [1, 1],
-      [0, 1],
-    ],
-  );
-  assert.deepEqual(output.match(/^RETRY .*/gm), ['RETRY second', 'RETRY third']);
-});
-
 test('gives each process an empty TMPDIR of its own', needs('ls', 'touch'), async (t) => {
   const log = join(scratch(t), 'log');
   const script = `echo "$TMPDIR" >> ${shellQuote(log)}; test -z "$(ls -A "$TMPDIR")" && touch "$TMPDIR/file"`;

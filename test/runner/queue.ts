@@ -7,8 +7,6 @@ export interface QueueSettings extends JobSettings {
 
 export interface QueueResult extends JobResult {
   name: string;
-  /** Failures of the first attempt, if there was a second. */
-  retried: string[];
 }
 
 /** Returns the results of the jobs that started, or that could not start because a prerequisite failed. */
@@ -24,7 +22,7 @@ export async function runQueue(jobs: readonly Job[], settings: QueueSettings): P
     if (next >= 0) {
       const job = waiting.splice(next, 1)[0]!;
       const broken = job.needs?.find((name) => results.get(name)!.failures.length > 0);
-      const run = runWithRetry(job, broken, settings).then((result) => {
+      const run = runAndPrint(job, broken, settings).then((result) => {
         results.set(job.name, result);
         running.delete(run);
       });
@@ -34,7 +32,7 @@ export async function runQueue(jobs: readonly Job[], settings: QueueSettings): P
   }
 }
 
-async function runWithRetry(
+async function runAndPrint(
   job: Job,
   brokenNeed: string | undefined,
   settings: JobSettings,
@@ -42,16 +40,10 @@ async function runWithRetry(
   const { name } = job;
   if (brokenNeed !== undefined) {
     const failures = [`${name}: did not run, because "${brokenNeed}" failed`];
-    return { name, passedCount: 0, skips: [], deferredFiles: [], failures, retried: [], cpuSeconds: 0 };
+    return { name, passedCount: 0, skips: [], deferredFiles: [], failures, cpuSeconds: 0 };
   }
   const began = performance.now();
-  let result: QueueResult = { ...(await runJob(job, settings)), name, retried: [] };
-  if (job.canRetry && result.failures.length > 0 && !settings.signal.aborted) {
-    settings.print(`RETRY ${name}`);
-    const second = await runJob(job, settings);
-    const cpuSeconds = result.cpuSeconds + second.cpuSeconds;
-    result = { ...second, name, cpuSeconds, retried: result.failures };
-  }
+  const result: QueueResult = { ...(await runJob(job, settings)), name };
   let verdict = settings.signal.aborted ? 'ended' : 'ok';
   if (result.failures.length > 0) verdict = 'FAIL';
   const tests = result.passedCount > 0 ? `${result.passedCount} passed, ` : '';
