@@ -11,7 +11,6 @@ import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { changesAccess } from '../../../src/datadir/cluster-log.ts';
-import { isOfPages } from '../../../src/recovery/recover-summary.ts';
 import { BUCKETS } from '../../../src/store/schema/buckets.ts';
 import {
   damagedBytes,
@@ -116,23 +115,18 @@ export function seemsToEndAt(
 
 /**
  * Returns whether damage has changed rows that no checksum and no second copy cover, in a database that still passes
- * its own checks. With `isCopyIgnored`, second copies do not count.
+ * its own checks. With `isCopyIgnored`, second copies do not count. With `isSalvage`, a file with zeroed or cut pages
+ * has also lost its SHA-256, and the records that an altered one would contradict.
  */
 export async function hasSilentDamage(
-  { folder, inputs, result }: Recovery,
-  isCopyIgnored = false,
+  { folder, inputs }: Pick<Recovery, 'folder' | 'inputs'>,
+  { isCopyIgnored = false, isSalvage = false } = {},
 ): Promise<boolean> {
-  // A lost page can have held the records that an altered one contradicts.
-  const { losses = [] } = result?.report ?? {};
-  const hasHoles =
-    losses.every(({ kind }) => kind !== 'unproven') &&
-    losses.some((loss) => loss.kind !== 'revisions' && isOfPages(loss));
-  const isHidden = (code: string): boolean => hasHoles && ['mvcc.history', 'mvcc.tombstone'].includes(code);
   for (const file of inputs.flatMap(({ files }) => files)) {
-    // A backup that is cut has lost its SHA-256. Zeros make it fail, and only a PARTIAL result may then use the file.
-    const hasNoDigest =
-      hasDamage(file, 'cut') || (hasDamage(file, 'zeroed') && result?.verdict === 'PARTIAL');
-    const isUnprotected = file.kind === 'backup' ? hasNoDigest : file.kind === 'database';
+    const hasHoles = isSalvage && hasDamage(file, 'zeroed', 'cut');
+    const isHidden = (code: string): boolean => hasHoles && ['mvcc.history', 'mvcc.tombstone'].includes(code);
+    // A backup that is cut has lost its SHA-256.
+    const isUnprotected = file.kind === 'backup' ? hasHoles || hasDamage(file, 'cut') : file.kind === 'database';
     if (!isUnprotected || hasDamage(file, 'missing')) continue;
     // A stale meta page selects an older tree, in which other bytes matter.
     const staleMetas = (file.damage ?? []).filter(
@@ -216,18 +210,17 @@ function hasCompleteWal(input: Input, lineage: readonly TrueEntry[]): boolean {
 }
 
 /**
- * Returns whether an entry of a later history cannot be told from an ancestor of `result`, which is compacted at
- * `compactRevision`. Below the compaction, only the keys that are still live can contradict it.
+ * Returns whether an entry of a later history cannot be told from an ancestor of `result`. Below the compaction
+ * of `result`, only the keys that are still live can contradict it.
  */
 export function looksLikeAncestor(
   { history, state }: TrueEntry,
   result: TrueEntry,
-  compactRevision: number,
 ): boolean {
   if (history === result.history) return false;
   const hasSameKeys = (other: TrueEntry): boolean =>
     other.state.revision === state.revision && isDeepStrictEqual(other.state.keys, state.keys);
-  if (state.revision >= compactRevision) return ancestorsOf(result).some(hasSameKeys);
+  if (state.revision >= result.state.compactRevision) return ancestorsOf(result).some(hasSameKeys);
   const fieldsOf = (record = ''): number[] => record.split(',', 3).map(Number);
   return [...result.state.keys].every(([key, record]) => {
     const [modified, created, version] = fieldsOf(record) as [number, number, number];

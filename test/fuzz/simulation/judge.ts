@@ -3,7 +3,7 @@ import { crc32c } from '../../../src/base/hash/crc32c.ts';
 import { hasSilentDamage, looksLikeAncestor, reachOf, seemsToEndAt, shownEntries } from './assumptions.ts';
 import type { Moment } from './cluster.ts';
 import { damagedBytes, hasDamage, type Input, isIntact } from './files.ts';
-import { compactRevisionOf, outcomeOf, type Recovery, type Result } from './recovery.ts';
+import { outcomeOf, type Recovery, type Result } from './recovery.ts';
 import { ancestorsOf, isSameState, leaseAndValueOf, newestOf, type TrueEntry } from './state.ts';
 
 /** A broken promise. `excuse` names the assumption that exempts it. */
@@ -63,7 +63,9 @@ export async function judge(recovery: Recovery, moment: Moment): Promise<Fault[]
   if (!result) return faults;
   const fault = (result.verdict === 'PARTIAL' ? judgePartial : judgeSuccess)(recovery, result, moment);
   const isExcusable = fault && !fault.excuse && fault.kind !== 'unstated-tail';
-  if (isExcusable && (await hasSilentDamage(recovery))) fault.excuse = 'unprotected-bytes';
+  // Zeros make a SHA-256 fail, so they never excuse a state that is claimed to be exact.
+  const isSalvage = fault?.kind === 'unreported-key';
+  if (isExcusable && (await hasSilentDamage(recovery, { isSalvage }))) fault.excuse = 'unprotected-bytes';
   return fault ? [...faults, fault] : faults;
 }
 
@@ -117,7 +119,7 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
   const reached = newestOf(matches.filter((entry) => committed.has(entry)));
   if (!reached && !hasLimits) return { kind: 'unstated-tail', detail: `${end}, which is not committed` };
   // A recreated cluster can look like an old copy of the one before it. The report must then state that doubt.
-  const isStatedDoubt = hasLimits && looksLikeAncestor(acknowledged, newest, compactRevisionOf(result));
+  const isStatedDoubt = hasLimits && looksLikeAncestor(acknowledged, newest);
   const lacksWrite = reached !== undefined && reached.serial < acknowledged.serial;
   if (lacksWrite && !isStatedDoubt && hasCurrentMajority(inputs, moment)) {
     const detail = `${end}, but entry ${acknowledged.index} of history ${acknowledged.history} was acknowledged`;
@@ -133,7 +135,7 @@ function judgeSuccess(recovery: Recovery, result: Result, moment: Moment): Fault
     .flatMap((input) => shownEntries(input, committed))
     .filter((entry) => entry.serial > newest.serial && entry.serial <= acknowledged.serial);
   if (later.length === 0) return undefined;
-  const isOldCopy = later.every((entry) => looksLikeAncestor(entry, newest, compactRevisionOf(result)));
+  const isOldCopy = later.every((entry) => looksLikeAncestor(entry, newest));
   const isCleanEnd = matches.some((entry) =>
     seemsToEndAt({ ...entry, serial: newest.serial }, inputs, committed),
   );

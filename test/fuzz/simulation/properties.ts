@@ -8,7 +8,7 @@ import type { Moment } from './cluster.ts';
 import { addDamage, drawStale, type TryOptions } from './draw.ts';
 import { holdsData, type Input, isIntact, PAGE_SIZE } from './files.ts';
 import { type Fault, matchesOf, uncommittedIn } from './judge.ts';
-import { compactRevisionOf, outcomeOf, type Recovery, type Result } from './recovery.ts';
+import { outcomeOf, type Recovery, type Result } from './recovery.ts';
 import { ancestorsOf, isSameState, newestOf, type TrueEntry, viewOf } from './state.ts';
 
 export interface Try {
@@ -79,7 +79,7 @@ const oneMoreInput: Property = async (more, attempt) => {
     ({ last }) => last.serial > (proven?.serial ?? 0) || !moment.committed.has(last),
   );
   if (!isIntact(added) && isEarlier && isAlone && !hasTail && isChanged) {
-    const excuse = (await hasSilentDamage(more, true)) ? 'unprotected-bytes' : undefined;
+    const excuse = (await hasSilentDamage(more, { isCopyIgnored: true })) ? 'unprotected-bytes' : undefined;
     return { kind: 'property-3', detail: `input ${position} changes a proven result`, excuse };
   }
   if (more.error instanceof RefusedError && (!isAlone || added.isMixed)) return undefined;
@@ -101,7 +101,7 @@ const oneMoreInput: Property = async (more, attempt) => {
   const readable = ancestorsOf(truth).find(({ state }) => state.revision <= fewer.result!.state.revision);
   const isOldCopy =
     reached &&
-    (looksLikeAncestor(truth, reached, compactRevisionOf(more.result!)) ||
+    (looksLikeAncestor(truth, reached) ||
       (!ancestorsOf(reached).includes(truth) &&
         !ancestorsOf(truth).includes(reached) &&
         ancestorsOf(reached).includes(readable!)));

@@ -5,7 +5,6 @@ import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
 import type { RecoverReport } from '../../../src/recovery/recover-summary.ts';
 import { recover } from '../../../src/recovery/recover.ts';
-import { placeState } from '../../../src/replay/comparison.ts';
 import { readLost } from '../../support/recovery-truth.ts';
 import { UNSYNCED_DISK } from '../../support/simulated-member.ts';
 import type { TryOptions } from './draw.ts';
@@ -79,9 +78,6 @@ function fingerprintsIn(folder: string): string {
   });
   return lines.sort().join('\n');
 }
-
-export const compactRevisionOf = ({ bytes }: Result): number =>
-  placeState(viewOf(bytes), 'the result').compactRevision;
 
 /** Returns the verdict, or the code of the error. */
 export function outcomeOf({ result, error }: Recovery): string {

@@ -9,6 +9,8 @@ import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 
 export interface State {
   revision: number;
+  /** Revision of the last compaction that was requested, or 0. */
+  compactRevision: number;
   /** The live keys, each with its revisions, version, lease and value as one text. */
   keys: Map<string, string>;
   /** Digest of the live keys. */
@@ -53,7 +55,9 @@ export function stateOf(rows: BackendView): State {
   );
   if (rows.get('auth', Buffer.from('authEnabled'))?.[0] === 1) buckets.push('authentication is enabled');
   const keysHash = digestOf([...keys].map((pair) => pair.join(' ')).sort());
-  return { revision, keys, keysHash, bucketsHash: digestOf(buckets) };
+  const scheduled = rows.get('meta', Buffer.from('scheduledCompactRev'));
+  const compactRevision = scheduled ? mainOf(scheduled) : 0;
+  return { revision, compactRevision, keys, keysHash, bucketsHash: digestOf(buckets) };
 }
 
 /** Returns a record of `State.keys` without its revisions and its version. */
