@@ -1,11 +1,13 @@
 /**
  * Golden tests: text files with command lines and their expected output. A case consists of lines that start with `$ `,
- * a `----` line, stdout, `[stderr]` followed by stderr (if not empty), and `[exit N]`. Lines between cases are
+ * a `----` line, stdout, `[stderr]` followed by stderr (if not empty), and `[exit N]`. Unless that is the code of the only
+ * call of the program, `[commands exit N N …]` follows, in the order in which the calls end. Lines between cases are
  * comments. The lines of a case run as one shell script in a separate directory with a copy of the fixtures, and with
  * `etcdkit` and `etcdutl` on the path. In `test:full`, each command is a process.
  */
 import { spawn } from 'node:child_process';
 import {
+  appendFileSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
@@ -66,6 +68,7 @@ export function parseGolden(text: string): GoldenCase[] {
         expected.push(line);
         if (/^\[exit \d+\]$/.test(line)) break;
       }
+      if (lines[at]?.startsWith('[commands exit ')) expected.push(lines[at++]!);
     }
     cases.push({ comment: comment.join('\n'), script: script.join('\n'), expected: expected.join('\n') });
   }
@@ -98,6 +101,13 @@ cat "$at/stderr" >&2
 exit "$code"
 `;
 
+/** Loaded into each process of Node in a case. Records the exit code of the program, which a pipe would hide. */
+const EXIT_HOOK = `
+const { appendFileSync } = require('node:fs');
+if (require('node:worker_threads').isMainThread && process.argv[1]?.startsWith(__dirname + '/real/'))
+  process.on('exit', () => appendFileSync(__dirname + '/exits', ' ' + (process.exitCode ?? 0)));
+`;
+
 /** Matches a script with a background job, or in which etcdkit passes its own descriptors to another program. */
 const NEEDS_PROCESSES = /(?<![&>])&(?![&\d-])|-command\b|--stream-decoder/;
 /** Matches a command that unpacks a fixture. Copying the result is much faster. */
@@ -114,13 +124,17 @@ export async function runGolden(script: string): Promise<string> {
       symlinkSync(join(ROOT, 'bin', 'etcdkit.js'), join(scratch, 'real', name));
       writeFileSync(join(scratch, 'bin', name), RELAY, { mode: 0o755 });
     }
+    writeFileSync(join(scratch, 'exit-hook.cjs'), EXIT_HOOK);
+    writeFileSync(join(scratch, 'exits'), '');
     const isLiteral = isFull || NEEDS_PROCESSES.test(script);
     const quick = (): string =>
       script.replace(UNPACKING, (_, path: string) => `cp -a '${unpacked(path)}/.' .`);
     const result = await (isLiteral
       ? runScript(script, scratch, 'real')
       : runScript(quick(), scratch, 'bin'));
-    return mask(describeResult(result), work);
+    const exits = readFileSync(join(scratch, 'exits'), 'utf8');
+    const isShown = exits === '' || exits === ` ${result.exit}`;
+    return mask(describeResult(result), work) + (isShown ? '' : `\n[commands exit${exits}]`);
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
@@ -146,6 +160,7 @@ async function answerCall(scratch: string): Promise<number> {
   const ran = await runCommand(argv, { directory, programPath, environment });
   writeFileSync(join(scratch, 'stdout'), ran.raw.stdout);
   writeFileSync(join(scratch, 'stderr'), ran.raw.stderr);
+  appendFileSync(join(scratch, 'exits'), ` ${ran.exitCode}`);
   return ran.exitCode;
 }
 
@@ -161,9 +176,10 @@ async function runScript(script: string, scratch: string, programs: 'bin' | 'rea
   const path = [join(scratch, programs), dirname(process.execPath), process.env['PATH'] ?? ''].join(
     delimiter,
   );
+  const hook = `--require ${JSON.stringify(join(scratch, 'exit-hook.cjs'))}`;
   const child = spawn('sh', ['-c', script], {
     cwd: join(scratch, 'work'),
-    env: { ...environment, PATH: path, TZ: 'UTC', LC_ALL: 'C.UTF-8' },
+    env: { ...environment, PATH: path, NODE_OPTIONS: hook, TZ: 'UTC', LC_ALL: 'C.UTF-8' },
     stdio: ['ignore', 'pipe', 'pipe', ...Array<'ignore'>(6).fill('ignore'), 'pipe'],
   });
   const result: Result = { stdout: '', stderr: '', exit: '' };
