@@ -2,6 +2,7 @@
  * Defines a command and its library function from one operation. The options of the operation are the flags in camel
  * case, and its result is the JSON. The compiler checks that flags and options agree.
  */
+import type { ShellText } from '../base/text/shell.ts';
 import type { Context } from '../context.ts';
 import type { FindingSink } from '../errors.ts';
 import { callFromLibrary, callOperation, throwingOnDamage } from './call.ts';
@@ -72,6 +73,8 @@ interface Definition<F extends Flags, Op extends Operation> extends Omit<
   inputs?(call: CommandCall<NoInfer<F>>): ReadonlyArray<string | readonly string[]>;
   /** Whether the operation passes findings to its option `onFinding` and continues. They decide the exit code. */
   skipsDamage?: boolean;
+  /** The command that is suggested after damage. Defaults to `verify`. If it is empty, none is suggested. */
+  damageCheck?: ShellText;
 }
 
 /** The steps of a command, for a definition that adds its own. */
@@ -176,7 +179,8 @@ function withPositions<F extends Flags>(flags: F, call: CommandCall<F>): Command
   return { ...call, flags: { ...call.flags, ...Object.fromEntries(values) } };
 }
 
-function startCommand<F extends Flags, Op extends Operation>(
+/** Returns the steps of a command that prints by itself: `perform` runs the operation, and `finish` reports damage. */
+export function startCommand<F extends Flags, Op extends Operation>(
   definition: Definition<F, Op>,
   call: CommandCall<F>,
 ) {
@@ -196,7 +200,7 @@ function startCommand<F extends Flags, Op extends Operation>(
       return (await callOperation(definition, request, await call.context())) as Result<Op>;
     },
     finish: (status: ExitStatus | void): ExitStatus => {
-      const found = damage.finish(String(inputs[0]));
+      const found = damage.finish(String(inputs[0]), definition.damageCheck);
       return found === 'good' ? (status ?? 'good') : found;
     },
   };
