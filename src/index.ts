@@ -43,10 +43,43 @@ export {
 export { verify, type VerifyOptions, type VerifyResult } from './commands/verify/options.ts';
 
 export type { Facts, Layer, Verdict } from './check/report.ts';
+export type { ConfStateJson } from './ui/raft-json.ts';
 export type { CauseId } from './host/doctor/causes.ts';
 export type { Log } from './context.ts';
 export type { DeletedObject, Incident } from './commands/k8s/deleted.ts';
 export type { RecoveryVerdict } from './recovery/audit/audit.ts';
+
+export { alarmLs } from './commands/alarm/ls-command.ts';
+export type { AlarmLsItem } from './commands/alarm/ls.ts';
+export { authLs } from './commands/auth/ls-command.ts';
+export type { AuthLsOptions, AuthLsResult } from './commands/auth/ls.ts';
+export { dbBuckets, type DbBucketsItem } from './commands/db/buckets-command.ts';
+export { dbHash } from './commands/db/hash-command.ts';
+export type { DbHashResult } from './commands/db/hash.ts';
+export { dbInfo } from './commands/db/info-command.ts';
+export type { DbInfoResult } from './commands/db/info.ts';
+export { dbIterateBucket, type DbIterateBucketItem } from './commands/db/iterate-bucket-command.ts';
+export type { DbIterateBucketOptions } from './commands/db/iterate-bucket.ts';
+export { dbPage } from './commands/db/page-command.ts';
+export type { DbPageItem } from './commands/db/page-item.ts';
+export type { DbPageOptions } from './commands/db/page.ts';
+export { dbPages } from './commands/db/pages-command.ts';
+export type { DbPagesItem } from './commands/db/pages.ts';
+export type { DbOptions } from './commands/db/reading.ts';
+export { leaseLs } from './commands/lease/ls-command.ts';
+export type { LeaseLsItem, LeaseLsOptions } from './commands/lease/ls.ts';
+export { memberLs } from './commands/member/ls-command.ts';
+export type { MemberLsItem } from './commands/member/ls.ts';
+export { metaLs } from './commands/meta/ls-command.ts';
+export type { MetaLsItem } from './commands/meta/ls.ts';
+export type { SchemaOptions } from './commands/meta/schema.ts';
+export { snapDump } from './commands/snap/dump-command.ts';
+export type { SnapDumpOptions, SnapDumpResult } from './commands/snap/dump.ts';
+export { walDump } from './commands/wal/dump-command.ts';
+export type { WalDumpOptions } from './commands/wal/dump.ts';
+export { walLs } from './commands/wal/ls-command.ts';
+export type { WalLsOptions, WalLsResult } from './commands/wal/ls.ts';
+export type { WalDumpItem } from './commands/wal/records-print.ts';
 
 export { Client, type ClientOptions } from './client/client.ts';
 export type { RequestOptions } from './client/attempts.ts';

@@ -29,11 +29,3 @@ export async function* iterate<T>(
     }
   }
 }
-
-/** Converts each item before the next one is read, so an item may refer to a buffer that is reused. */
-export async function* mapItems<From, To>(
-  items: AsyncIterable<From>,
-  convert: (item: From) => To,
-): AsyncGenerator<To, void> {
-  for await (const item of items) yield convert(item);
-}

@@ -10,7 +10,7 @@ import { type Command, type CommandCall, defineCommand } from './command.ts';
 import type { ExitStatus } from './exit.ts';
 import type { Flags, FlagValues } from './flags.ts';
 import { iterate } from './iterate.ts';
-import { type CamelCase, type RunOptions, toOptions } from './options.ts';
+import { type CamelCase, type DamageOptions, type Filled, type RunOptions, toOptions } from './options.ts';
 import { DamageReport } from './print/damage.ts';
 import { formatOf, type ResultText, writeResult } from './print/printer.ts';
 
@@ -29,6 +29,9 @@ export interface ItemOptions<Listed> {
 
 /** The methods that a listing expects in its option `printer`, which only the command sets. They receive what is not an item. */
 type PrinterHooks<Op extends Operation> = Options<Op> extends { printer?: infer Hooks } ? Hooks : unknown;
+
+/** The options that a listing receives if it skips damage. */
+export type Listing<Own extends DamageOptions, Listed> = Filled<Own, 'onFinding'> & ItemOptions<Listed>;
 
 /** Options whose names have no flag: the callbacks, and those of every function. */
 type Unflagged = `on${Capitalize<string>}` | 'printer' | keyof RunOptions;
@@ -54,7 +57,10 @@ type RequiredNames<F extends Flags> = {
 }[keyof F];
 
 /** The options as a caller gives them. Flags supply the defaults. */
-type Given<F extends Flags, Own> = Omit<Partial<Own>, 'onItem' | 'printer'> &
+type Given<F extends Flags, Own> = Omit<
+  { [Name in keyof Own]?: Own[Name] | undefined },
+  'onItem' | 'printer'
+> &
   Pick<Own, RequiredNames<F> & keyof Own>;
 
 type LibraryParameters<F extends Flags, Op extends Operation> =

@@ -7,17 +7,15 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { verifyWal } from '../../src/check/verify-wal.ts';
-import { snapJson, snapLines } from '../../src/commands/snap/dump-print.ts';
+import { snapText } from '../../src/commands/snap/dump-print.ts';
 import { logHeadText, writeLogEntry } from '../../src/commands/wal/dump-print.ts';
-import { logText } from '../../src/commands/wal/ls-print.ts';
-import { encodeJson } from '../../src/ui/print/json.ts';
-import { writeJsonRecord, writeRawRecord } from '../../src/commands/wal/records-print.ts';
+import { walText } from '../../src/commands/wal/ls-print.ts';
+import { toRecordItem, writeRawRecord } from '../../src/commands/wal/records-print.ts';
 import type { Finding } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
-import { dumpEntries, dumpRecords } from '../../src/commands/wal/dump.ts';
-import { contentOf } from '../../src/commands/wal/entry.ts';
-import { listWal } from '../../src/commands/wal/ls.ts';
-import { dumpSnap } from '../../src/commands/snap/dump.ts';
+import { type DumpedRecord, dumpEntries, dumpRecords } from '../../src/commands/wal/dump.ts';
+import { walLs } from '../../src/commands/wal/ls.ts';
+import { snapDump } from '../../src/commands/snap/dump.ts';
 import { memberOf, SEGMENT_0 } from '../check/directories.ts';
 import { readFixture } from '../support/fixtures.ts';
 import {
@@ -60,29 +58,30 @@ async function showLog(directory: string): Promise<Finding[][]> {
   await endOf('entries', () =>
     dumpEntries(
       directory,
-      { startIndex: 1, types: ['Normal', 'ConfigChange'], findings: (one) => found[0]!.push(one) },
-      CONTEXT,
       {
-        head: (head) => write(logHeadText(head, { startIndex: 1, isDecoded: false })),
-        entry: (entry) => writeLogEntry(entry, write),
+        startIndex: 1,
+        entryType: ['Normal', 'ConfigChange'],
+        onFinding: (finding) => found[0]!.push(finding),
+        onHead: (head) => write(logHeadText(head, { startIndex: 1, isDecoded: false })),
+        onItem(entry) {
+          writeLogEntry(entry, write);
+          return true;
+        },
       },
+      CONTEXT,
     ),
   );
+  const onItem = (dumped: DumpedRecord): boolean => {
+    writeRawRecord(dumped.content, write);
+    assert.equal(toRecordItem(dumped).offset, dumped.at.offset);
+    return true;
+  };
   await endOf('records', () =>
-    dumpRecords(directory, { findings: (one) => found[1]!.push(one) }, CONTEXT, (dumped) => {
-      const { content } = dumped;
-      writeRawRecord(content, write);
-      let json = '';
-      const data = content.kind === 'entry' ? content.entry.data : undefined;
-      const request =
-        data && content.kind === 'entry' ? contentOf({ type: content.entry.type, data }) : undefined;
-      writeJsonRecord(dumped, request, (piece) => (json += piece));
-      assert.equal(typeof JSON.parse(json), 'object');
-    }),
+    dumpRecords(directory, { onFinding: (finding) => found[1]!.push(finding), onItem }, CONTEXT),
   );
-  const options = { findings: (one: Finding) => found[2]!.push(one) };
-  const { value } = await endOf('segments', () => listWal(directory, options, CONTEXT));
-  if (value) text += logText(value);
+  const options = { onFinding: (finding: Finding) => found[2]!.push(finding) };
+  const { value } = await endOf('segments', () => walLs(directory, options, CONTEXT));
+  if (value) text += walText(value);
   assert.doesNotMatch(text, /undefined|NaN|\[object/);
   return found;
 }
@@ -125,13 +124,11 @@ describe('WAL and snapshot commands on seeded damage', () => {
       const name = `ETCDKIT_SEED=${SEED} #${i} ${describeEdit(edit)}`;
       writeFileSync(path, damage(original, edit));
       const findings: Finding[] = [];
-      const { value, error } = await endOf(name, async () => dumpSnap(path, (one) => findings.push(one)));
+      const { value, error } = await endOf(name, () =>
+        snapDump(path, { onFinding: (finding) => findings.push(finding) }, CONTEXT),
+      );
       assert.ok(error !== undefined || findings.length > 0, name);
-      if (value)
-        assert.doesNotMatch(
-          [...snapLines(path, value)].join('') + encodeJson(snapJson(path, value)),
-          /undefined/,
-        );
+      if (value) assert.doesNotMatch(snapText(value), /undefined/);
     }
   });
 });

@@ -6,16 +6,16 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { pageEntry, pageText } from '../../src/commands/db/page-text.ts';
+import { toPageItem } from '../../src/commands/db/page-item.ts';
+import { pageText } from '../../src/commands/db/page-print.ts';
 import { type FindingSink, ToolError } from '../../src/errors.ts';
 import { type Context, plainContext } from '../../src/context.ts';
 import { listBuckets } from '../../src/commands/db/buckets.ts';
-import { explainPages } from '../../src/commands/db/explain.ts';
-import { databaseHash } from '../../src/commands/db/hash.ts';
-import { databaseInfo } from '../../src/commands/db/info.ts';
+import { dbHash } from '../../src/commands/db/hash.ts';
+import { dbInfo } from '../../src/commands/db/info.ts';
 import { iterateBucket } from '../../src/commands/db/iterate-bucket.ts';
-import { showPages } from '../../src/commands/db/page.ts';
-import { listPages } from '../../src/commands/db/pages.ts';
+import { type ShownPage, showPages } from '../../src/commands/db/page.ts';
+import { dbPages } from '../../src/commands/db/pages.ts';
 import { readDatabase } from '../../src/commands/db/reading.ts';
 import { surveyPages } from '../../src/commands/db/survey.ts';
 import { mapOf } from '../../src/commands/report/page-map.ts';
@@ -34,29 +34,23 @@ type Run = (path: string, report: FindingSink, context: Context) => Promise<unkn
 
 const yes = (): boolean => true;
 
+function printPage(shown: ShownPage): boolean {
+  if (!shown.explained) for (const part of pageText(shown, 'auto')) assert.ok(part.length >= 0);
+  return toPageItem(shown, 'hex').id === shown.id;
+}
+
 const RUNS: Readonly<Record<string, Run>> = {
-  info: (path, report, context) => databaseInfo(path, { report }, context),
-  buckets: (path, report, context) => listBuckets(path, { report, onBucket: yes }, context),
-  pages: (path, report, context) => listPages(path, { report, onPage: yes }, context),
-  page: (path, report, context) =>
-    showPages(
-      path,
-      {
-        report,
-        onPage(page) {
-          for (const part of pageText(page, 'auto')) assert.ok(part.length >= 0);
-          return pageEntry(page, 'hex').length > 0;
-        },
-      },
-      context,
-    ),
-  explain: (path, report, context) =>
-    explainPages(path, { report, pageIds: [0, 1, 2, 3, 4], onPage: () => {}, onNote: yes }, context),
+  info: (path, onFinding, context) => dbInfo(path, { onFinding }, context),
+  buckets: (path, onFinding, context) => listBuckets(path, { onFinding, onItem: yes }, context),
+  pages: (path, onFinding, context) => dbPages(path, { onFinding, onItem: yes }, context),
+  page: (path, onFinding, context) => showPages(path, 'all', { onFinding, onItem: printPage }, context),
+  explain: (path, onFinding, context) =>
+    showPages(path, ['0', '1', '2', '3', '4'], { explain: true, onFinding, onItem: printPage }, context),
   map: async (path, report, context) =>
     pagesSection(mapOf(await readDatabase(path, { report }, context, surveyPages))),
-  rows: (path, report, context) =>
-    iterateBucket(path, { report, bucketPath: ['key'], limit: 0, isDecoded: true, onRow: yes }, context),
-  hash: (path, _report, context) => databaseHash(path, context),
+  rows: (path, onFinding, context) =>
+    iterateBucket(path, 'key', { onFinding, decode: true, onItem: yes }, context),
+  hash: (path, _report, context) => dbHash(path, {}, context),
 };
 
 test(`${ROUNDS} damaged databases`, async (t) => {

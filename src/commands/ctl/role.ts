@@ -5,7 +5,7 @@ import { authChangeResponse } from '../../format/proto/auth-service.ts';
 import { type Permission, PERMISSION_TYPE } from '../../format/proto/authpb.ts';
 import { API, type RequestOf, type ResponseOf, type UnaryMethod } from '../../rpc/api.ts';
 import type { FlagValues } from '../../ui/flags.ts';
-import { EVERYTHING, rangeText, TYPE_NAMES } from '../auth/print.ts';
+import { EVERYTHING, rangeText, TYPE_NAMES } from '../auth/range-text.ts';
 import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CtlError } from './exit.ts';

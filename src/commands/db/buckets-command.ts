@@ -1,12 +1,20 @@
 /** The `db buckets` command; the output matches `bbolt buckets`. */
 import type { Bucket } from '../../format/bolt/file.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
+import { defineListing } from '../../ui/operation.ts';
 import { formatText } from './byte-format.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { openRows } from '../../ui/print/rows.ts';
+import { openRows } from './rows-print.ts';
 
-export const buckets = defineCommand({
+/** A top-level bucket. */
+export interface DbBucketsItem {
+  /** Name of the bucket, in hex if it is not printable. */
+  name: string;
+  /** Id of its root page, or null for an inline bucket. */
+  rootPage: number | null;
+  /** Its sequence: a 64-bit number in decimal. */
+  sequence: string;
+}
+
+export const dbBucketsCommand = defineListing({
   name: 'db buckets',
   summary: 'List the top-level buckets',
   operands: { usage: '<file>', min: 1, max: 1, upstream: 'cobra' },
@@ -15,28 +23,15 @@ export const buckets = defineCommand({
     ['db buckets backup.db', 'print one name per line'],
     ['db buckets backup.db -w table', 'include the root page and sequence of each bucket'],
   ],
-  run,
+  skipsDamage: true,
+  load: async () => (await import('./buckets.ts')).listBuckets,
+  printer: (call) => openRows<Bucket>(call, { text: ({ name }) => [name, '\n'], item: toItem }),
+  toItem,
 });
 
-async function run(call: CommandCall): Promise<ExitStatus> {
-  const path = call.operands[0]!;
-  const rows = openRows<Bucket>(call, {
-    text: ({ name }) => [name, '\n'],
-    entry: ({ name, root, sequence, inline }) => [
-      { json: 'name', field: 'Name', column: 'name', value: formatText(name, 'auto') },
-      {
-        json: 'root',
-        field: 'Root page',
-        column: 'root',
-        value: root,
-        ...(inline ? { cell: 'inline' } : {}),
-      },
-      { json: 'sequence', field: 'Sequence', column: 'sequence', value: sequence },
-    ],
-  });
-  const damage = new DamageReport();
-  const { listBuckets } = await import('./buckets.ts');
-  await listBuckets(path, { report: damage.sink, onBucket: (row) => rows.add(row) }, await call.context());
-  rows.end();
-  return damage.finish(path);
+/** Lists the top-level buckets in the order of their names. */
+export const dbBuckets = dbBucketsCommand.call;
+
+function toItem({ name, root, sequence, inline }: Bucket): DbBucketsItem {
+  return { name: formatText(name, 'auto'), rootPage: inline ? null : root, sequence: String(sequence) };
 }

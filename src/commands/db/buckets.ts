@@ -1,18 +1,18 @@
 /** `db buckets`: lists the top-level buckets of a database. */
-import type { FindingSink } from '../../errors.ts';
 import { type Bucket, bucketsIn } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
-import { readDatabase, type Sink } from './reading.ts';
+import type { Listing } from '../../ui/operation.ts';
+import { type DbOptions, readDatabase } from './reading.ts';
 
-/** Calls `onBucket` for each top-level bucket, in name order. */
+/** Passes on each top-level bucket, in name order. */
 export async function listBuckets(
   path: string,
-  { report, onBucket }: { report: FindingSink; onBucket: Sink<Bucket> },
+  { onFinding: report, onItem }: Listing<DbOptions, Bucket>,
   context: Context,
 ): Promise<void> {
-  await readDatabase(path, { report }, context, ({ bolt }) => {
+  await readDatabase(path, { report }, context, async ({ bolt }) => {
     const leaves = bolt.leaves(bolt.root);
     for (let leaf = leaves.next(); leaf; leaf = leaves.next())
-      for (const bucket of bucketsIn(leaf, bolt.checker)) if (!onBucket(bucket)) return;
+      for (const bucket of bucketsIn(leaf, bolt.checker)) if (!(await onItem(bucket))) return;
   });
 }

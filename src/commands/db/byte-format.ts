@@ -1,7 +1,9 @@
 /** Formats keys and values as the bbolt CLI does (bbolt v1.5 cmd/bbolt/command/utils.go). */
 import { createHash } from 'node:crypto';
 import { escapeText, isPrintable, pieces } from '../../base/text/go-text.ts';
-import type { Parts } from '../../ui/print/rows.ts';
+
+/** Chunks of output. Byte chunks are written unchanged. */
+export type Parts = Iterable<string | Uint8Array>;
 
 export type ByteFormat = 'auto' | 'ascii-encoded' | 'hex' | 'bytes' | 'redacted';
 

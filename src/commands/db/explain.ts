@@ -1,12 +1,11 @@
 /** `db page --explain`: annotates every byte of a page, including the contents of rows in etcd's buckets. */
-import { CorruptError, type FindingSink, findingOf } from '../../errors.ts';
+import { CorruptError, findingOf } from '../../errors.ts';
 import { type AnnotatePageOptions, annotatePage, type Note } from '../../format/bolt/annotate.ts';
 import type { Page } from '../../format/bolt/page.ts';
-import { elementsOf, findOutside, RawPages } from '../../format/bolt/raw-pages.ts';
-import type { Context } from '../../context.ts';
-import { pageOwnerOf, type PageOwner } from './owner.ts';
-import { assertPages, readDatabase, type Reading, type Sink } from './reading.ts';
-import { isRevision, meaningsOf } from './row-meaning.ts';
+import { elementsOf, findOutside, type RawPages } from '../../format/bolt/raw-pages.ts';
+import { findPageOwner, type PageOwner } from './owner.ts';
+import type { Reading } from './reading.ts';
+import { isRevision, bucketMeanings } from './row-meaning.ts';
 import { isNeeded } from './survey.ts';
 
 export interface ExplainedPage {
@@ -14,35 +13,20 @@ export interface ExplainedPage {
   owner: PageOwner;
   /** Id of the page that the caller requested. It differs from `page.id` if an overflow page was requested. */
   asked: number;
-}
-
-export interface ExplainOptions {
-  report: FindingSink;
-  pageIds: readonly number[];
-  /** Called for each page before its notes. */
-  onPage: (page: ExplainedPage) => void;
-  onNote: Sink<Note>;
+  notes: Iterable<Note>;
 }
 
 /**
- * Annotates the bytes of each requested page. A page with a damaged header is still annotated, but without its overflow
- * pages.
+ * Annotates the bytes of a page. A page with a damaged header is still annotated, but without its overflow pages.
+ * Returns undefined for a page beyond the end of the file.
  */
-export async function explainPages(
-  path: string,
-  { report, pageIds, onPage, onNote }: ExplainOptions,
-  context: Context,
-): Promise<void> {
-  await readDatabase(path, { report }, context, async (reading) => {
-    const pages = new RawPages(reading.database.source, reading.bolt.live);
-    assertPages(reading, pageIds);
-    for (const id of pageIds) {
-      const found = await openPage(reading, pages, id);
-      if (!found) continue;
-      onPage({ ...found, asked: id });
-      for (const note of annotatePage(found.page, meaningsFor(found))) if (!onNote(note)) return;
-    }
-  });
+export async function explainPage(
+  reading: Reading,
+  pages: RawPages,
+  id: number,
+): Promise<ExplainedPage | undefined> {
+  const found = await openPage(reading, pages, id);
+  return found && { ...found, asked: id, notes: annotatePage(found.page, meaningsFor(found)) };
 }
 
 /** Reads a page even if its header is damaged. Returns undefined for a page beyond the end of the file. */
@@ -64,7 +48,7 @@ async function openPage(
     }
     page = pages.readAlone(id);
   }
-  const owner = await pageOwnerOf(reading, page);
+  const owner = await findPageOwner(reading, page);
   if (owner.head !== undefined) return openPage(reading, pages, owner.head);
   const finding = damage ? findingOf(damage) : findOutside(page, reading.bolt.source.name);
   if (finding && isNeeded(owner.kind)) reading.report(finding);
@@ -77,9 +61,9 @@ async function openPage(
  */
 function meaningsFor({ page, owner }: { page: Page; owner: PageOwner }): AnnotatePageOptions {
   const { bucketPath } = owner;
-  if (bucketPath?.length === 1) return { meaningOf: meaningsOf(bucketPath[0]!) };
+  if (bucketPath?.length === 1) return { meaningOf: bucketMeanings(bucketPath[0]!) };
   if (bucketPath && bucketPath.length > 1) return {};
   const [first] = page.isLeaf || page.isBranch ? elementsOf(page) : [];
-  if (first && isRevision(first.key)) return { meaningOf: meaningsOf('key') };
-  return { meaningIn: meaningsOf };
+  if (first && isRevision(first.key)) return { meaningOf: bucketMeanings('key') };
+  return { meaningIn: bucketMeanings };
 }

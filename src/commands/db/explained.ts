@@ -1,7 +1,6 @@
 /** Prints annotated bytes (offset, bytes, field, value, meaning), eight per line, within the terminal width. */
 import type { Note } from '../../format/bolt/annotate.ts';
 import type { Terminal } from '../../ui/terminal.ts';
-import type { ReportEntry } from '../../ui/report-entry.ts';
 import { displayWidth } from '../../ui/print/table.ts';
 
 const BYTES_PER_LINE = 8;
@@ -38,13 +37,22 @@ function shortened(text: string, width: number): string {
   return `${text.slice(0, end)}…`;
 }
 
-export function noteEntry({ offset, size, bytes, field, value, meaning }: Note): ReportEntry {
-  return [
-    { json: 'offset', field: 'Offset', column: 'offset', value: offset },
-    { json: 'size', field: 'Size', column: 'size', value: size },
-    { json: 'bytes', field: 'Bytes', column: 'bytes', value: hex(bytes) },
-    { json: 'field', field: 'Field', column: 'field', value: field },
-    { json: 'value', field: 'Value', column: 'value', value },
-    { json: 'meaning', field: 'Meaning', column: 'meaning', value: meaning },
-  ];
+/** A range of bytes and its meaning. */
+export interface Annotation {
+  /** Position in the file. */
+  offset: number;
+  /** Size of the range. */
+  sizeBytes: number;
+  /** The bytes in hex, truncated if the range is long. */
+  bytes: string;
+  /** Name of the field, indented by its depth. */
+  field: string;
+  /** The decoded value. */
+  value: string;
+  /** Its meaning in words. */
+  meaning: string;
+}
+
+export function toAnnotation({ offset, size, bytes, field, value, meaning }: Note): Annotation {
+  return { offset, sizeBytes: size, bytes: hex(bytes), field, value, meaning };
 }

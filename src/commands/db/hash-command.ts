@@ -1,10 +1,8 @@
 /** The `db hash` command. */
 import { escapeControls } from '../../base/text/go-text.ts';
-import type { DatabaseHash } from './hash.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import { chooseRowPrinter } from '../../ui/print/rows.ts';
+import { defineOperation } from '../../ui/operation.ts';
 
-export const hash = defineCommand({
+export const dbHashCommand = defineOperation({
   name: 'db hash',
   summary: 'Print the hash of a database, excluding member-specific fields',
   detail:
@@ -12,17 +10,9 @@ export const hash = defineCommand({
   operands: { usage: '<file>', min: 1, max: 1, upstream: 'own' },
   flags: {},
   examples: [['db hash backup.db', 'hash all buckets']],
-  run,
+  load: async () => (await import('./hash.ts')).dbHash,
+  text: ({ database, hash }) => `db path: ${escapeControls(database)}\nHash: ${hash}\n`,
 });
 
-async function run(call: CommandCall): Promise<void> {
-  const print = chooseRowPrinter<DatabaseHash>(call, {
-    text: ({ path, hash: value }) => [`db path: ${escapeControls(path)}\nHash: ${value}\n`],
-    entry: ({ path, hash: value }) => [
-      { json: 'path', field: 'Path', column: 'path', value: path },
-      { json: 'hash', field: 'Hash', column: 'hash', value },
-    ],
-  });
-  const { databaseHash } = await import('./hash.ts');
-  print(await databaseHash(call.operands[0]!, await call.context()));
-}
+/** Returns the hash of all buckets. Throws `CorruptError` if any page is damaged. */
+export const dbHash = dbHashCommand.call;

@@ -4,22 +4,27 @@ import { affectedBy, CorruptError, type Finding } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
 import { hashDatabase } from '../../store/database-hash.ts';
+import type { RunOptions } from '../../ui/options.ts';
 import { readDatabase } from './reading.ts';
 
-export interface DatabaseHash {
-  /** Resolved path of the database file. */
+/** The hash of a database. */
+export interface DbHashResult {
+  /** The input as given. */
   path: string;
+  /** Path of the database file. */
+  database: string;
+  /** CRC-32C of all buckets, without the fields that differ between members. */
   hash: number;
 }
 
-/** Returns the hash. Throws `CorruptError` if any page is damaged, because a partial hash is meaningless. */
-export async function databaseHash(path: string, context: Context): Promise<DatabaseHash> {
+export async function dbHash(path: string, _options: RunOptions, context: Context): Promise<DbHashResult> {
   return readDatabase(
     path,
     { report: rejectCopyDamage, label: 'hashing' },
     context,
     async ({ database, pacer }) => ({
-      path: database.path,
+      path,
+      database: database.path,
       hash: await hashDatabase(new BoltFile(database.source), pacer),
     }),
   );

@@ -1,25 +1,49 @@
 /** `db info`: summarizes the meta pages of a database. */
-import type { FindingSink } from '../../errors.ts';
-import { checkMetas, type Meta } from '../../format/bolt/meta.ts';
 import type { Context } from '../../context.ts';
-import { readDatabase } from './reading.ts';
+import { checkMetas } from '../../format/bolt/meta.ts';
+import type { Filled } from '../../ui/options.ts';
+import { type DbOptions, readDatabase } from './reading.ts';
 
-export interface DatabaseInfo {
-  /** Meta page of the newest transaction. */
-  live: Meta;
-  fileSize: number;
-  /** Whether the file ends with the SHA-256 trailer of a backup. */
-  isSealed: boolean;
+/** The meta page of the newest transaction. */
+export interface DbInfoResult {
+  /** The input as given. */
+  path: string;
+  /** Size of a page. */
+  pageSizeBytes: number;
+  /** The high-water mark. */
+  pageCount: number;
+  /** Size of the file. */
+  sizeBytes: number;
+  /** Whether the file ends with the SHA-256 of a backup. */
+  sealed: boolean;
+  /** Id of the transaction: a 64-bit number in decimal. */
+  txid: string;
+  /** Id of the meta page, 0 or 1. */
+  metaPage: number;
+  /** Id of the root page of the root bucket. */
+  rootPage: number;
+  /** Id of the freelist page, if one is stored. */
+  freelistPage: number | null;
 }
 
-/** Reads only the meta pages and reports any damage in them. */
-export async function databaseInfo(
+export async function dbInfo(
   path: string,
-  options: { report: FindingSink },
+  { onFinding }: Filled<DbOptions, 'onFinding'>,
   context: Context,
-): Promise<DatabaseInfo> {
-  return readDatabase(path, options, context, ({ database, bolt, report }) => {
+): Promise<DbInfoResult> {
+  return readDatabase(path, { report: onFinding }, context, ({ database, bolt, report }) => {
     checkMetas(database.source, bolt.metas, report);
-    return { live: bolt.live, fileSize: database.source.size, isSealed: database.trailer !== undefined };
+    const { pageSize, highWaterMark, txid, page, root, freelist } = bolt.live;
+    return {
+      path,
+      pageSizeBytes: pageSize,
+      pageCount: highWaterMark,
+      sizeBytes: database.source.size,
+      sealed: database.trailer !== undefined,
+      txid: String(txid),
+      metaPage: page,
+      rootPage: root,
+      freelistPage: freelist ?? null,
+    };
   });
 }

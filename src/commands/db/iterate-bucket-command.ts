@@ -1,72 +1,79 @@
 /** The `db iterate-bucket` command. */
-import type { DecodedRow } from './decoded-row.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import type { Flags } from '../../ui/flags.ts';
-import { formatText, quotedParts } from './byte-format.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import type { ReportEntry } from '../../ui/report-entry.ts';
-import { openRows } from '../../ui/print/rows.ts';
+import { formatId } from '../../format/ids.ts';
+import { defineListing } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { formatText, quotedParts } from './byte-format.ts';
+import type { BucketRow } from './iterate-bucket.ts';
+import { openRows } from './rows-print.ts';
 
-const FLAGS = {
-  limit: SHARED_FLAGS.limit,
-  decode: { kind: 'boolean', text: "Decode the records of etcd's buckets" },
-} as const satisfies Flags;
+/** A row of a bucket. Bytes that are not printable are in hex. */
+export interface DbIterateBucketItem {
+  /** The stored key. */
+  key: string;
+  /** The stored value, unless it was decoded. */
+  value: string | null;
+  /** The decoded fields, whose names depend on the bucket. */
+  fields: RowFields | null;
+}
 
-export const iterateBucket = defineCommand({
+type RowFields = { [name: string]: string | number | boolean };
+
+export const dbIterateBucketCommand = defineListing({
   name: 'db iterate-bucket',
   summary: 'Print the records of a bucket in reverse order',
   detail: 'Matches etcd-dump-db, but opens the file read-only.',
   operands: { usage: '<file> <bucket>...', min: 2, max: Infinity, upstream: 'own' },
-  flags: FLAGS,
+  flags: {
+    limit: SHARED_FLAGS.limit,
+    decode: { kind: 'boolean', text: "Decode the records of etcd's buckets" },
+  },
   examples: [
     ['db iterate-bucket backup.db key --decode --limit 10', 'print the last ten revisions'],
     ['db iterate-bucket backup.db meta --decode', 'print the consistent index, term and versions'],
   ],
-  run,
+  skipsDamage: true,
+  load: async () => (await import('./iterate-bucket.ts')).iterateBucket,
+  inputs: ({ operands }) => [operands[0]!, operands.slice(1)],
+  toItem,
+  printer(call) {
+    // The first row determines the columns. A damaged row lacks some of them.
+    let columns: string[] | undefined;
+    return openRows<BucketRow>(call, {
+      text: rowText,
+      item: toItem,
+      cells(row) {
+        const fields = formatFields(row);
+        columns ??= Object.keys(fields);
+        return [Object.fromEntries(columns.map((name) => [name, fields[name] ?? '']))];
+      },
+    });
+  },
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const [path, ...bucketPath] = call.operands;
-  const rows = openRows<DecodedRow>(call, {
-    *text({ text }) {
-      for (const part of text) {
-        if (typeof part === 'string') yield part;
-        else yield* quotedParts(part);
-      }
-      yield '\n';
-    },
-    entry: entriesOf(),
-  });
-  const damage = new DamageReport();
-  const options = {
-    report: damage.sink,
-    bucketPath,
-    limit: call.flags.limit,
-    isDecoded: call.flags.decode,
-    onRow: (row: DecodedRow) => rows.add(row),
-  };
-  const { iterateBucket: readRows } = await import('./iterate-bucket.ts');
-  await readRows(path!, options, await call.context());
-  rows.end();
-  return damage.finish(path!);
+/** Lists the rows of a bucket in reverse order. A list of names selects a nested bucket. Throws `bolt.not-found`. */
+export const dbIterateBucket = dbIterateBucketCommand.call;
+
+function* rowText({ text }: BucketRow): Generator<string> {
+  for (const part of text) {
+    if (typeof part === 'string') yield part;
+    else yield* quotedParts(part);
+  }
+  yield '\n';
 }
 
-/**
- * Returns a function that converts rows to report entries. The first row determines the columns. If a later row lacks
- * one of those fields because it is damaged, its cell is left empty.
- */
-function entriesOf(): (row: DecodedRow) => ReportEntry {
-  let columns: string[] | undefined;
-  return ({ fields }) => {
-    columns ??= Object.keys(fields);
-    return columns.map((name) => {
-      const column = name.replaceAll(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-      const value = fields[name];
-      if (value === undefined) return { column, value: '' };
-      const text = value instanceof Uint8Array ? formatText(value, 'auto') : value;
-      return { json: name, field: name, column, value: text };
-    });
-  };
+function toItem(row: BucketRow): DbIterateBucketItem {
+  const key = formatText(row.key, 'auto');
+  const isRaw = row.fields['value'] === row.value;
+  return isRaw
+    ? { key, value: formatText(row.value, 'auto'), fields: null }
+    : { key, value: null, fields: formatFields(row) };
+}
+
+function formatFields({ fields }: BucketRow): RowFields {
+  const formatted: RowFields = {};
+  for (const [name, value] of Object.entries(fields)) {
+    if (typeof value === 'bigint') formatted[name] = formatId(BigInt.asUintN(64, value));
+    else formatted[name] = typeof value === 'object' ? formatText(value, 'auto') : value;
+  }
+  return formatted;
 }

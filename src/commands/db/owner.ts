@@ -21,7 +21,7 @@ export interface PageOwner {
  * Returns the owner of a page. It first looks up the page's first key in the buckets, to see if a lookup reaches the
  * page. Only if none does, it walks the whole database.
  */
-export async function pageOwnerOf(reading: Reading, page: Page): Promise<PageOwner> {
+export async function findPageOwner(reading: Reading, page: Page): Promise<PageOwner> {
   const { live } = reading.bolt;
   if (page.id < FIRST_DATA_PAGE) return { kind: 'meta', isLive: page.id === live.page };
   if (page.id === live.freelist) return { kind: 'freelist' };

@@ -1,21 +1,19 @@
 /** The `db page` command; the output matches `bbolt page`. */
 import { UsageError } from '../../errors.ts';
-import type { Page } from '../../format/bolt/page.ts';
-import type { Note } from '../../format/bolt/annotate.ts';
-import type { ExplainedPage } from './explain.ts';
-import type { ShownPage } from './page.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
-import { writeError, writeBuffered } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { noteEntry, noteText } from './explained.ts';
-import { PAGE_SEPARATOR, pageEntry, pageText } from './page-text.ts';
-import { openRows } from '../../ui/print/rows.ts';
+import { defineListing, type ItemPrinter } from '../../ui/operation.ts';
+import { writeError } from '../../ui/output.ts';
 import { terminalOf } from '../../ui/terminal.ts';
+import type { ExplainedPage } from './explain.ts';
+import { noteText, toAnnotation } from './explained.ts';
+import { type DbPageItem, summarizePage, toPageItem } from './page-item.ts';
+import { PAGE_SEPARATOR, pageText } from './page-print.ts';
+import type { DbPageOptions, ShownPage } from './page.ts';
+import { openRows } from './rows-print.ts';
 
 const FLAGS = {
-  all: { kind: 'boolean', text: 'Print all pages' },
+  all: { kind: 'boolean', isCommandOnly: true, text: 'Print all pages' },
   explain: { kind: 'boolean', text: 'Annotate every byte with its field, value and meaning' },
   'format-value': {
     kind: 'choice',
@@ -25,13 +23,13 @@ const FLAGS = {
   },
 } as const satisfies Flags;
 
-type PageCall = CommandCall<typeof FLAGS>;
-
-export const page = defineCommand({
+export const dbPageCommand = defineListing({
   name: 'db page',
   summary: 'Print the contents of a page, or explain its bytes',
-  detail:
-    'Shows any page as stored, including free pages. With --explain, each line has an offset, the bytes, the field name, its value and its meaning; etcd records are decoded. Long values are truncated.',
+  detail: [
+    'Shows any page as stored, including free pages.',
+    'With --explain, each line has an offset, the bytes, the field name, its value and its meaning; etcd records are decoded. Long values are truncated.',
+  ],
   operands: { usage: '<file> [page]...', min: 1, max: Infinity, upstream: 'cobra' },
   flags: FLAGS,
   examples: [
@@ -39,29 +37,28 @@ export const page = defineCommand({
     ['db page backup.db 5 --explain', 'explain it byte by byte'],
     ['db page backup.db --all --format-value redacted', 'print all pages without values'],
   ],
-  run,
+  skipsDamage: true,
+  load: async () => (await import('./page.ts')).showPages,
+  inputs({ operands: [path, ...pages], flags }) {
+    if (flags.all === pages.length > 0) throw new UsageError('usage', `give pages, or ${flagText('all')}`);
+    return [path!, flags.all ? 'all' : pages];
+  },
+  printer: openPrinter,
 });
 
-async function run(call: PageCall): Promise<ExitStatus> {
-  const path = call.operands[0]!;
-  const pageIds = call.operands.slice(1).map(readPageId);
-  const { all, explain } = call.flags;
-  if (all === pageIds.length > 0) throw new UsageError('usage', `give pages, or ${flagText('all')}`);
-  if (all && explain)
-    throw new UsageError('usage', `${flagText('explain')} cannot be combined with ${flagText('all')}`);
-  const damage = new DamageReport();
-  await (explain ? explained : shown)(call, pageIds, damage);
-  return damage.finish(path);
-}
-
-function readPageId(text: string): number {
-  const id = /^\d+$/.test(text) ? Number(text) : Number.NaN;
-  if (Number.isSafeInteger(id)) return id;
-  throw new UsageError('usage', `${JSON.stringify(text)} is not the number of a page`);
+/** Lists pages as they are stored, whether or not they are in use. Throws `bolt.not-found` for an id beyond the file. */
+export async function* dbPage(
+  path: string,
+  pages: readonly number[] | 'all',
+  options?: DbPageOptions,
+): AsyncIterable<DbPageItem> {
+  const selected = typeof pages === 'object' ? pages.map(String) : pages;
+  for await (const shown of dbPageCommand.call(path, selected, options))
+    yield toPageItem(shown, options?.formatValue ?? 'auto');
 }
 
 /** Returns the reason why a free, lost or overflow page has no contents to show. */
-function reasonOf(shownPage: ShownPage): string | undefined {
+function describeUnused(shownPage: ShownPage): string | undefined {
   if (shownPage.page) return undefined;
   const { id, kind, head } = shownPage;
   if (kind === 'free') return `page ${id} is free: its contents are stale`;
@@ -69,53 +66,32 @@ function reasonOf(shownPage: ShownPage): string | undefined {
   return kind === 'overflow' ? `page ${id} is overflow of page ${head}` : undefined;
 }
 
-async function shown(call: PageCall, pageIds: readonly number[], damage: DamageReport): Promise<void> {
-  const format = call.flags['format-value'];
-  let isFirst = true;
-  const rows = openRows<ShownPage>(call, {
-    *text(each) {
-      if (!isFirst) yield PAGE_SEPARATOR;
-      isFirst = false;
-      yield* pageText(each, format);
-    },
-    entry: (each) => pageEntry(each, format),
-  });
-  const onPage = (each: ShownPage): boolean => {
-    const isWanted = rows.add(each);
-    const reason = call.flags.all ? undefined : reasonOf(each);
-    if (reason) writeError(`${reason}\n`);
-    return isWanted;
-  };
-  const which = call.flags.all ? {} : { pageIds };
-  const { showPages } = await import('./page.ts');
-  await showPages(call.operands[0]!, { report: damage.sink, ...which, onPage }, await call.context());
-  rows.end();
-}
-
-async function explained(call: PageCall, pageIds: readonly number[], damage: DamageReport): Promise<void> {
+function openPrinter(call: CommandCall<typeof FLAGS>): ItemPrinter<ShownPage> {
+  const { all, explain, 'format-value': format } = call.flags;
   const terminal = terminalOf(call.environment);
-  const isText = call.flags['write-out'] === 'simple';
-  let current: Page | undefined;
-  const rows = openRows<Note>(call, {
-    text: (note) => [noteText(note, terminal)],
-    entry: (note) => [
-      { json: 'page', field: 'Page', column: 'page', value: current!.id },
-      ...noteEntry(note),
-    ],
-  });
-  const options = {
-    report: damage.sink,
-    pageIds,
-    onPage(next: ExplainedPage) {
-      const heading = `${terminal.paint('bold', pageHeading(next))}\n`;
-      if (isText) writeBuffered(current ? `\n${heading}` : heading);
-      current = next.page;
+  let count = 0;
+  const rows = openRows<ShownPage>(call, {
+    *text(shown) {
+      if (count++ > 0) yield explain ? '\n' : PAGE_SEPARATOR;
+      if (!shown.explained) return yield* pageText(shown, format);
+      yield `${terminal.paint('bold', pageHeading(shown.explained))}\n`;
+      for (const note of shown.explained.notes) yield noteText(note, terminal);
     },
-    onNote: (note: Note) => rows.add(note),
+    item: (shown) => toPageItem(shown, format),
+    cells: (shown) =>
+      shown.explained
+        ? Array.from(shown.explained.notes, (note) => ({ page: shown.id, ...toAnnotation(note) }))
+        : [summarizePage(shown)],
+  });
+  return {
+    ...rows,
+    add(shown) {
+      const isWanted = rows.add(shown);
+      const reason = all ? undefined : describeUnused(shown);
+      if (reason) writeError(`${reason}\n`);
+      return isWanted;
+    },
   };
-  const { explainPages } = await import('./explain.ts');
-  await explainPages(call.operands[0]!, options, await call.context());
-  rows.end();
 }
 
 /** Returns a heading such as `page 5: leaf of bucket key, 4096 bytes from 20480 on`. */

@@ -1,11 +1,11 @@
 /** The `db pages` command; the output matches `bbolt pages`. */
-import type { ListedPage } from './pages.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { openRows } from '../../ui/print/rows.ts';
+import { defineListing } from '../../ui/operation.ts';
+import type { DbPagesItem } from './pages.ts';
+import { openRows } from './rows-print.ts';
 
-export const pages = defineCommand({
+const HEADING = 'ID       TYPE       ITEMS  OVRFLW\n======== ========== ====== ======\n';
+
+export const dbPagesCommand = defineListing({
   name: 'db pages',
   summary: 'List pages with their type, item count and overflow',
   detail:
@@ -16,36 +16,19 @@ export const pages = defineCommand({
     ['db pages backup.db', 'print one line per page'],
     ['db pages backup.db -w jsonl', 'print JSON lines that include the use of each page'],
   ],
-  run,
+  skipsDamage: true,
+  load: async () => (await import('./pages.ts')).dbPages,
+  printer: (call) =>
+    openRows<DbPagesItem>(call, {
+      text: (page) => [page.id === 0 ? HEADING : '', pageLine(page)],
+      item: (page) => page,
+    }),
 });
 
-const HEADING = 'ID       TYPE       ITEMS  OVRFLW\n======== ========== ====== ======\n';
+/** Lists the pages in file order, without overflow pages. */
+export const dbPages = dbPagesCommand.call;
 
-async function run(call: CommandCall): Promise<ExitStatus> {
-  const path = call.operands[0]!;
-  let isFirst = true;
-  const rows = openRows<ListedPage>(call, {
-    *text(page) {
-      if (isFirst) yield HEADING;
-      isFirst = false;
-      yield lineOf(page);
-    },
-    entry: ({ id, type, kind, count, overflow }) => [
-      { json: 'id', field: 'ID', column: 'id', value: id },
-      { json: 'type', field: 'Type', column: 'type', value: type },
-      { json: 'kind', field: 'Kind', column: 'kind', value: kind },
-      { json: 'count', field: 'Items', column: 'items', value: count },
-      { json: 'overflow', field: 'Overflow', column: 'overflow', value: overflow },
-    ],
-  });
-  const damage = new DamageReport();
-  const { listPages } = await import('./pages.ts');
-  await listPages(path, { report: damage.sink, onPage: (page) => rows.add(page) }, await call.context());
-  rows.end();
-  return damage.finish(path);
-}
-
-function lineOf({ id, type, kind, count, overflow }: ListedPage): string {
+function pageLine({ id, type, kind, elementCount: count, overflowCount: overflow }: DbPagesItem): string {
   const isFree = kind === 'free';
   const cells = [
     String(id).padEnd(8),

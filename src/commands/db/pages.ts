@@ -1,24 +1,28 @@
 /** `db pages`: lists every page with its header fields and its actual use. */
-import type { FindingSink } from '../../errors.ts';
 import { pageTypeName } from '../../format/bolt/layout.ts';
 import { RawPages } from '../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
-import { readDatabase, type Sink } from './reading.ts';
+import type { Listing } from '../../ui/operation.ts';
+import { type DbOptions, readDatabase } from './reading.ts';
 import { type PageKind, type PageSurvey, surveyPages } from './survey.ts';
 
-export interface ListedPage {
+/** The header of a page, and its use. */
+export interface DbPagesItem {
+  /** Id of the page. */
   id: number;
-  /** Page type from the header. A free page still has the type from its last use. */
+  /** Type in the header. A free page still has the type from its last use. */
   type: string;
+  /** The actual use of the page. */
   kind: PageKind;
-  count: number;
-  overflow: number;
+  /** Number of elements in the header. */
+  elementCount: number;
+  /** Number of overflow pages in the header. */
+  overflowCount: number;
 }
 
-/** Calls `onPage` for each page in file order, skipping overflow pages. */
-export async function listPages(
+export async function dbPages(
   path: string,
-  { report, onPage }: { report: FindingSink; onPage: Sink<ListedPage> },
+  { onFinding: report, onItem }: Listing<DbOptions, DbPagesItem>,
   context: Context,
 ): Promise<void> {
   await readDatabase(path, { report }, context, async (reading) => {
@@ -29,7 +33,8 @@ export async function listPages(
     for (let id = 0; id < end;) {
       const { flags, count, overflow } = pages.header(id);
       const kind = survey.kindOf(id);
-      if (!onPage({ id, type: pageTypeName(flags), kind, count, overflow })) return;
+      const item = { id, type: pageTypeName(flags), kind, elementCount: count, overflowCount: overflow };
+      if (!(await onItem(item))) return;
       id = kind === 'free' ? id + 1 : nextPage(survey, id, overflow);
       if (reading.pacer.isDue()) await reading.pacer.yieldIfDue(id, end);
     }

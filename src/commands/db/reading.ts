@@ -10,6 +10,10 @@ import { openConsistent } from '../../input/consistent-copy.ts';
 import type { Context } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, type Database } from '../../store/database.ts';
+import type { DamageOptions, RunOptions } from '../../ui/options.ts';
+
+/** The options of the functions that read the pages of a database. */
+export interface DbOptions extends RunOptions, DamageOptions {}
 
 /** Maximum number of buffered findings. */
 const WAITING_MAX = 1000;
@@ -37,9 +41,7 @@ export async function readDatabase<T>(
   read: (reading: Reading) => Promise<T> | T,
 ): Promise<T> {
   using input = await openInput(path, {}, context);
-  return await input.withDisplayPaths(
-    readOpenedDatabase(input, { ...options, report: input.withDisplayPaths(options.report) }, read),
-  );
+  return await readOpenedDatabase(input, options, read);
 }
 
 /** Like `readDatabase`, for an input that is already open. */
@@ -71,9 +73,6 @@ export async function readOpenedDatabase<T>(
     throw error;
   }
 }
-
-/** A callback that receives each result. It returns false to stop the iteration. */
-export type Sink<T> = (found: T) => boolean;
 
 /** Throws `bolt.not-found` for a page beyond both the high-water mark and the end of the file. */
 export function assertPages({ bolt, database }: Reading, pageIds: readonly number[]): void {

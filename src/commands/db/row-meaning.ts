@@ -9,7 +9,7 @@ import { decodeRow, isDecodable } from './decoded-row.ts';
 const KEY_SIZE_MAX = 48;
 
 /** Returns the row annotator for a bucket, or undefined if its rows need no decoding. */
-export function meaningsOf(bucket: string): RowMeaning | undefined {
+export function bucketMeanings(bucket: string): RowMeaning | undefined {
   if (bucket === 'key') return RECORD;
   if (!isDecodable(bucket)) return undefined;
   return { ofKey: () => '', ofValue: (key, value) => describeRow(bucket, key, value) };

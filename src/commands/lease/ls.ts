@@ -1,6 +1,7 @@
 /** `lease ls`: lists the leases of a state and their attached keys. */
 import { Pacer } from '../../base/work/pacer.ts';
 import { CorruptError, type FindingSink, findingOf } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
 import { type Lease, lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import type { Context } from '../../context.ts';
 import { readState } from '../../replay/state.ts';
@@ -8,33 +9,40 @@ import type { BackendView } from '../../store/backend/backend.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';
 import { LeaseIdSet } from '../../store/schema/lease-ids.ts';
+import type { Listing } from '../../ui/operation.ts';
+import { shownText } from '../../ui/print/go-text.ts';
 import { OrderedKeys } from '../kv/ordered.ts';
+import type { SchemaOptions } from '../meta/schema.ts';
 
-export interface LeaseOptions {
-  /** Whether to list the keys of each lease in addition to counting them. */
-  hasKeys: boolean;
-  walDir: string | undefined;
-  report: FindingSink;
+export interface LeaseLsOptions extends SchemaOptions {
+  /** Lists the keys of each lease in addition to counting them. */
+  keys?: boolean | undefined;
 }
 
-export interface ListedLease extends Lease {
+/** A lease. */
+export interface LeaseLsItem {
+  /** Id of the lease. */
+  id: string;
+  /** The granted time to live. */
+  ttlMs: number;
+  /** The time that was left at the last checkpoint, if one was stored. */
+  remainingTtlMs: number | null;
+  /** Number of live keys that are attached to the lease. */
   keyCount: number;
-  /** Sorted keys, decoded as `latin1`. Empty unless `hasKeys` is set. */
-  keys: string[];
+  /** These keys in byte order, with the option `keys`. A key that is not printable is escaped as in Go. */
+  keys: string[] | null;
 }
 
-/** Calls `take` for each lease in id order until it returns false. */
-export async function listLeases(
+export async function leaseLs(
   path: string,
-  { hasKeys, walDir, report }: LeaseOptions,
+  { keys: hasKeys, walDir, onFinding: report, onItem }: Listing<LeaseLsOptions, LeaseLsItem>,
   context: Context,
-  take: (lease: ListedLease) => boolean,
 ): Promise<void> {
   const { disk, signal } = context;
   await readState(path, { walDir, report }, context, async ({ rows }) => {
     const pacer = new Pacer({ signal });
     const ids = new LeaseIdSet();
-    for (const { id } of leasesOf(rows, report)) {
+    for (const { id } of readLeases(rows, report)) {
       const { leaseLow, leaseHigh } = leaseWords(id);
       ids.add(leaseLow, leaseHigh);
     }
@@ -54,25 +62,31 @@ export async function listLeases(
     const entries = grouped?.entries();
     let index = 0;
     // Findings are ignored here, because the first loop over the leases already reported them.
-    for (const lease of leasesOf(rows, () => {})) {
+    for (const { id, ttl, remainingTtl } of readLeases(rows, () => {})) {
       const keyCount = counts[index++]!;
-      const keys = entries ? [...next(entries, keyCount)] : [];
-      if (!take({ ...lease, keyCount, keys })) return;
+      const lease = {
+        id: formatId(BigInt.asUintN(64, id)),
+        ttlMs: ttl * 1000,
+        remainingTtlMs: remainingTtl > 0 ? remainingTtl * 1000 : null,
+        keyCount,
+        keys: entries ? [...takeKeys(entries, keyCount)] : null,
+      };
+      if (!(await onItem(lease))) return;
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
   });
 }
 
-function* next(entries: Iterator<KeyEntry, void>, count: number): Generator<string, void> {
+function* takeKeys(entries: Iterator<KeyEntry, void>, count: number): Generator<string, void> {
   for (let left = count; left > 0; left--) {
     const { value } = entries.next();
-    if (value) yield value.key;
+    if (value) yield shownText(Buffer.from(value.key, 'latin1'));
   }
 }
 
 const ID_SIZE = 8;
 
-function* leasesOf(rows: BackendView, report: FindingSink): Generator<Lease, void> {
+function* readLeases(rows: BackendView, report: FindingSink): Generator<Lease, void> {
   for (const { key, value, at = -1 } of rows.scan('lease')) {
     try {
       const lease = leaseMessage.decode(value);

@@ -1,57 +1,33 @@
 /** The `member ls` command. */
-import { formatId } from '../../format/ids.ts';
-import type { Member } from '../../format/proto/member-json.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import type { Flags } from '../../ui/flags.ts';
+import { defineListing } from '../../ui/operation.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
-import { printSchemaList } from '../meta/schema-list.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { labeledPrinter } from '../meta/list-print.ts';
+import type { MemberLsItem } from './ls.ts';
 
-const FLAGS = {
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-} as const satisfies Flags;
-
-export const ls = defineCommand({
+export const memberLsCommand = defineListing({
   name: 'member ls',
   summary: 'List cluster members, including removed ones',
   detail: 'The columns match `etcdctl member list`.',
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
-  flags: FLAGS,
+  flags: { 'wal-dir': SHARED_FLAGS['wal-dir'] },
   examples: [['member ls /var/lib/etcd', 'list the members known to a stopped member']],
-  run,
+  skipsDamage: true,
+  load: async () => (await import('./ls.ts')).memberLs,
+  printer: labeledPrinter('member', goEntry),
 });
 
-function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  return printSchemaList(call, 'member', ({ state }) => [
-    // A member without a name has never started.
-    ...state.members.map((member) => entryOf(member, member.name === '' ? 'unstarted' : 'started')),
-    ...state.removedMembers.map((id) => entryOf({ ...NOTHING, id }, 'removed')),
-  ]);
-}
+/** Lists the members of the cluster, and then the removed ones. */
+export const memberLs = memberLsCommand.call;
 
-/** Placeholder fields for a removed member. etcd stores only the id of a removed member. */
-const NOTHING = { name: '', peerUrls: [], clientUrls: [], isLearner: false };
-
-function entryOf({ id, name, peerUrls, clientUrls, isLearner }: Member, status: string): ReportEntry {
+function goEntry({ id, status, name, peerUrls, clientUrls, learner }: MemberLsItem): ReportEntry {
+  const urls = (value: string[]) => ({ value, cell: value.join(',') });
   return [
-    { json: 'ID', field: 'ID', column: 'id', value: id, cell: formatId(id) },
+    { json: 'ID', field: 'ID', column: 'id', value: BigInt(`0x${id}`), cell: id },
     { json: 'status', field: 'Status', column: 'status', value: status },
-    { json: 'name', field: 'Name', column: 'name', value: name },
-    {
-      json: 'peerURLs',
-      field: 'PeerURLs',
-      column: 'peer addrs',
-      value: peerUrls,
-      cell: peerUrls.join(','),
-    },
-    {
-      json: 'clientURLs',
-      field: 'ClientURLs',
-      column: 'client addrs',
-      value: clientUrls,
-      cell: clientUrls.join(','),
-    },
-    { json: 'isLearner', field: 'IsLearner', column: 'is learner', value: isLearner },
+    { json: 'name', field: 'Name', column: 'name', value: name ?? '' },
+    { json: 'peerURLs', field: 'PeerURLs', column: 'peer addrs', ...urls(peerUrls) },
+    { json: 'clientURLs', field: 'ClientURLs', column: 'client addrs', ...urls(clientUrls) },
+    { json: 'isLearner', field: 'IsLearner', column: 'is learner', value: learner },
   ];
 }

@@ -1,58 +1,43 @@
 /** The `meta ls` command. */
-import { formatId } from '../../format/ids.ts';
-import type { StoredField } from './ls.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import type { Flags } from '../../ui/flags.ts';
-import { hexText } from '../../ui/print/go-text.ts';
-import type { ReportEntry, Item } from '../../ui/report-entry.ts';
-import { printSchemaList } from './schema-list.ts';
+import { defineListing } from '../../ui/operation.ts';
+import type { Item, ReportEntry } from '../../ui/report-entry.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { labeledPrinter } from './list-print.ts';
+import type { MetaLsItem } from './ls.ts';
 
-const FLAGS = {
-  'wal-dir': SHARED_FLAGS['wal-dir'],
-} as const satisfies Flags;
-
-export const ls = defineCommand({
+export const metaLsCommand = defineListing({
   name: 'meta ls',
   summary: "List etcd's metadata: index, term, versions and compaction marks",
   detail: 'Unknown fields are shown as raw bytes.',
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
-  flags: FLAGS,
+  flags: { 'wal-dir': SHARED_FLAGS['wal-dir'] },
   examples: [['meta ls backup.db', 'list all metadata fields']],
-  run,
+  skipsDamage: true,
+  load: async () => (await import('./ls.ts')).metaLs,
+  printer: labeledPrinter('metadata', goEntry),
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const { storedFields } = await import('./ls.ts');
-  return printSchemaList(call, 'metadata', (schema, report) => storedFields(schema, report).map(entryOf));
-}
+/** Lists the fields of the buckets `meta`, `cluster` and `auth` in stored order. */
+export const metaLs = metaLsCommand.call;
 
-function entryOf(field: StoredField): ReportEntry {
+function goEntry(item: MetaLsItem): ReportEntry {
   return [
-    { json: 'bucket', field: 'Bucket', column: 'bucket', value: field.bucket },
-    { json: 'name', field: 'Name', column: 'name', value: field.name },
-    { field: 'Value', column: 'value', ...valueOf(field) },
+    { json: 'bucket', field: 'Bucket', column: 'bucket', value: item.bucket },
+    { json: 'name', field: 'Name', column: 'name', value: item.name },
+    { json: item.value === null ? 'raw' : 'value', field: 'Value', column: 'value', ...goValue(item) },
   ];
 }
 
-/** Returns the value of a field, or its raw bytes if the field is unknown. */
-function valueOf({ value, bytes }: StoredField): Pick<Item, 'json' | 'value' | 'cell'> {
-  if (value === undefined) return { json: 'raw', value: hexText(bytes) };
-  if (typeof value !== 'object') return { json: 'value', value };
-  if ('isEnabled' in value) {
-    const { isEnabled, targetVersion } = value;
-    const cell = isEnabled ? `to ${targetVersion}` : 'none';
-    return { json: 'value', value: { enabled: isEnabled, targetVersion }, cell };
-  }
-  const { voters, learners, votersOutgoing, learnersNext, autoLeave } = value;
-  const groups = { voters, learners, outgoing: votersOutgoing, 'learners next': learnersNext };
-  const cells = Object.entries(groups)
+function goValue({ value, raw }: MetaLsItem): Pick<Item, 'value' | 'cell'> {
+  if (value === null || typeof value !== 'object') return { value: value ?? raw };
+  if ('enabled' in value) return { value, cell: value.enabled ? `to ${value.targetVersion}` : 'none' };
+  const { autoLeave, ...sets } = value;
+  const { voters, learners, votersOutgoing: outgoing, learnersNext } = sets;
+  const cells = Object.entries({ voters, learners, outgoing, 'learners next': learnersNext })
     .filter(([, ids]) => ids.length > 0)
-    .map(([name, ids]) => `${name} ${ids.map(formatId).join(' ')}`);
-  return {
-    json: 'value',
-    value: { voters, learners, votersOutgoing, learnersNext, autoLeave },
-    cell: cells.join('; '),
-  };
+    .map(([name, ids]) => `${name} ${ids.join(' ')}`);
+  const numbers = Object.entries(sets).map(
+    ([name, ids]) => [name, ids.map((id) => BigInt(`0x${id}`))] as const,
+  );
+  return { value: { ...Object.fromEntries(numbers), autoLeave }, cell: cells.join('; ') };
 }

@@ -1,37 +1,53 @@
 /** `meta ls`: lists and decodes etcd's metadata fields. */
 import { latin1 } from '../../base/bytes/order.ts';
-import { CorruptError, type FindingSink, findingOf } from '../../errors.ts';
-import type { ConfState } from '../../format/proto/raftpb.ts';
+import type { Context } from '../../context.ts';
+import { CorruptError, findingOf } from '../../errors.ts';
 import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import { CLUSTER_VERSION, DOWNGRADE } from '../../store/schema/buckets.ts';
 import { placeOf, type Row } from '../../store/schema/rows.ts';
-import type { Downgrade, SchemaState } from '../../store/schema/state.ts';
-import type { StoredSchema } from './schema.ts';
+import type { SchemaState } from '../../store/schema/state.ts';
+import type { Listing } from '../../ui/operation.ts';
+import { hexText } from '../../ui/print/go-text.ts';
+import { type ConfStateJson, confStateJson } from '../../ui/raft-json.ts';
+import { readSchema, type SchemaOptions } from './schema.ts';
 
-export interface StoredField {
+/** A field of the metadata. */
+export interface MetaLsItem {
+  /** `meta`, `cluster` or `auth`. */
   bucket: string;
+  /** Key of the field, such as `consistent_index`. */
   name: string;
-  /** Decoded value, or undefined if the field is unknown or damaged. */
-  value: string | number | boolean | ConfState | Downgrade | undefined;
-  bytes: Uint8Array;
+  /** Decoded value, or null if the field is unknown or damaged. */
+  value: string | number | boolean | ConfStateJson | DowngradeJson | null;
+  /** Stored bytes of a field without a value, as in `\x01\xff`. */
+  raw: string | null;
 }
 
-type Meaning = (state: SchemaState, row: Row) => StoredField['value'];
+/** The state of a downgrade. */
+type DowngradeJson = {
+  /** Whether a downgrade is in progress. */
+  enabled: boolean;
+  /** Version that it leads to. */
+  targetVersion: string;
+};
 
-const markOf: Meaning = (_, { key, value }) => decodeMark(value, latin1(key));
+type Meaning = (state: SchemaState, row: Row) => MetaLsItem['value'] | undefined;
+
+const readMark: Meaning = (_, { key, value }) => decodeMark(value, latin1(key));
 
 const MEANINGS: Readonly<Record<string, Readonly<Record<string, Meaning>>>> = {
   meta: {
     consistent_index: (state) => state.consistentIndex,
     term: (state) => state.term,
-    confState: (state) => state.confState,
+    confState: ({ confState }) => confState && confStateJson(confState),
     storageVersion: (state) => state.storageVersion,
-    [SCHEDULED_KEY]: markOf,
-    [FINISHED_KEY]: markOf,
+    [SCHEDULED_KEY]: readMark,
+    [FINISHED_KEY]: readMark,
   },
   cluster: {
     [CLUSTER_VERSION]: (state) => state.clusterVersion,
-    [DOWNGRADE]: (state) => state.downgrade,
+    [DOWNGRADE]: ({ downgrade }) =>
+      downgrade && { enabled: downgrade.isEnabled, targetVersion: downgrade.targetVersion },
   },
   auth: {
     authEnabled: (state) => state.isAuthEnabled,
@@ -39,20 +55,24 @@ const MEANINGS: Readonly<Record<string, Readonly<Record<string, Meaning>>>> = {
   },
 };
 
-/** Returns the metadata fields in stored order. */
-export function storedFields({ state, rows }: StoredSchema, report: FindingSink): StoredField[] {
-  return Object.entries(MEANINGS).flatMap(([bucket, meanings]) =>
+export async function metaLs(
+  path: string,
+  options: Listing<SchemaOptions, MetaLsItem>,
+  context: Context,
+): Promise<void> {
+  const { state, rows } = await readSchema(path, options, context);
+  const items = Object.entries(MEANINGS).flatMap(([bucket, meanings]) =>
     (rows.get(bucket) ?? []).map((row) => {
       const name = latin1(row.key);
-      const meaning = Object.hasOwn(meanings, name) ? meanings[name] : undefined;
-      const field = { bucket, name, value: undefined, bytes: row.value };
+      let value: MetaLsItem['value'] = null;
       try {
-        return { ...field, value: meaning?.(state, row) };
+        if (Object.hasOwn(meanings, name)) value = meanings[name]!(state, row) ?? null;
       } catch (error) {
         if (!(error instanceof CorruptError)) throw error;
-        report({ ...findingOf(error), where: { ...error.where, ...placeOf(row) } });
-        return field;
+        options.onFinding({ ...findingOf(error), where: { ...error.where, ...placeOf(row) } });
       }
+      return { bucket, name, value, raw: value === null ? hexText(row.value) : null };
     }),
   );
+  for (const item of items) if (!(await options.onItem(item))) return;
 }

@@ -1,14 +1,15 @@
 /** Reads the metadata buckets: members, users, alarms and other fields stored alongside the keys. */
-import type { FindingSink } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { readState } from '../../replay/state.ts';
 import { schemaRows } from '../../store/backend/stored-rows.ts';
-import { type Row } from '../../store/schema/rows.ts';
+import type { Row } from '../../store/schema/rows.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
+import type { DamageOptions, Filled, RunOptions } from '../../ui/options.ts';
 
-export interface SchemaOptions {
-  walDir: string | undefined;
-  report: FindingSink;
+/** The options of the functions that list members, alarms and metadata. */
+export interface SchemaOptions extends RunOptions, DamageOptions {
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
 }
 
 export interface StoredSchema {
@@ -21,7 +22,7 @@ export interface StoredSchema {
 
 export async function readSchema(
   path: string,
-  { walDir, report }: SchemaOptions,
+  { walDir, onFinding: report }: Filled<SchemaOptions, 'onFinding'>,
   context: Context,
 ): Promise<StoredSchema> {
   return await readState(path, { walDir, report }, context, async (state) => {

@@ -3,36 +3,37 @@
  * entries are skipped. The command can also list every raw record. Memory use does not grow with the size of the WAL.
  */
 import { join } from 'node:path';
-import { findingOf, type FindingSink } from '../../errors.ts';
+import { findingOf } from '../../errors.ts';
 import type { Metadata } from '../../format/proto/memberpb.ts';
 import type { HardState } from '../../format/proto/raftpb.ts';
 import type { Position } from '../../format/wal/reader.ts';
 import type { WalRecord } from '../../format/wal/segment.ts';
 import type { Context } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { openInput } from '../../input/input.ts';
 import { readSnap, readSnapDirectory, type Snap } from '../../datadir/snap-reader.ts';
+import type { Listing } from '../../ui/operation.ts';
+import type { DamageOptions, RunOptions } from '../../ui/options.ts';
 import { EntriesInForce } from './effective-entries.ts';
-import { contentOf, type EntryContent, type EntryType, isOneOf } from './entry.ts';
-import { entryIndexOf, type RecordContent, recordContent } from './record.ts';
+import { decodeEntry, type EntryContent, hasType, readEntryTypes } from './entry.ts';
+import { raftIndex, type RecordContent, recordContent } from './record.ts';
 import { type OpenWal, openWal, walkWal } from './walk.ts';
 
-interface WalRange {
-  /** First index to include. */
+export interface WalDumpOptions extends RunOptions, DamageOptions {
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
+  /** First index to include. A record without an index is always included. */
   startIndex?: number | undefined;
   /** First index to exclude. */
   endIndex?: number | undefined;
+  /** Lists only the entries of these types of etcd-dump-logs, such as `IRRPut`, and no other records. */
+  entryType?: readonly string[] | undefined;
 }
 
-interface LogOptions {
-  /** WAL directory, if it is outside the member directory. */
-  walDir?: string | undefined;
-  findings: FindingSink;
-}
-
-export interface WalDumpOptions extends LogOptions, WalRange {
+export interface EntriesOptions extends Listing<WalDumpOptions, DumpedEntry> {
+  entryType: readonly string[];
   /** File name of the snapshot to start from instead of the newest. Ignored if `startIndex` is set. */
-  snapshot?: string | undefined;
-  types: readonly EntryType[];
+  startSnap?: string | undefined;
+  onHead: (head: DumpHead) => void;
 }
 
 /** Summary that precedes the entries. */
@@ -54,38 +55,16 @@ export interface DumpedEntry {
   content: EntryContent;
 }
 
-type Answer = boolean | void | Promise<boolean | void>;
-
-interface DumpVisitor {
-  head(head: DumpHead): void;
-  /** Receives an entry. Returns false to stop. */
-  entry(entry: DumpedEntry): Answer;
-}
-
 /**
- * Passes each entry that was not overwritten to `visitor`. Damage is reported to `findings` and skipped. Throws an
- * `io.` error if a file cannot be read, and `backup.changing` if the WAL changes other than by an append.
+ * Passes on each entry that was not overwritten. Damage is reported and skipped. Throws an `io.` error if a file cannot
+ * be read, and `backup.changing` if the WAL changes other than by an append.
  */
-export async function dumpEntries(
-  path: string,
-  options: WalDumpOptions,
-  context: Context,
-  visitor: DumpVisitor,
-): Promise<void> {
+export async function dumpEntries(path: string, options: EntriesOptions, context: Context): Promise<void> {
+  const { startIndex, endIndex: before = Infinity, onFinding: findings } = options;
+  const types = readEntryTypes(options.entryType);
   using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
-  input.damage.forEach(options.findings);
-  const findings = input.withDisplayPaths(options.findings);
-  await input.withDisplayPaths(visitEntries(input, { ...options, findings }, visitor));
-}
-
-async function visitEntries(
-  input: OpenedInput,
-  options: WalDumpOptions,
-  visitor: DumpVisitor,
-): Promise<void> {
-  const { context } = input;
+  input.damage.forEach(findings);
   const { memberDir, walDir } = input.walFiles;
-  const { startIndex, endIndex: before = Infinity, findings, types } = options;
   const snapDir = memberDir === undefined ? undefined : join(memberDir, 'snap');
   const snapshot = startIndex === undefined ? startingSnapshot(snapDir, options) : undefined;
   const after = startIndex === undefined ? (snapshot?.index ?? 0) : startIndex - 1;
@@ -97,7 +76,7 @@ async function visitEntries(
     if (event.kind === 'entry') inForce.add(event.index);
   });
   const { count, last } = inForce.within({ after, before });
-  visitor.head({ snapshot, metadata, state, entryCount: count, lastIndex: last });
+  options.onHead({ snapshot, metadata, state, entryCount: count, lastIndex: last });
 
   await walkWal(log, { label: `dumping ${walDir}`, findings, window }, context, (event) => {
     if (event.kind !== 'entry') return true;
@@ -106,8 +85,8 @@ async function visitEntries(
     // The entry was appended after the first pass.
     if (isInForce === undefined) return false;
     if (!isInForce || index <= after || index >= before) return true;
-    const content = contentOf({ type, data });
-    return isOneOf(types, content) ? visitor.entry({ term, index, data, content }) : true;
+    const content = decodeEntry({ type, data });
+    return hasType(content, types) ? options.onItem({ term, index, data, content }) : true;
   });
 }
 
@@ -120,15 +99,15 @@ function from(log: OpenWal, after: number): OpenWal {
 /** Returns the snapshot that the caller named. By default, returns the newest intact one, as etcd up to 3.6 does. */
 function startingSnapshot(
   snapDir: string | undefined,
-  { snapshot, findings }: WalDumpOptions,
+  { startSnap, onFinding }: EntriesOptions,
 ): Snap | undefined {
   if (snapDir === undefined) return undefined;
-  if (snapshot !== undefined) return readSnap(join(snapDir, snapshot));
+  if (startSnap !== undefined) return readSnap(join(snapDir, startSnap));
   const {
     snaps: [newest],
     brokenSnaps,
   } = readSnapDirectory(snapDir);
-  for (const { name, error } of brokenSnaps) if (name > (newest?.name ?? '')) findings(findingOf(error));
+  for (const { name, error } of brokenSnaps) if (name > (newest?.name ?? '')) onFinding(findingOf(error));
   return newest;
 }
 
@@ -136,6 +115,8 @@ function startingSnapshot(
 export interface DumpedRecord {
   record: WalRecord;
   content: RecordContent;
+  /** Decodes the data of an entry. Returns undefined for other records, and for an entry without data. */
+  request: () => EntryContent | undefined;
   at: Position;
   /** Position of the record in its segment, starting at 1. */
   number: number;
@@ -146,28 +127,22 @@ export interface DumpedRecord {
   lastIndex: number | undefined;
 }
 
-/**
- * Calls `visit` for each record, including damaged ones, until `visit` returns false. Records that have no raft index
- * are visited regardless of the requested range. Returns whether the WAL ends cleanly.
- */
+/** Passes on each record, including damaged ones. Returns whether the WAL ends cleanly. */
 export async function dumpRecords(
   path: string,
-  options: LogOptions & WalRange,
+  {
+    walDir,
+    startIndex = 0,
+    endIndex = Infinity,
+    entryType = [],
+    onFinding: findings,
+    onItem,
+  }: Listing<WalDumpOptions, DumpedRecord>,
   context: Context,
-  visit: (record: DumpedRecord) => Answer,
 ): Promise<boolean> {
-  using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
-  input.damage.forEach(options.findings);
-  const findings = input.withDisplayPaths(options.findings);
-  return await input.withDisplayPaths(visitRecords(input, { ...options, findings }, visit));
-}
-
-async function visitRecords(
-  input: OpenedInput,
-  { findings, startIndex = 0, endIndex = Infinity }: LogOptions & WalRange,
-  visit: (record: DumpedRecord) => Answer,
-): Promise<boolean> {
-  const { context } = input;
+  const types = readEntryTypes(entryType);
+  using input = await openInput(path, { walDir, skipsLevelCopy: true }, context);
+  input.damage.forEach(findings);
   const log = openWal(input.walFiles.walDir);
   let number = 0;
   let file = '';
@@ -178,9 +153,18 @@ async function visitRecords(
     number = at.file === file ? number + 1 : 1;
     file = at.file;
     const content = recordContent(record);
-    const index = entryIndexOf(content);
-    const isWanted = index === undefined || (index >= startIndex && index < endIndex);
-    return isWanted ? visit({ record, content, at: input.withDisplayPaths(at), number, lastIndex }) : true;
+    const index = raftIndex(content);
+    if (index !== undefined && (index < startIndex || index >= endIndex)) return true;
+    let decoded: EntryContent | undefined;
+    const request = (): EntryContent | undefined => (decoded ??= decodeRequest(content));
+    if (types.length > 0 && !(request() && hasType(request()!, types))) return true;
+    return onItem({ record, content, request, at: input.withDisplayPaths(at), number, lastIndex });
   });
   return end?.verdict !== 'torn' && end?.verdict !== 'corrupt';
+}
+
+function decodeRequest(content: RecordContent): EntryContent | undefined {
+  if (content.kind !== 'entry') return undefined;
+  const { type, data } = content.entry;
+  return data && decodeEntry({ type, data });
 }

@@ -2,11 +2,12 @@
  * Decodes and classifies WAL entries like etcd-dump-logs (etcd v3.6 tools/etcd-dump-logs). An entry is a membership
  * change, a request, a bare v2 request as written by 3.4 and 3.5, or unknown.
  */
-import { CorruptError } from '../../errors.ts';
+import { CorruptError, UsageError } from '../../errors.ts';
 import { type ConfChange, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import type { RequestName } from '../../format/proto/request.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import { type V2Request, v2Request } from '../../format/proto/v2pb.ts';
+import { flagText } from '../../ui/flags.ts';
 
 /** Decoded entry. A malformed membership change has no `change`. */
 export type EntryContent =
@@ -16,7 +17,7 @@ export type EntryContent =
   | { kind: 'Unknown' };
 
 /** Decodes an entry and redacts its passwords. Returns `Unknown` for malformed data instead of throwing. */
-export function contentOf({ type, data }: { type: number; data: Uint8Array }): EntryContent {
+export function decodeEntry({ type, data }: { type: number; data: Uint8Array }): EntryContent {
   if (type === ENTRY_TYPE.confChange)
     return { kind: 'ConfigChange', change: attempt(() => confChange.decode(data)) };
   if (type !== ENTRY_TYPE.normal) return { kind: 'Unknown' };
@@ -67,8 +68,8 @@ const asks =
     content.kind === 'InternalRaftRequest' && content.request[name] !== undefined;
 
 const FILTERS = {
-  Normal: ({ kind }) => kind !== 'ConfigChange',
   ConfigChange: ({ kind }) => kind === 'ConfigChange',
+  Normal: ({ kind }) => kind !== 'ConfigChange',
   Request: ({ kind }) => kind === 'Request',
   InternalRaftRequest: ({ kind }) => kind === 'InternalRaftRequest',
   IRRRange: asks('range'),
@@ -81,9 +82,21 @@ const FILTERS = {
   IRRLeaseCheckpoint: asks('leaseCheckpoint'),
 } as const satisfies Record<string, Filter>;
 
-/** Name of an entry filter. */
-export type EntryType = keyof typeof FILTERS;
+type EntryType = keyof typeof FILTERS;
 
-export function isOneOf(types: readonly EntryType[], content: EntryContent): boolean {
+/** Names of the entry filters. */
+export const ENTRY_TYPES = Object.keys(FILTERS) as EntryType[];
+
+/** Returns the names as types. Throws `usage` for an unknown name. */
+export function readEntryTypes(names: readonly string[]): EntryType[] {
+  return names.map((name) => {
+    const type = ENTRY_TYPES.find((word) => word === name);
+    if (type !== undefined) return type;
+    const message = `${flagText('entry-type')} takes ${ENTRY_TYPES.join(', ')}, not ${JSON.stringify(name)}`;
+    throw new UsageError('usage', message);
+  });
+}
+
+export function hasType(content: EntryContent, types: readonly EntryType[]): boolean {
   return types.some((type) => FILTERS[type](content));
 }

@@ -2,9 +2,8 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import type { EntryKind } from '../../format/datadir.ts';
-import { formatId } from '../../format/ids.ts';
-import { type WalReport, type SegmentReport, WALS_MAX } from './ls.ts';
-import { documentOf, type ReportEntry, type ReportValue } from '../../ui/report-entry.ts';
+import type { WalLsResult, WalSegment } from './ls.ts';
+import { type ReportEntry, sizeItem, toEntry } from '../../ui/report-entry.ts';
 import { wrapped } from '../../ui/print/text.ts';
 
 const OTHERS: Partial<Record<EntryKind, string>> = {
@@ -14,33 +13,30 @@ const OTHERS: Partial<Record<EntryKind, string>> = {
 };
 
 /** Returns the text report. */
-export function logText(report: WalReport): string {
-  const { walDir, metadata, commit, snapshotIndex, segments, others } = report;
-  const owner = metadata
-    ? `member ${formatId(metadata.nodeId)} of cluster ${formatId(metadata.clusterId)}`
-    : 'of an unknown member';
-  const snapshot = snapshotIndex === 0 ? 'no raft snapshot' : `last raft snapshot at ${snapshotIndex}`;
-  const committed = commit === undefined ? 'commit index unknown' : `committed to ${commit}`;
+export function walText(result: WalLsResult): string {
+  const { walDir, memberId, clusterId, commitIndex, snapshotIndex, keptCount, segments, others } = result;
+  const owner = memberId === null ? 'of an unknown member' : `member ${memberId} of cluster ${clusterId}`;
+  const snapshot = snapshotIndex === null ? 'no raft snapshot' : `last raft snapshot at ${snapshotIndex}`;
+  const committed = commitIndex === null ? 'commit index unknown' : `committed to ${commitIndex}`;
   const rows = segments.map((segment) => [
     segment.name,
-    segment.entries
-      ? `entries ${range(segment.entries.firstIndex, segment.entries.lastIndex)}`
-      : 'no entries',
-    segment.entries ? `term ${range(segment.entries.firstTerm, segment.entries.lastTerm)}` : '',
-    `${humanizeBytes(segment.usedBytes)} of ${humanizeBytes(segment.sizeBytes)}`,
+    segment.firstIndex === null ? 'no entries' : `entries ${range(segment.firstIndex, segment.lastIndex)}`,
+    segment.firstTerm === null ? '' : `term ${range(segment.firstTerm, segment.lastTerm)}`,
+    `${humanizeBytes(segment.sizeInUseBytes)} of ${humanizeBytes(segment.sizeBytes)}`,
     segment.end,
-    segment.isOld ? 'would be purged' : '',
+    segment.purgeable ? 'would be purged' : '',
   ]);
   const rest = others.map(({ name, kind, sizeBytes }) => [
     escapeControls(name),
     `${humanizeBytes(sizeBytes)}, ${OTHERS[kind] ?? 'not an etcd file'}`,
   ]);
-  const isPurged = segments.some(({ isOld }) => isOld);
-  const note = `a server keeps ${WALS_MAX} segments, and all entries after the last raft snapshot\n`;
+  const isPurged = segments.some(({ purgeable }) => purgeable);
+  const note = `a server keeps ${keptCount} segments, and all entries after the last raft snapshot\n`;
   return `${wrapped('', `${walDir}: ${owner}, ${committed}, ${snapshot}`, 2)}${inColumns(rows)}${inColumns(rest)}${isPurged ? note : ''}`;
 }
 
-const range = (first: number, last: number): string => (first === last ? `${first}` : `${first}–${last}`);
+const range = (first: number, last: number | null): string =>
+  first === last ? `${first}` : `${first}–${last}`;
 
 function inColumns(rows: readonly (readonly string[])[]): string {
   const widths = (rows[0] ?? []).map((_, column) =>
@@ -51,32 +47,19 @@ function inColumns(rows: readonly (readonly string[])[]): string {
   return rows.map((row) => `${line(row)}\n`).join('');
 }
 
-/** Returns the report entry of a WAL segment, for output formats other than text. */
-export function segmentEntry(segment: SegmentReport): ReportEntry {
-  const { name, sequence, entries, recordCount, sizeBytes, usedBytes, end, isOld } = segment;
-  const { firstIndex = null, lastIndex = null, firstTerm = null, lastTerm = null } = entries ?? {};
-  const cell = (value: number | null): string => (value === null ? '–' : String(value));
+/** Returns a segment for `table` and `fields`. */
+export function segmentEntry(segment: WalSegment): ReportEntry {
   return [
-    { json: 'name', field: 'Name', column: 'name', value: name },
-    { json: 'sequence', field: 'Sequence', value: sequence },
-    { json: 'firstIndex', field: 'First index', column: 'first', value: firstIndex, cell: cell(firstIndex) },
-    { json: 'lastIndex', field: 'Last index', column: 'last', value: lastIndex, cell: cell(lastIndex) },
-    { json: 'firstTerm', field: 'First term', column: 'from term', value: firstTerm, cell: cell(firstTerm) },
-    { json: 'lastTerm', field: 'Last term', column: 'to term', value: lastTerm, cell: cell(lastTerm) },
-    { json: 'records', field: 'Records', column: 'records', value: recordCount },
-    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
-    { json: 'used', field: 'Used', column: 'used', value: usedBytes, cell: humanizeBytes(usedBytes) },
-    { json: 'end', field: 'End', column: 'end', value: end },
-    { json: 'purged', field: 'Purged', column: 'purged', value: isOld },
+    ...toEntry(segment),
+    { column: 'name', value: segment.name },
+    { column: 'first', value: segment.firstIndex ?? '–' },
+    { column: 'last', value: segment.lastIndex ?? '–' },
+    { column: 'from term', value: segment.firstTerm ?? '–' },
+    { column: 'to term', value: segment.lastTerm ?? '–' },
+    { column: 'records', value: segment.recordCount },
+    { column: 'size', ...sizeItem(segment.sizeBytes) },
+    { column: 'used', ...sizeItem(segment.sizeInUseBytes) },
+    { column: 'end', value: segment.end },
+    { column: 'purged', value: segment.purgeable },
   ];
-}
-
-/** Returns one JSON document with the WAL's metadata, its segments and the other files. */
-export function logJson({ segments, others, metadata, ...log }: WalReport): ReportValue {
-  return {
-    ...log,
-    ...(metadata ? { memberId: formatId(metadata.nodeId), clusterId: formatId(metadata.clusterId) } : {}),
-    segments: segments.map((segment) => documentOf(segmentEntry(segment))),
-    others: others.map(({ name, kind, sizeBytes }) => ({ name, kind, size: sizeBytes })),
-  };
 }

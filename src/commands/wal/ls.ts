@@ -1,71 +1,88 @@
 /** `wal ls`: lists the segments of a WAL, their contents, and which of them a server would purge. */
 import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import type { FindingSink } from '../../errors.ts';
 import { type EntryKind, kindOfPath } from '../../format/datadir.ts';
-import type { Metadata } from '../../format/proto/memberpb.ts';
+import { formatId } from '../../format/ids.ts';
 import { oldSegments } from '../../format/wal/name.ts';
 import { highestIndex, type WalEvent } from '../../format/wal/reader.ts';
-import type { SegmentEnd } from '../../format/wal/segment.ts';
 import type { Context } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { openInput } from '../../input/input.ts';
+import type { DamageOptions, Filled, RunOptions } from '../../ui/options.ts';
 import { openWal, walkWal } from './walk.ts';
 
-/** Default of etcd's `--max-wals`. */
-export const WALS_MAX = 5;
-
-/** Range of entries in one segment, including overwritten ones. */
-interface EntryRange {
-  firstIndex: number;
-  lastIndex: number;
-  firstTerm: number;
-  lastTerm: number;
-}
-
-export interface SegmentReport {
-  name: string;
-  sequence: number;
-  /** Range of entries, or undefined if the segment has none. */
-  entries: EntryRange | undefined;
-  recordCount: number;
-  sizeBytes: number;
-  /** Bytes occupied by records. The rest of the file is preallocated or damaged. */
-  usedBytes: number;
-  end: SegmentEnd['verdict'];
-  /** Whether a server would purge the segment soon after starting. */
-  isOld: boolean;
-}
-
-export interface WalReport {
-  walDir: string;
-  metadata: Metadata | undefined;
-  /** Commit index of the last hard state. */
-  commit: number | undefined;
-  /** Index of the last valid snapshot, or 0 if there is none. */
-  snapshotIndex: number;
-  segments: SegmentReport[];
-  /** Other files in the WAL directory. */
-  others: { name: string; kind: EntryKind; sizeBytes: number }[];
-}
-
-interface ListOptions {
-  /** WAL directory, if it is outside the member directory. */
+export interface WalLsOptions extends RunOptions, DamageOptions {
+  /** WAL directory, if it is outside the data directory. */
   walDir?: string | undefined;
-  findings: FindingSink;
 }
 
-/**
- * Lists the segments of a WAL and reports damage to `findings`. Throws an `io.` error if a file cannot be read, and
- * `backup.changing` if the WAL changes while it is read.
- */
-export async function listWal(path: string, options: ListOptions, context: Context): Promise<WalReport> {
-  using input = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
-  input.damage.forEach(options.findings);
-  return await input.withDisplayPaths(listOpened(input, input.withDisplayPaths(options.findings)));
+/** The contents of a WAL directory. */
+export interface WalLsResult {
+  /** The directory that was read. */
+  walDir: string;
+  /** Id of the member that wrote the WAL. */
+  memberId: string | null;
+  /** Id of its cluster. */
+  clusterId: string | null;
+  /** Commit index of the last hard state. */
+  commitIndex: number | null;
+  /** Index of the last valid raft snapshot. */
+  snapshotIndex: number | null;
+  /** Number of segments that a server keeps by default, besides those after the last raft snapshot. */
+  keptCount: number;
+  /** The segments, oldest first. */
+  segments: WalSegment[];
+  /** Other files in the directory. */
+  others: OtherFile[];
 }
 
-async function listOpened(input: OpenedInput, findings: FindingSink): Promise<WalReport> {
-  const { context } = input;
+/** A file of the WAL. */
+export interface WalSegment {
+  /** Name of the file. */
+  name: string;
+  /** Position of the segment in the WAL, from its name. */
+  sequence: number;
+  /** Index of the first entry, which may have been overwritten. */
+  firstIndex: number | null;
+  /** Index of the last entry. */
+  lastIndex: number | null;
+  /** Term of the first entry. */
+  firstTerm: number | null;
+  /** Term of the last entry. */
+  lastTerm: number | null;
+  /** Number of records of any type. */
+  recordCount: number;
+  /** Size of the file. */
+  sizeBytes: number;
+  /** Size of the records. The rest of the file is preallocated or damaged. */
+  sizeInUseBytes: number;
+  /** The bytes after the last record: none (`end`), zeros (`preallocated`), an unfinished write (`torn`), or damage. */
+  end: 'end' | 'preallocated' | 'torn' | 'corrupt';
+  /** Whether a server would purge the segment soon after starting. */
+  purgeable: boolean;
+}
+
+interface OtherFile {
+  /** Name of the file. */
+  name: string;
+  /** Its role for etcd, or `foreign`. */
+  kind: EntryKind;
+  /** Size of the file. */
+  sizeBytes: number;
+}
+
+type EntryRange = Pick<WalSegment, 'firstIndex' | 'lastIndex' | 'firstTerm' | 'lastTerm'>;
+
+const NO_ENTRIES: EntryRange = { firstIndex: null, lastIndex: null, firstTerm: null, lastTerm: null };
+/** Default of etcd's `--max-wals`. */
+const WALS_MAX = 5;
+
+export async function walLs(
+  path: string,
+  { walDir, onFinding: findings }: Filled<WalLsOptions, 'onFinding'>,
+  context: Context,
+): Promise<WalLsResult> {
+  using input = await openInput(path, { walDir, skipsLevelCopy: true }, context);
+  input.damage.forEach(findings);
   const log = openWal(input.walFiles.walDir);
   const ranges = new Map<string, EntryRange>();
   const options = { label: `reading ${log.walDir}`, findings };
@@ -75,18 +92,20 @@ async function listOpened(input: OpenedInput, findings: FindingSink): Promise<Wa
   const old = new Set(oldSegments(names, { walsMax: WALS_MAX, released: snapshotIndex }));
   return {
     walDir: log.walDir,
-    metadata: reader.metadata,
-    commit: reader.state?.commit,
-    snapshotIndex,
+    memberId: reader.metadata ? formatId(reader.metadata.nodeId) : null,
+    clusterId: reader.metadata ? formatId(reader.metadata.clusterId) : null,
+    commitIndex: reader.state?.commit ?? null,
+    snapshotIndex: snapshotIndex || null,
+    keptCount: WALS_MAX,
     segments: reader.summaries.map(({ path: file, sizeBytes, readBytes, recordCount, end }, i) => ({
       name: basename(file),
       sequence: log.segments[i]!.sequence,
-      entries: ranges.get(file),
+      ...(ranges.get(file) ?? NO_ENTRIES),
       recordCount,
       sizeBytes,
-      usedBytes: readBytes,
+      sizeInUseBytes: readBytes,
       end: end.verdict,
-      isOld: old.has(basename(file)),
+      purgeable: old.has(basename(file)),
     })),
     others: log.others.map((name) => {
       const file = join(log.walDir, name);

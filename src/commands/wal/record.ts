@@ -33,7 +33,7 @@ export function recordContent({ type, crc, data }: WalRecord): RecordContent {
 }
 
 /** Returns the raft index that decides whether a record is in a requested range, or undefined if it has no index. */
-export function entryIndexOf(content: RecordContent): number | undefined {
+export function raftIndex(content: RecordContent): number | undefined {
   switch (content.kind) {
     case 'entry':
       return content.entry.index;

@@ -32,7 +32,7 @@ export function openWal(walDir: string): OpenWal {
       hint: 'use --wal-dir if the WAL is in another directory',
     });
   }
-  return { walDir, segments, others, fingerprint: fingerprintOf(last.path) };
+  return { walDir, segments, others, fingerprint: readFingerprint(last.path) };
 }
 
 /** Waits until a further write would change the modification time, which advances only once per clock tick. */
@@ -41,12 +41,12 @@ async function waitForClockTick(path: string): Promise<void> {
   if (Math.abs(ageMs) < CLOCK_TICK_MS) await setTimeout(CLOCK_TICK_MS);
 }
 
-function fingerprintOf(path: string): string {
+function readFingerprint(path: string): string {
   const stat = statSync(path, { bigint: true, throwIfNoEntry: false });
   return stat ? `${stat.ino} ${stat.size} ${stat.mtimeNs}` : '';
 }
 
-function sizeOf(path: string): number {
+function readSize(path: string): number {
   return statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 }
 
@@ -71,7 +71,7 @@ export async function walkWal(
 ): Promise<WalReader> {
   const last = log.segments.at(-1)!;
   await waitForClockTick(last.path);
-  const isMoving = (): boolean => fingerprintOf(last.path) !== log.fingerprint;
+  const isMoving = (): boolean => readFingerprint(last.path) !== log.fingerprint;
   const isWritten = (file: string | undefined): boolean => file === last.path && isMoving();
   let hasChanged = false;
   const reader = new WalReader(log.segments, {
@@ -85,7 +85,7 @@ export async function walkWal(
     },
   });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.(label) });
-  const total = log.segments.reduce((sum, { path }) => sum + sizeOf(path), 0);
+  const total = log.segments.reduce((sum, { path }) => sum + readSize(path), 0);
   const done = (offset: number): number =>
     reader.summaries.reduce((sum, { sizeBytes }) => sum + sizeBytes, offset);
   try {

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Finding } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { explainPages } from '../../../src/commands/db/explain.ts';
-import { showPages } from '../../../src/commands/db/page.ts';
+import { type ShownPage, showPages } from '../../../src/commands/db/page.ts';
 import { boltFile } from '../../support/bolt-spec.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -15,12 +14,11 @@ const noDamage = ({ message }: Finding): void => assert.fail(message);
 async function shown(path: string, pageIds?: readonly number[]): Promise<string[]> {
   const lines: string[] = [];
   const options = {
-    report: noDamage,
-    ...(pageIds ? { pageIds } : {}),
-    onPage: (page: Parameters<Parameters<typeof showPages>[1]['onPage']>[0]) =>
+    onFinding: noDamage,
+    onItem: (page: ShownPage) =>
       lines.push(page.page ? `${page.id}` : `${page.id} ${page.kind} of ${page.head}`) > 0,
   };
-  await showPages(path, options, plainContext());
+  await showPages(path, pageIds?.map(String) ?? 'all', options, plainContext());
   return lines;
 }
 
@@ -51,13 +49,12 @@ test('finds the bucket that owns a page', async () => {
   const owners = async (path: string, pageIds: readonly number[]): Promise<string[]> => {
     const found: string[] = [];
     const options = {
-      report: noDamage,
-      pageIds,
-      onPage: ({ page, owner }: Parameters<Parameters<typeof explainPages>[1]['onPage']>[0]) =>
-        void found.push(`${page.id} ${owner.kind} ${owner.bucketPath?.join('/') ?? '-'}`),
-      onNote: () => true,
+      onFinding: noDamage,
+      explain: true,
+      onItem: ({ id, explained }: ShownPage) =>
+        found.push(`${id} ${explained!.owner.kind} ${explained!.owner.bucketPath?.join('/') ?? '-'}`) > 0,
     };
-    await explainPages(path, options, plainContext());
+    await showPages(path, pageIds.map(String), options, plainContext());
     return found;
   };
   assert.deepEqual(await owners(fixture('snap/snap-3.6.db'), [1, 8, 2, 5, 6, 9]), [

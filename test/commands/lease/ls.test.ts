@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Finding } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { type ListedLease, listLeases } from '../../../src/commands/lease/ls.ts';
+import { type LeaseLsItem, leaseLs } from '../../../src/commands/lease/ls.ts';
 import { buildDatabase, leaseRow, put, text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 
@@ -13,16 +13,17 @@ const folder = scratch({ after });
 async function listed(
   file: Uint8Array,
   hasKeys: boolean,
-): Promise<{ leases: ListedLease[]; findings: Finding[] }> {
+): Promise<{ leases: LeaseLsItem[]; findings: Finding[] }> {
   const path = join(folder, 'test.db');
   writeFileSync(path, file);
-  const leases: ListedLease[] = [];
+  const leases: LeaseLsItem[] = [];
   const findings: Finding[] = [];
-  const report = (finding: Finding): void => void findings.push(finding);
-  await listLeases(path, { hasKeys, walDir: undefined, report }, plainContext(), (lease) => {
-    leases.push(lease);
-    return true;
-  });
+  const onFinding = (finding: Finding): void => void findings.push(finding);
+  await leaseLs(
+    path,
+    { keys: hasKeys, onFinding, onItem: (lease) => leases.push(lease) > 0 },
+    plainContext(),
+  );
   return { leases, findings };
 }
 
@@ -40,18 +41,18 @@ test('lists each lease with its live keys', async () => {
   const file = buildDatabase({ records, buckets: { lease: [4n, 6n, 9n, -2n].map((id) => leaseRow(id)) } });
   const { leases, findings } = await listed(file, true);
   assert.deepEqual(
-    leases.map(({ id, ttl, keyCount, keys }) => [id, ttl, keyCount, ...keys]),
+    leases.map(({ id, ttlMs, keyCount, keys }) => [id, ttlMs, keyCount, ...keys!]),
     [
-      [4n, 60, 2, 'b', 'e'],
-      [6n, 60, 0],
-      [9n, 60, 1, 'a'],
-      [-2n, 60, 1, 'c'],
+      ['4', 60_000, 2, 'b', 'e'],
+      ['6', 60_000, 0],
+      ['9', 60_000, 1, 'a'],
+      ['fffffffffffffffe', 60_000, 1, 'c'],
     ],
   );
   assert.deepEqual(findings, []);
   const counted = await listed(file, false);
   assert.deepEqual(
-    counted.leases.map(({ keyCount, keys }) => [keyCount, ...keys]),
+    counted.leases.map(({ keyCount, keys }) => [keyCount, ...(keys ?? [])]),
     [[2], [0], [1], [1]],
   );
 });
@@ -62,10 +63,10 @@ test('reports each malformed lease once and lists the others', async () => {
   const records = [put(2, 'a', { lease: 8n }), put(3, 'b', { lease: 9n })];
   const { leases, findings } = await listed(buildDatabase({ records, buckets: { lease: rows } }), true);
   assert.deepEqual(
-    leases.map(({ id, keys }) => [id, ...keys]),
+    leases.map(({ id, keys }) => [id, ...keys!]),
     [
-      [8n, 'a'],
-      [9n, 'b'],
+      ['8', 'a'],
+      ['9', 'b'],
     ],
   );
   assert.deepEqual(

@@ -7,7 +7,7 @@ import { plainContext } from '../../../src/context.ts';
 import {
   dumpEntries,
   type DumpHead,
-  type WalDumpOptions,
+  type EntriesOptions,
   dumpRecords,
 } from '../../../src/commands/wal/dump.ts';
 import {
@@ -27,16 +27,15 @@ interface Dumped {
   findings: Finding[];
 }
 
-async function dump(path: string, options: Partial<WalDumpOptions> = {}): Promise<Dumped> {
+async function dump(path: string, options: Partial<EntriesOptions> = {}): Promise<Dumped> {
   const dumped: Partial<Dumped> & Pick<Dumped, 'indexes' | 'findings'> = { indexes: [], findings: [] };
-  const all = {
-    types: ['Normal', 'ConfigChange'] as const,
-    findings: (one: Finding) => dumped.findings.push(one),
+  const all: EntriesOptions = {
+    entryType: ['Normal', 'ConfigChange'],
+    onFinding: (finding) => dumped.findings.push(finding),
+    onHead: (head) => void (dumped.head = head),
+    onItem: ({ index }) => dumped.indexes.push(index) > 0,
   };
-  await dumpEntries(path, { ...all, ...options }, plainContext(), {
-    head: (head) => void (dumped.head = head),
-    entry: ({ index }) => void dumped.indexes.push(index),
-  });
+  await dumpEntries(path, { ...all, ...options }, plainContext());
   return dumped as Dumped;
 }
 
@@ -52,18 +51,26 @@ describe('dumps the same records as an independent reader', () => {
       const member = memberOf(version);
       let [end, last] = [0, 0];
       await unchangedTree(join(member, 'snap'), () =>
-        dumpRecords(member, { findings: refuse }, plainContext(), ({ record, at, number }) => {
-          assert.equal(number, lines.length);
-          const { type, crc, data, size, isVerified } = record;
-          const padding = (8 - (recordLength(record) % 8)) % 8;
-          assert.equal(size, 8 + recordLength(record) + padding);
-          [end, last] = [at.offset + size, crc];
-          const hex = Buffer.from(data).toString('hex').slice(0, 120);
-          const state = isVerified && !record.fault ? 'True' : 'False';
-          lines.push(
-            `${at.offset} ${recordLength(record)} ${padding} ${names[type]} ${crcText(crc)} ${state} ${hex}`,
-          );
-        }),
+        dumpRecords(
+          member,
+          {
+            onFinding: refuse,
+            onItem({ record, at, number }) {
+              assert.equal(number, lines.length);
+              const { type, crc, data, size, isVerified } = record;
+              const padding = (8 - (recordLength(record) % 8)) % 8;
+              assert.equal(size, 8 + recordLength(record) + padding);
+              [end, last] = [at.offset + size, crc];
+              const hex = Buffer.from(data).toString('hex').slice(0, 120);
+              const state = isVerified && !record.fault ? 'True' : 'False';
+              lines.push(
+                `${at.offset} ${recordLength(record)} ${padding} ${names[type]} ${crcText(crc)} ${state} ${hex}`,
+              );
+              return true;
+            },
+          },
+          plainContext(),
+        ),
       );
       lines.push(`end ${end} size 64000000 finalCrc ${crcText(last)}`);
       const expected = readFixture(`expected/wal-${version}.txt`).toString().trimEnd().split('\n');
@@ -102,7 +109,7 @@ describe('entries', () => {
       snapFile({ index: 16, term: 2 }),
     );
     assert.deepEqual((await dump(member)).indexes, range(17, 20));
-    assert.deepEqual((await dump(member, { snapshot: SNAP })).indexes, range(11, 20));
+    assert.deepEqual((await dump(member, { startSnap: SNAP })).indexes, range(11, 20));
     assert.deepEqual((await dump(join(member, 'wal'))).indexes, range(1, 20));
   });
 
@@ -125,9 +132,8 @@ describe('entries', () => {
     const offsets: number[] = [];
     await dumpRecords(
       directory,
-      { findings: refuse },
+      { onFinding: refuse, onItem: ({ at }) => offsets.push(at.offset) > 0 },
       plainContext(),
-      ({ at }) => void offsets.push(at.offset),
     );
     // The term of entry 5.
     bytes[offsets[7]! + 8 + 12]! ^= 0x40;
@@ -150,23 +156,33 @@ describe('a WAL with a concurrent writer', () => {
     const { directory, member } = plant(t);
     const path = join(member, 'wal', SEGMENT_0);
     const indexes: number[] = [];
-    const options = { types: ['Normal'] as const, findings: refuse };
-    await dumpEntries(directory, options, plainContext(), {
-      // Append a partly written record.
-      head: () => appendFileSync(path, Buffer.from('700000000000000008021000', 'hex')),
-      entry: ({ index }) => void indexes.push(index),
-    });
+    await dumpEntries(
+      directory,
+      {
+        entryType: ['Normal'],
+        onFinding: refuse,
+        // Append a partly written record.
+        onHead: () => appendFileSync(path, Buffer.from('700000000000000008021000', 'hex')),
+        onItem: ({ index }) => indexes.push(index) > 0,
+      },
+      plainContext(),
+    );
     assert.deepEqual(indexes, range(1, 20));
   });
 
   test('fails with backup.changing if a segment disappears', async (t) => {
     const { directory, member } = plant(t, { log: { cutAt: 15 } });
-    const options = { types: ['Normal'] as const, findings: refuse };
     const last = join(member, 'wal', '0000000000000001-000000000000000f.wal');
-    const run = dumpEntries(directory, options, plainContext(), {
-      head: () => renameSync(last, `${last}.gone`),
-      entry: () => {},
-    });
+    const run = dumpEntries(
+      directory,
+      {
+        entryType: ['Normal'],
+        onFinding: refuse,
+        onHead: () => renameSync(last, `${last}.gone`),
+        onItem: () => true,
+      },
+      plainContext(),
+    );
     await assert.rejects(run, { code: 'backup.changing', message: /^CHANGED WHILE READ/ });
   });
 });

@@ -4,9 +4,9 @@ import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { type InternalRaftRequest, internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
-import { contentOf, type EntryContent, isOneOf } from '../../../src/commands/wal/entry.ts';
+import { decodeEntry, type EntryContent, hasType } from '../../../src/commands/wal/entry.ts';
 
-const normal = (data: Uint8Array): EntryContent => contentOf({ type: ENTRY_TYPE.normal, data });
+const normal = (data: Uint8Array): EntryContent => decodeEntry({ type: ENTRY_TYPE.normal, data });
 const request = (value: MessageInit<InternalRaftRequest>): EntryContent =>
   normal(internalRaftRequest.encode(value));
 
@@ -18,8 +18,8 @@ test('matches each entry with the right type filters', () => {
     [normal(new Uint8Array()), ['Normal', 'InternalRaftRequest']],
     [normal(v2Request.encode({ method: 'PUT', path: '/0/version' })), ['Normal', 'Request']],
     [normal(Buffer.from('cafe', 'hex')), ['Normal']],
-    [contentOf({ type: ENTRY_TYPE.confChange, data: confChange.encode({ nodeId: 5n }) }), ['ConfigChange']],
-    [contentOf({ type: ENTRY_TYPE.confChange, data: Buffer.from('ff', 'hex') }), ['ConfigChange']],
+    [decodeEntry({ type: ENTRY_TYPE.confChange, data: confChange.encode({ nodeId: 5n }) }), ['ConfigChange']],
+    [decodeEntry({ type: ENTRY_TYPE.confChange, data: Buffer.from('ff', 'hex') }), ['ConfigChange']],
   ];
   const types = [
     'ConfigChange',
@@ -30,7 +30,7 @@ test('matches each entry with the right type filters', () => {
     'IRRLeaseCheckpoint',
   ] as const;
   for (const [content, expected] of cases) {
-    const chosen = types.filter((type) => isOneOf([type], content));
+    const chosen = types.filter((type) => hasType(content, [type]));
     assert.deepEqual([...chosen].sort(), [...expected].sort(), JSON.stringify(content.kind));
   }
 });

@@ -5,8 +5,7 @@ import { test } from 'node:test';
 import { realDisk } from '../../../src/base/fs/disk.ts';
 import { formatSegmentName } from '../../../src/format/wal/name.ts';
 import { SegmentWriter } from '../../../src/format/wal/writer.ts';
-import { plainContext } from '../../../src/context.ts';
-import { listWal } from '../../../src/commands/wal/ls.ts';
+import { walLs } from '../../../src/commands/wal/ls-command.ts';
 import { scratch } from '../../support/scratch.ts';
 
 /** Writes segments of ten entries each, starting at index 1. */
@@ -30,13 +29,13 @@ test('lists the contents of each segment and marks those that a server would pur
   writeSegments(directory, 8, 25);
   writeFileSync(join(directory, '0.tmp'), 'x'.repeat(100));
   mkdirSync(join(directory, 'lost+found'));
-  const options = { findings: ({ message }: { message: string }) => assert.fail(message) };
-  const report = await listWal(directory, options, plainContext());
-  assert.deepEqual([report.commit, report.snapshotIndex, report.segments.length], [80, 25, 8]);
-  assert.deepEqual(report.segments[2]!.entries, { firstIndex: 21, lastIndex: 30, firstTerm: 3, lastTerm: 3 });
+  const report = await walLs(directory);
+  assert.deepEqual([report.commitIndex, report.snapshotIndex, report.segments.length], [80, 25, 8]);
+  const { firstIndex, lastIndex, firstTerm, lastTerm } = report.segments[2]!;
+  assert.deepEqual([firstIndex, lastIndex, firstTerm, lastTerm], [21, 30, 3, 3]);
   // A server keeps the last five segments, and every segment from the snapshot on.
   assert.deepEqual(
-    report.segments.map(({ isOld }) => isOld),
+    report.segments.map(({ purgeable }) => purgeable),
     [true, true, false, false, false, false, false, false],
   );
   assert.deepEqual(report.others, [

@@ -1,4 +1,4 @@
-/** Formats pages as `bbolt page` does (bbolt v1.5 cmd/bbolt/command/command_page.go), and as report entries. */
+/** Formats pages as `bbolt page` does (bbolt v1.5 cmd/bbolt/command/command_page.go). */
 import { isPrintable } from '../../base/text/go-text.ts';
 import {
   HEADER_SIZE,
@@ -11,9 +11,7 @@ import {
 import type { Page } from '../../format/bolt/page.ts';
 import { elementsOf, freelistOf, type RawElement } from '../../format/bolt/raw-pages.ts';
 import type { ShownPage } from './page.ts';
-import { type ByteFormat, formatBytes, formatText, quotedParts } from './byte-format.ts';
-import type { ReportEntry, ReportValue } from '../../ui/report-entry.ts';
-import type { Parts } from '../../ui/print/rows.ts';
+import { type ByteFormat, formatBytes, type Parts, quotedParts } from './byte-format.ts';
 
 export const PAGE_SEPARATOR = `${'='.repeat(47)}\n`;
 
@@ -76,48 +74,6 @@ function elementText({ child, isBucket, value }: RawElement, format: ByteFormat)
   return [`<pgid=${root},seq=${sequence}>`];
 }
 
-function bucketHeader(value: Uint8Array): { root: bigint; sequence: bigint } {
+export function bucketHeader(value: Uint8Array): { root: bigint; sequence: bigint } {
   return value.length < BUCKET_HEADER.size ? { root: 0n, sequence: 0n } : BUCKET_HEADER.decode(value);
-}
-
-export function pageEntry(shown: ShownPage, format: ByteFormat): ReportEntry {
-  const { id, page } = shown;
-  if (!page) {
-    return [
-      { json: 'id', field: 'ID', column: 'id', value: id },
-      { field: 'Type', column: 'type', value: shown.kind },
-      { json: 'kind', value: shown.kind },
-      { json: 'problem', value: shown.problem.message },
-      { field: 'Items', column: 'items', value: '' },
-      { field: 'Overflow', column: 'overflow', value: '' },
-      { field: 'Size', column: 'size', value: '' },
-    ];
-  }
-  return [
-    { json: 'id', field: 'ID', column: 'id', value: id },
-    { json: 'type', field: 'Type', column: 'type', value: pageTypeName(page.flags) },
-    { json: 'count', field: 'Items', column: 'items', value: page.count },
-    { json: 'overflow', field: 'Overflow', column: 'overflow', value: page.overflow },
-    { json: 'size', field: 'Size', column: 'size', value: page.size },
-    ...contentItems(page, format),
-  ];
-}
-
-function contentItems(page: Page, format: ByteFormat): ReportEntry {
-  if (page.flags === PAGE_META)
-    return [{ json: 'meta', value: { ...META_LAYOUT.decode(page.bytes, page.start + HEADER_SIZE) } }];
-  if (page.flags === PAGE_FREELIST) return [{ json: 'free', value: [...freelistOf(page).ids()] }];
-  if (!page.isLeaf && !page.isBranch) return [];
-  return [{ json: 'items', value: [...elementsOf(page)].map((element) => elementJson(element, format)) }];
-}
-
-function elementJson(
-  { key, value, child, isBucket, isOutside }: RawElement,
-  format: ByteFormat,
-): ReportValue {
-  if (isOutside) return null;
-  const shownKey = formatText(key, format === 'redacted' ? 'auto' : format);
-  if (child !== undefined) return { key: shownKey, page: child };
-  if (isBucket) return { key: shownKey, bucket: { ...bucketHeader(value) } };
-  return { key: shownKey, value: formatText(value, format) };
 }
