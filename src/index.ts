@@ -73,6 +73,8 @@ export type { MemberLsItem } from './commands/member/ls.ts';
 export { metaLs } from './commands/meta/ls-command.ts';
 export type { MetaLsItem } from './commands/meta/ls.ts';
 export type { SchemaOptions } from './commands/meta/schema.ts';
+export { serve } from './commands/serve/command.ts';
+export type { ServeOptions, Server } from './commands/serve/serve.ts';
 export { snapDump } from './commands/snap/dump-command.ts';
 export type { SnapDumpOptions, SnapDumpResult } from './commands/snap/dump.ts';
 export { walDump } from './commands/wal/dump-command.ts';

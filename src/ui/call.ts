@@ -80,13 +80,21 @@ export async function callFromLibrary(
   const inputs = Array.from({ length: inputCount }, (_, index) => parameters[index]);
   if (!inputs.every(isText))
     throw new UsageError('usage', 'an input or a key is missing, or is not a string');
-  const given = parameters[inputCount] ?? {};
-  if (typeof given !== 'object') throw new UsageError('usage', 'the options must be an object');
-  const { signal, log, onNotice, onProgress, ...own } = given as RunOptions & Record<string, unknown>;
+  const flags = selectOptionFlags(definition.flags);
+  const { options, context } = readLibraryOptions(flags, parameters[inputCount] ?? {});
+  const request = { inputs, options: { ...callbacks, ...options }, explainsErrors: true };
+  return await callOperation(definition, request, context).catch((error: unknown) => {
+    throw withOptionNames(error, flags);
+  });
+}
+
+/** Validates the options of a library function. Returns them with their defaults, as flags, and as a context. */
+export function readLibraryOptions(flags: Flags, argument: unknown) {
+  if (typeof argument !== 'object') throw new UsageError('usage', 'the options must be an object');
+  const { signal, log, onNotice, onProgress, ...own } = argument as RunOptions & Record<string, unknown>;
   if (signal !== undefined && !(signal instanceof AbortSignal))
     throw new UsageError('usage', 'the option signal takes an AbortSignal');
-  const flags = selectOptionFlags(definition.flags);
-  const { options, access } = readOptions(flags, own);
+  const { options, given, access } = readOptions(flags, own);
   const context = plainContext({
     ...access,
     ...(signal && { signal }),
@@ -96,10 +104,7 @@ export async function callFromLibrary(
     fileCauses: new Map(),
   });
   new Pacer({ signal }).check();
-  const request = { inputs, options: { ...callbacks, ...options }, explainsErrors: true };
-  return await callOperation(definition, request, context).catch((error: unknown) => {
-    throw withOptionNames(error, flags);
-  });
+  return { options, given, context };
 }
 
 /** Returns whether an argument is a string, or a list of at least one. */
@@ -119,9 +124,11 @@ function readOptions(flags: Flags, own: Readonly<Record<string, unknown>>) {
     if (kind) assertOutputName(value, kind, `the option ${optionName(name)}`);
   }
   const values = flagValues(flags, given, optionName) as Parameters<typeof inputAccessOf>[0]['flags'];
+  const texts = new Map(given.map(({ name, value }) => [name, value]));
   return {
+    given: texts,
     options: { ...toOptions(flags, values), ...Object.fromEntries(entries.filter(isCallback)) },
-    access: inputAccessOf({ flags: values, given: new Map(given.map(({ name, value }) => [name, value])) }),
+    access: inputAccessOf({ flags: values, given: texts }),
   };
 }
 

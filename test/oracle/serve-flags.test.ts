@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { configOf } from '../../src/commands/serve/config.ts';
+import { buildConfig } from '../../src/commands/serve/config.ts';
 import { isServeFlag, SERVE_FLAG_NAMES, SERVE_FLAGS } from '../../src/host/settings/flags.ts';
 import { collectSettings } from '../../src/commands/serve/settings.ts';
 import { ToolError } from '../../src/errors.ts';
@@ -63,7 +63,7 @@ async function ourError(given: Case, configFile: string | undefined): Promise<st
   if (configFile !== undefined) flags.set('config-file', configFile);
   try {
     const { settings, notes } = collectSettings({ flags, environment: given.environment ?? {} });
-    const config = configOf(settings, { defaultHost: undefined, lockTimeoutMs: 0 }, notes);
+    const config = buildConfig(settings, { defaultHost: undefined, lockTimeoutMs: 0 }, notes);
     await planFirstMember(config);
     return '';
   } catch (error) {

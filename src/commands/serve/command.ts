@@ -5,12 +5,17 @@ import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import { writeOut } from '../../ui/output.ts';
 import { SERVE_FLAGS } from '../../host/settings/flags.ts';
 import { printVersion } from '../version/command.ts';
+import type { ServeOptions, Server } from './serve.ts';
 
-export const serve = defineCommand({
+export const serveCommand = defineCommand({
   name: 'serve',
   summary: "Serve etcd's v3 API from a data directory or a read-only backup",
-  detail:
-    "Runs a single member on a data directory that stays compatible with etcd. Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file. Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged. --snapshot serves a backup, database or data directory without writing to it; an argument means the same.",
+  detail: [
+    'Runs a single member on a data directory that stays compatible with etcd.',
+    "Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file.",
+    'Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged.',
+    '--snapshot serves a backup, database or data directory without writing to it; an argument means the same.',
+  ],
   operands: { usage: '[backup]', min: 0, max: 1, flags: ['snapshot'], upstream: 'own' },
   flags: SERVE_FLAGS,
   hasGoFlags: true,
@@ -22,6 +27,11 @@ export const serve = defineCommand({
   ],
   run,
 });
+
+/** Starts a server in this process, and resolves once it accepts requests. Throws if the data or a port is unusable. */
+export async function serve(options: ServeOptions = {}): Promise<Server> {
+  return await (await import('./serve.ts')).serve(options);
+}
 
 async function run(call: CommandCall): Promise<void> {
   if (call.given.get('version') === 'true') return await printServerVersion(call);

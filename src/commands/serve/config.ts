@@ -1,5 +1,6 @@
 /** Derives the server configuration from settings, as etcd does. */
 import { parseDuration } from '../../base/text/duration.ts';
+import type { Context } from '../../context.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { addressOf, parseUrls } from '../../format/urls.ts';
 import { DEFAULT_CLUSTER, DEFAULT_NAME } from '../../datadir/cluster-plan.ts';
@@ -17,40 +18,41 @@ import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
 import { readUntil } from '../../ui/until.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
-import { writeNotice } from '../../ui/output.ts';
 import { limitsFromSettings } from './limits.ts';
 import type { SettingNote, Settings } from './settings.ts';
-import { tlsNotes, tlsOf } from './tls-settings.ts';
+import { tlsNotes, readTls } from './tls-settings.ts';
 
 export interface HostDefaults {
   /** Address at which other hosts reach this host. */
   defaultHost: string | undefined;
   lockTimeoutMs: number;
+  /** Receives the meaning of a time in `--until`. */
+  notice?: Context['notice'];
 }
 
 /** Returns a configuration that passes {@link checkConfig}. Appends log messages to `notes`. */
-export function configOf(
+export function buildConfig(
   settings: Settings,
-  { defaultHost, lockTimeoutMs }: HostDefaults,
+  { defaultHost, lockTimeoutMs, notice }: HostDefaults,
   notes: SettingNote[],
 ): ServerConfig {
-  const target = targetOf(settings, notes);
-  const urls = urlsOf(settings, target, { defaultHost, notes });
+  const target = readTarget(settings, notes, notice);
+  const urls = readUrls(settings, target, { defaultHost, notes });
   const config: ServerConfig = {
     ...defaultConfig(),
     ...urls,
-    ...storageOf(settings, notes),
+    ...readStorage(settings, notes),
     ...limitsFromSettings(settings),
     target,
-    clientTls: tlsOf(settings),
+    clientTls: readTls(settings),
     emulate: emulatedVersion(settings),
     name: settings.text('name')!,
-    ...browserAccessOf(settings, target, urls),
+    ...readBrowserAccess(settings, target, urls),
     isGatewayEnabled: settings.boolean('enable-grpc-gateway'),
     warningApplyMs: settings.duration('warning-apply-duration')!,
     warningUnaryMs: settings.duration('warning-unary-request-duration')!,
-    isMetricsExtensive: choiceOf(settings, 'metrics', ['basic', 'extensive']) === 'extensive',
-    auth: authOf(settings),
+    isMetricsExtensive: readChoice(settings, 'metrics', ['basic', 'extensive']) === 'extensive',
+    auth: readAuth(settings),
     isLeaseCheckpointed: readGates(settings, notes),
     log: logSettings(settings),
     lockTimeoutMs,
@@ -76,11 +78,11 @@ export function configOf(
 
 const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '::1'];
 
-const tcpHostsOf = (urls: readonly string[]): string[] =>
+const tcpHosts = (urls: readonly string[]): string[] =>
   urls.map(addressOf).flatMap((address) => (address.kind === 'tcp' ? address.host : []));
 
 /** A member has the defaults of etcd, which admit every web page. A backup admits only its own addresses. */
-function browserAccessOf(
+function readBrowserAccess(
   settings: Settings,
   { kind }: Target,
   urls: Urls,
@@ -89,14 +91,14 @@ function browserAccessOf(
     kind === 'member' || settings.isGiven(name) ? settings.list(name) : own;
   const ownUrls = [...urls.listenClientUrls, ...urls.listenClientHttpUrls, ...urls.advertiseClientUrls];
   return {
-    hostWhitelist: listOr('host-whitelist', [...LOOPBACK_HOSTS, ...tcpHostsOf(ownUrls)]),
+    hostWhitelist: listOr('host-whitelist', [...LOOPBACK_HOSTS, ...tcpHosts(ownUrls)]),
     corsOrigins: listOr('cors', urls.listenClientUrls),
   };
 }
 
 /** Returns the warning that the mode of the file no longer protects a backup that is served. */
 function readersNote(config: ServerConfig, { isAuthSkipped }: { isAuthSkipped: boolean }): SettingNote {
-  const hosts = tcpHostsOf([...config.listenClientUrls, ...config.listenClientHttpUrls]);
+  const hosts = tcpHosts([...config.listenClientUrls, ...config.listenClientHttpUrls]);
   const condition = isAuthSkipped
     ? 'unless a certificate is required'
     : 'unless a login or a certificate is required';
@@ -121,7 +123,7 @@ function wrong(settings: Settings, name: ServeFlag, why: string): UsageError {
   return new UsageError('usage', `${settings.origin(name)}: ${why}`);
 }
 
-function authOf(settings: Settings): ServerConfig['auth'] {
+function readAuth(settings: Settings): ServerConfig['auth'] {
   return {
     token: settings.text('auth-token')!,
     tokenTtlMs: settings.integer('auth-token-ttl') * 1000,
@@ -131,10 +133,10 @@ function authOf(settings: Settings): ServerConfig['auth'] {
 
 /** Returns the value of `--emulate`. Throws `usage` for an unknown version. */
 export function emulatedVersion(settings: Settings): ServerConfig['emulate'] {
-  return choiceOf(settings, 'emulate', SUPPORTED_VERSIONS);
+  return readChoice(settings, 'emulate', SUPPORTED_VERSIONS);
 }
 
-function choiceOf<const W extends string>(
+function readChoice<const W extends string>(
   settings: Settings,
   name: ServeFlag,
   words: readonly W[],
@@ -149,7 +151,7 @@ function choiceOf<const W extends string>(
   );
 }
 
-function targetOf(settings: Settings, notes: SettingNote[]): Target {
+function readTarget(settings: Settings, notes: SettingNote[], notice: Context['notice']): Target {
   const path = settings.text('snapshot');
   const walDir = settings.text('wal-dir') || undefined;
   const revision = settings.integer('rev');
@@ -182,7 +184,7 @@ function targetOf(settings: Settings, notes: SettingNote[]): Target {
     path,
     walDir,
     revision: revision === 0 ? undefined : revision,
-    until: readUntil({ until: settings.text('until'), rev: revision }, writeNotice),
+    until: readUntil({ until: settings.text('until'), rev: revision }, notice),
     isScratch,
     isAuthSkipped,
   };
@@ -204,7 +206,7 @@ function urlList(settings: Settings, name: ServeFlag): string[] {
   return [...new Set(parseUrls(text.split(','), (message) => wrong(settings, name, message)))];
 }
 
-function urlsOf(
+function readUrls(
   settings: Settings,
   target: Target,
   { defaultHost, notes }: { defaultHost: string | undefined; notes: SettingNote[] },
@@ -234,9 +236,9 @@ function urlsOf(
     advertiseClientUrls: target.kind === 'mount' && hasNoAdvertised ? listenClientUrls : advertiseClientUrls,
     peerUrls,
     firstStart: {
-      initialCluster: initialClusterOf(settings, peerUrls),
+      initialCluster: readInitialCluster(settings, peerUrls),
       token: settings.text('initial-cluster-token')!,
-      state: choiceOf(settings, 'initial-cluster-state', ['new', 'existing'])!,
+      state: readChoice(settings, 'initial-cluster-state', ['new', 'existing'])!,
     },
   };
 }
@@ -245,7 +247,7 @@ function urlsOf(
  * Returns the value of `--initial-cluster`. If that flag has its default but the member has a custom name, returns a
  * cluster that consists of this member alone.
  */
-function initialClusterOf(settings: Settings, peerUrls: readonly string[]): string {
+function readInitialCluster(settings: Settings, peerUrls: readonly string[]): string {
   const text = settings.text('initial-cluster')!;
   const name = settings.text('name')!;
   if (name === DEFAULT_NAME || text !== DEFAULT_CLUSTER) return text;
@@ -288,7 +290,7 @@ type Storage = Pick<
   | 'autoCompaction'
 >;
 
-function storageOf(settings: Settings, notes: SettingNote[]): Storage {
+function readStorage(settings: Settings, notes: SettingNote[]): Storage {
   const defaults = defaultConfig();
   const quota = settings.integer('quota-backend-bytes');
   if (quota > QUOTA_BYTES_ADVISED) {
@@ -306,7 +308,7 @@ function storageOf(settings: Settings, notes: SettingNote[]): Storage {
     quotaBytes: quota === 0 ? defaults.quotaBytes : quota,
     backendBatchIntervalMs: settings.duration('backend-batch-interval') || defaults.backendBatchIntervalMs,
     backendBatchLimit: settings.integer('backend-batch-limit') || defaults.backendBatchLimit,
-    autoCompaction: autoCompactionOf(settings),
+    autoCompaction: readAutoCompaction(settings),
   };
 }
 
@@ -314,7 +316,7 @@ function storageOf(settings: Settings, notes: SettingNote[]): Storage {
  * Parses the auto-compaction settings. Depending on the mode, a retention without a unit is a number of hours or of
  * revisions (etcd v3.6 server/embed/etcd.go `parseCompactionRetention`).
  */
-function autoCompactionOf(settings: Settings): ServerConfig['autoCompaction'] {
+function readAutoCompaction(settings: Settings): ServerConfig['autoCompaction'] {
   const mode = settings.text('auto-compaction-mode')!;
   if (mode === '') throw new UsageError('server.config', 'undefined auto-compaction-mode');
   if (mode !== 'periodic' && mode !== 'revision')
@@ -418,10 +420,10 @@ export function logSettings(settings: Settings): LogSettings {
       'log-level',
       `takes ${Object.keys(LEVELS).join(', ')}, not ${JSON.stringify(text)}`,
     );
-  return { level, format, outputs: outputsOf(settings) };
+  return { level, format, outputs: readOutputs(settings) };
 }
 
-function outputsOf(settings: Settings): string[] {
+function readOutputs(settings: Settings): string[] {
   const given = settings.list('log-outputs');
   if (given.length > 1 && given.includes('default'))
     throw new UsageError('server.config', 'multi logoutput for "default" is not supported yet');

@@ -6,12 +6,12 @@ import { flagText } from '../../ui/flags.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
 
 /** Returns the warning for a flag that is set to `text`, or undefined if the flag is not deprecated. */
-export function deprecationOf(name: ServeFlag, text: string): string | undefined {
-  const rest = restOf(name, text);
+export function describeDeprecation(name: ServeFlag, text: string): string | undefined {
+  const rest = describeAdvice(name, text);
   return rest === undefined ? undefined : `${flagText(name)} is deprecated${rest}`;
 }
 
-function restOf(name: ServeFlag, text: string): string | undefined {
+function describeAdvice(name: ServeFlag, text: string): string | undefined {
   if (name === 'max-snapshots') return ' in 3.6 and will be decommissioned in 3.8.';
   if (name === 'v2-deprecation')
     return ' and scheduled for removal in v3.8. The default value is enforced, ignoring user input.';

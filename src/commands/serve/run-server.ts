@@ -10,7 +10,8 @@ import { type CommandCall } from '../../ui/command.ts';
 import { endNow, EXIT_CODES } from '../../ui/exit.ts';
 import { flagText } from '../../ui/flags.ts';
 import { inputAccessOf } from '../../ui/input-access.ts';
-import { configOf, logSettings } from './config.ts';
+import { writeNotice } from '../../ui/output.ts';
+import { buildConfig, logSettings } from './config.ts';
 import { defaultHost } from './default-host.ts';
 import { serverLog } from './log.ts';
 import { type NotifyState, notifySupervisor } from './notify.ts';
@@ -23,25 +24,28 @@ export async function serveWith(start: StartServer, call: CommandCall): Promise<
     throw new UsageError('usage', `serve prints no report and does not accept ${flagText('write-out')}`);
   const { settings, notes } = collectSettings({ flags: call.given, environment: call.environment });
   const log = serverLog(logSettings(settings));
-  const surroundings = { defaultHost: defaultHost(), lockTimeoutMs: call.flags.timeout };
-  const config = configOf(settings, surroundings, notes);
+  const surroundings = { defaultHost: defaultHost(), lockTimeoutMs: call.flags.timeout, notice: writeNotice };
+  const config = buildConfig(settings, surroundings, notes);
   if (config.target.kind === 'mount') Object.assign(config.target, inputAccessOf(call));
   for (const { level, fields, message } of notes) log[level](fields, message);
 
   const stop = stopSignal();
   log.info(startFields(config), 'starting an etcd server');
-  try {
-    const server = await start(config, { log, disk: realDisk(), signal: stop.signal });
-    announce(server, config, log);
-    const notice = (state: NotifyState): Promise<void> => tellSupervisor(state, call.environment, log);
-    await notice('READY=1');
-    await untilStopped(server, { stop, graceMs: settings.duration('shutdown-timeout')!, log, notice });
-  } catch (error) {
-    const { target } = config;
-    throw advised(error, target.kind === 'member' ? target.dataDir : target.path);
-  }
+  const server = await withAdvice(config, start(config, { log, disk: realDisk(), signal: stop.signal }));
+  announce(server, config, log);
+  const notice = (state: NotifyState): Promise<void> => tellSupervisor(state, call.environment, log);
+  await notice('READY=1');
+  const graceMs = settings.duration('shutdown-timeout')!;
+  await withAdvice(config, untilStopped(server, { stop, graceMs, log, notice }));
   const closed = { name: config.name, 'advertise-client-urls': config.advertiseClientUrls };
   log.info(closed, 'closed etcd server');
+}
+
+/** Adds the next command for the served data to a failure of `work`. */
+export function withAdvice<T>({ target }: ServerConfig, work: Promise<T>): Promise<T> {
+  return work.catch((error: unknown) => {
+    throw advised(error, target.kind === 'member' ? target.dataDir : target.path);
+  });
 }
 
 /** Returns the fields of the first log line, with etcd's names where they exist. */

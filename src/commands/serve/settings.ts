@@ -7,7 +7,7 @@ import { UnsupportedError, UsageError } from '../../errors.ts';
 import { DEFAULT_VERSION, SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import { flagText, flagValues } from '../../ui/flags.ts';
 import { readConfigFile, type Setting } from '../../host/settings/config-file.ts';
-import { deprecationOf } from './deprecations.ts';
+import { describeDeprecation } from './deprecations.ts';
 import {
   isServeFlag,
   OWN_FLAGS,
@@ -264,7 +264,7 @@ function checkDeprecated(
     });
   if (!hasDeprecations) return;
   for (const [name, { text }] of raw) {
-    const message = deprecationOf(name, text);
+    const message = describeDeprecation(name, text);
     if (message !== undefined) notes.push({ level: 'warn', fields: {}, message });
   }
 }

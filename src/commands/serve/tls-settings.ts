@@ -4,7 +4,7 @@ import type { ServerConfig } from '../../server/config.ts';
 import { hasNoPair, NO_TLS, type TlsInfo } from '../../server/tls/tls-info.ts';
 import type { SettingNote, Settings } from './settings.ts';
 
-export function tlsOf(settings: Settings): TlsInfo {
+export function readTls(settings: Settings): TlsInfo {
   const years = settings.integer('self-signed-cert-validity');
   return {
     certFile: settings.text('cert-file') ?? '',

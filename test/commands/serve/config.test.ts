@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { configOf, logSettings } from '../../../src/commands/serve/config.ts';
+import { buildConfig, logSettings } from '../../../src/commands/serve/config.ts';
 import { collectSettings, type SettingNote } from '../../../src/commands/serve/settings.ts';
 import { defaultConfig, type ServerConfig } from '../../../src/server/config.ts';
 
@@ -8,7 +8,7 @@ type Texts = Record<string, string>;
 
 function configure(flags: Texts, defaultHost?: string): { config: ServerConfig; notes: SettingNote[] } {
   const { settings, notes } = collectSettings({ flags: new Map(Object.entries(flags)), environment: {} });
-  return { config: configOf(settings, { defaultHost, lockTimeoutMs: 10_000 }, notes), notes };
+  return { config: buildConfig(settings, { defaultHost, lockTimeoutMs: 10_000 }, notes), notes };
 }
 
 const configured = (flags: Texts, defaultHost?: string): ServerConfig => configure(flags, defaultHost).config;

@@ -3,13 +3,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { collectSettings } from '../../../src/commands/serve/settings.ts';
-import { tlsNotes, tlsOf } from '../../../src/commands/serve/tls-settings.ts';
+import { tlsNotes, readTls } from '../../../src/commands/serve/tls-settings.ts';
 import { defaultConfig, type ServerConfig } from '../../../src/server/config.ts';
 import { NO_TLS, type TlsInfo } from '../../../src/server/tls/tls-info.ts';
 import { scratch } from '../../support/scratch.ts';
 
 function read(flags: Record<string, string>): TlsInfo {
-  return tlsOf(collectSettings({ flags: new Map(Object.entries(flags)), environment: {} }).settings);
+  return readTls(collectSettings({ flags: new Map(Object.entries(flags)), environment: {} }).settings);
 }
 
 test('disables TLS by default', () => {
