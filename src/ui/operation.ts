@@ -31,7 +31,7 @@ export interface ItemOptions<Listed> {
 type PrinterHooks<Op extends Operation> = Options<Op> extends { printer?: infer Hooks } ? Hooks : unknown;
 
 /** The options that a listing receives if it skips damage. */
-export type Listing<Own extends DamageOptions, Listed> = Filled<Own, 'onFinding'> & ItemOptions<Listed>;
+export type WithItems<Own extends DamageOptions, Listed> = Filled<Own, 'onFinding'> & ItemOptions<Listed>;
 
 /** Options whose names have no flag: the callbacks, and those of every function. */
 type Unflagged = `on${Capitalize<string>}` | 'printer' | keyof RunOptions;

@@ -2,7 +2,7 @@
 import type { Context } from '../../context.ts';
 import { formatId } from '../../format/ids.ts';
 import { ALARM_NAMES } from '../../format/proto/rpcpb.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import { readSchema, type SchemaOptions } from '../meta/schema.ts';
 
 /** An active alarm. */
@@ -15,7 +15,7 @@ export interface AlarmLsItem {
 
 export async function alarmLs(
   path: string,
-  options: Listing<SchemaOptions, AlarmLsItem>,
+  options: WithItems<SchemaOptions, AlarmLsItem>,
   context: Context,
 ): Promise<void> {
   const { state } = await readSchema(path, options, context);

@@ -1,13 +1,13 @@
 /** `db buckets`: lists the top-level buckets of a database. */
 import { type Bucket, bucketsIn } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import { type DbOptions, readDatabase } from './reading.ts';
 
 /** Passes on each top-level bucket, in name order. */
 export async function listBuckets(
   path: string,
-  { onFinding: report, onItem }: Listing<DbOptions, Bucket>,
+  { onFinding: report, onItem }: WithItems<DbOptions, Bucket>,
   context: Context,
 ): Promise<void> {
   await readDatabase(path, { report }, context, async ({ bolt }) => {

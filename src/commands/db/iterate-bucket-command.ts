@@ -3,7 +3,7 @@ import { formatId } from '../../format/ids.ts';
 import { defineListing } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { formatText, quotedParts } from './byte-format.ts';
-import type { BucketRow } from './iterate-bucket.ts';
+import type { IteratedRow } from './iterate-bucket.ts';
 import { openRows } from './rows-print.ts';
 
 /** A row of a bucket. Bytes that are not printable are in hex. */
@@ -38,7 +38,7 @@ export const dbIterateBucketCommand = defineListing({
   printer(call) {
     // The first row determines the columns. A damaged row lacks some of them.
     let columns: string[] | undefined;
-    return openRows<BucketRow>(call, {
+    return openRows<IteratedRow>(call, {
       text: rowText,
       item: toItem,
       cells(row) {
@@ -53,7 +53,7 @@ export const dbIterateBucketCommand = defineListing({
 /** Lists the rows of a bucket in reverse order. A list of names selects a nested bucket. Throws `bolt.not-found`. */
 export const dbIterateBucket = dbIterateBucketCommand.call;
 
-function* rowText({ text }: BucketRow): Generator<string> {
+function* rowText({ text }: IteratedRow): Generator<string> {
   for (const part of text) {
     if (typeof part === 'string') yield part;
     else yield* quotedParts(part);
@@ -61,7 +61,7 @@ function* rowText({ text }: BucketRow): Generator<string> {
   yield '\n';
 }
 
-function toItem(row: BucketRow): DbIterateBucketItem {
+function toItem(row: IteratedRow): DbIterateBucketItem {
   const key = formatText(row.key, 'auto');
   const isRaw = row.fields['value'] === row.value;
   return isRaw
@@ -69,7 +69,7 @@ function toItem(row: BucketRow): DbIterateBucketItem {
     : { key, value: null, fields: formatFields(row) };
 }
 
-function formatFields({ fields }: BucketRow): RowFields {
+function formatFields({ fields }: IteratedRow): RowFields {
   const formatted: RowFields = {};
   for (const [name, value] of Object.entries(fields)) {
     if (typeof value === 'bigint') formatted[name] = formatId(BigInt.asUintN(64, value));

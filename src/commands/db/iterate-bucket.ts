@@ -2,7 +2,7 @@
 import { CorruptError, findingOf } from '../../errors.ts';
 import { ELEMENT_BUCKET } from '../../format/bolt/layout.ts';
 import type { Context } from '../../context.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import { type DecodedRow, decodeRow, rawRow } from './decoded-row.ts';
 import { findBucket } from './lookup.ts';
 import { type DbOptions, readDatabase } from './reading.ts';
@@ -15,7 +15,7 @@ export interface DbIterateBucketOptions extends DbOptions {
 }
 
 /** A row. Its bytes are valid until the next row is read. */
-export interface BucketRow extends DecodedRow {
+export interface IteratedRow extends DecodedRow {
   key: Uint8Array;
   value: Uint8Array;
 }
@@ -29,7 +29,7 @@ const NOTHING = new Uint8Array();
 export async function iterateBucket(
   path: string,
   bucket: string | readonly string[],
-  { onFinding: report, limit = 0, decode, onItem }: Listing<DbIterateBucketOptions, BucketRow>,
+  { onFinding: report, limit = 0, decode, onItem }: WithItems<DbIterateBucketOptions, IteratedRow>,
   context: Context,
 ): Promise<void> {
   const bucketPath = [bucket].flat();

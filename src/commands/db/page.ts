@@ -4,7 +4,7 @@ import type { Page } from '../../format/bolt/page.ts';
 import { findOutside, RawPages } from '../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
 import { flagText } from '../../ui/flags.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import type { ByteFormat } from './byte-format.ts';
 import { type ExplainedPage, explainPage } from './explain.ts';
 import { nextPage } from './pages.ts';
@@ -35,7 +35,7 @@ export interface DbPageOptions extends DbOptions {
 export async function showPages(
   path: string,
   selected: string | readonly string[],
-  { explain, onFinding: report, onItem }: Listing<DbPageOptions, ShownPage>,
+  { explain, onFinding: report, onItem }: WithItems<DbPageOptions, ShownPage>,
   context: Context,
 ): Promise<void> {
   const pageIds = selected === 'all' ? undefined : [selected].flat().map(readPageId);

@@ -2,7 +2,7 @@
 import { pageTypeName } from '../../format/bolt/layout.ts';
 import { RawPages } from '../../format/bolt/raw-pages.ts';
 import type { Context } from '../../context.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import { type DbOptions, readDatabase } from './reading.ts';
 import { type PageKind, type PageSurvey, surveyPages } from './survey.ts';
 
@@ -22,7 +22,7 @@ export interface DbPagesItem {
 
 export async function dbPages(
   path: string,
-  { onFinding: report, onItem }: Listing<DbOptions, DbPagesItem>,
+  { onFinding: report, onItem }: WithItems<DbOptions, DbPagesItem>,
   context: Context,
 ): Promise<void> {
   await readDatabase(path, { report }, context, async (reading) => {

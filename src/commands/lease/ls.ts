@@ -9,7 +9,7 @@ import type { BackendView } from '../../store/backend/backend.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { leaseWords } from '../../store/mvcc/key-value.ts';
 import { LeaseIdSet } from '../../store/schema/lease-ids.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import { shownText } from '../../ui/print/go-text.ts';
 import { OrderedKeys } from '../kv/ordered.ts';
 import type { SchemaOptions } from '../meta/schema.ts';
@@ -35,7 +35,7 @@ export interface LeaseLsItem {
 
 export async function leaseLs(
   path: string,
-  { keys: hasKeys, walDir, onFinding: report, onItem }: Listing<LeaseLsOptions, LeaseLsItem>,
+  { keys: hasKeys, walDir, onFinding: report, onItem }: WithItems<LeaseLsOptions, LeaseLsItem>,
   context: Context,
 ): Promise<void> {
   const { disk, signal } = context;

@@ -1,7 +1,7 @@
 /** `member ls`: lists the members that a database knows. */
 import type { Context } from '../../context.ts';
 import { formatId } from '../../format/ids.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import { readSchema, type SchemaOptions } from '../meta/schema.ts';
 
 /** A member of the cluster. */
@@ -22,7 +22,7 @@ export interface MemberLsItem {
 
 export async function memberLs(
   path: string,
-  options: Listing<SchemaOptions, MemberLsItem>,
+  options: WithItems<SchemaOptions, MemberLsItem>,
   context: Context,
 ): Promise<void> {
   const { state } = await readSchema(path, options, context);

@@ -6,7 +6,7 @@ import { decodeMark, FINISHED_KEY, SCHEDULED_KEY } from '../../store/mvcc/marks.
 import { CLUSTER_VERSION, DOWNGRADE } from '../../store/schema/buckets.ts';
 import { placeOf, type Row } from '../../store/schema/rows.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import { hexText } from '../../ui/print/go-text.ts';
 import { type ConfStateJson, confStateJson } from '../../ui/raft-json.ts';
 import { readSchema, type SchemaOptions } from './schema.ts';
@@ -57,7 +57,7 @@ const MEANINGS: Readonly<Record<string, Readonly<Record<string, Meaning>>>> = {
 
 export async function metaLs(
   path: string,
-  options: Listing<SchemaOptions, MetaLsItem>,
+  options: WithItems<SchemaOptions, MetaLsItem>,
   context: Context,
 ): Promise<void> {
   const { state, rows } = await readSchema(path, options, context);

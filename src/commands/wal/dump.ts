@@ -11,7 +11,7 @@ import type { WalRecord } from '../../format/wal/segment.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { readSnap, readSnapDirectory, type Snap } from '../../datadir/snap-reader.ts';
-import type { Listing } from '../../ui/operation.ts';
+import type { WithItems } from '../../ui/operation.ts';
 import type { DamageOptions, RunOptions } from '../../ui/options.ts';
 import { EntriesInForce } from './effective-entries.ts';
 import { decodeEntry, type EntryContent, hasType, readEntryTypes } from './entry.ts';
@@ -29,7 +29,7 @@ export interface WalDumpOptions extends RunOptions, DamageOptions {
   entryType?: readonly string[] | undefined;
 }
 
-export interface EntriesOptions extends Listing<WalDumpOptions, DumpedEntry> {
+export interface EntriesOptions extends WithItems<WalDumpOptions, DumpedEntry> {
   entryType: readonly string[];
   /** File name of the snapshot to start from instead of the newest. Ignored if `startIndex` is set. */
   startSnap?: string | undefined;
@@ -137,7 +137,7 @@ export async function dumpRecords(
     entryType = [],
     onFinding: findings,
     onItem,
-  }: Listing<WalDumpOptions, DumpedRecord>,
+  }: WithItems<WalDumpOptions, DumpedRecord>,
   context: Context,
 ): Promise<boolean> {
   const types = readEntryTypes(entryType);
