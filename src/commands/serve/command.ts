@@ -30,7 +30,7 @@ export const serveCommand = defineCommand({
 
 /** Starts a server in this process, and resolves once it accepts requests. Throws if the data or a port is unusable. */
 export async function serve(options: ServeOptions = {}): Promise<Server> {
-  return await (await import('./serve.ts')).serve(options);
+  return await (await import('./serve.ts')).startEmbedded(options);
 }
 
 async function run(call: CommandCall): Promise<void> {

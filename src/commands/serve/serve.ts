@@ -116,7 +116,7 @@ const FLAGS: Flags = {
   ...ACCESS_FLAGS,
 };
 
-export async function serve(options: ServeOptions): Promise<Server> {
+export async function startEmbedded(options: ServeOptions): Promise<Server> {
   try {
     return await start(options);
   } catch (error) {
