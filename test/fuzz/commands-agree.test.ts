@@ -94,7 +94,9 @@ async function findLostWrite(
   const reached = own.find(({ state }) => state.keysHash === keysHash);
   if (!keysHash || (reached && reached.serial >= acknowledged.serial)) return undefined;
   if (reached?.state.keysHash === acknowledged.state.keysHash) return undefined;
-  const isExempt = reached ? seemsToEndAt(reached, inputs, committed) : await hasSilentDamage(recovery, { isCopyIgnored: true });
+  const isExempt = reached
+    ? seemsToEndAt(reached, inputs, committed)
+    : await hasSilentDamage(recovery, { isCopyIgnored: true });
   return isExempt ? undefined : `compare vouches for ${path}, whose edit ends at entry ${reached?.index}`;
 }
 

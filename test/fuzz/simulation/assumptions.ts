@@ -126,7 +126,8 @@ export async function hasSilentDamage(
     const hasHoles = isSalvage && hasDamage(file, 'zeroed', 'cut');
     const isHidden = (code: string): boolean => hasHoles && ['mvcc.history', 'mvcc.tombstone'].includes(code);
     // A backup that is cut has lost its SHA-256.
-    const isUnprotected = file.kind === 'backup' ? hasHoles || hasDamage(file, 'cut') : file.kind === 'database';
+    const isUnprotected =
+      file.kind === 'backup' ? hasHoles || hasDamage(file, 'cut') : file.kind === 'database';
     if (!isUnprotected || hasDamage(file, 'missing')) continue;
     // A stale meta page selects an older tree, in which other bytes matter.
     const staleMetas = (file.damage ?? []).filter(
@@ -213,10 +214,7 @@ function hasCompleteWal(input: Input, lineage: readonly TrueEntry[]): boolean {
  * Returns whether an entry of a later history cannot be told from an ancestor of `result`. Below the compaction
  * of `result`, only the keys that are still live can contradict it.
  */
-export function looksLikeAncestor(
-  { history, state }: TrueEntry,
-  result: TrueEntry,
-): boolean {
+export function looksLikeAncestor({ history, state }: TrueEntry, result: TrueEntry): boolean {
   if (history === result.history) return false;
   const hasSameKeys = (other: TrueEntry): boolean =>
     other.state.revision === state.revision && isDeepStrictEqual(other.state.keys, state.keys);

@@ -12,7 +12,7 @@ for (const { seed, number, digest } of REGRESSIONS.filter((_, at) => isFull || a
   test(`keeps the promise of the verdict in try ${number} of seed ${seed}`, async () => {
     for await (const report of runTries(1, number, seed)) {
       assert.equal(report.digest, digest, `the try now has the digest ${report.digest}; see regressions.txt`);
-      assertKept(report);
+      assertKept(report, seed);
     }
   });
 }

@@ -93,7 +93,11 @@ async function runTry(
     const first = await run(drawInputs(random, moment, damage), { keepsTail: false });
     const earlier = resultAsInput(first, moment);
     // A result that is already wrong would be blamed twice.
-    if (earlier && faults.length === 0 && (earlier.lossyState || !(await hasSilentDamage(first, { isCopyIgnored: true }))))
+    if (
+      earlier &&
+      faults.length === 0 &&
+      (earlier.lossyState || !(await hasSilentDamage(first, { isCopyIgnored: true })))
+    )
       inputs.splice(random.below(inputs.length + 1), random.below(2), earlier);
   }
   const recovery = await run(inputs, options);
