@@ -53,9 +53,6 @@ export interface Owner {
  */
 const WRITE_SIZE = 64 << 10;
 
-const syncLater = promisify(fs.fsync);
-const dataSyncLater = promisify(fs.fdatasync);
-
 function attempt<T>(operation: string, path: string, run: () => T): T {
   try {
     return run();
@@ -120,8 +117,8 @@ export function realDisk(): Disk {
     },
     truncate: (fd, sizeBytes) =>
       attempt('truncate', describeDescriptor(fd), () => fs.ftruncateSync(fd, sizeBytes)),
-    startSync: (fd) => later('fsync', fd, syncLater),
-    startDataSync: (fd) => later('fdatasync', fd, dataSyncLater),
+    startSync: (fd) => later('fsync', fd, promisify(fs.fsync)),
+    startDataSync: (fd) => later('fdatasync', fd, promisify(fs.fdatasync)),
     sync: (fd) => attempt('fsync', describeDescriptor(fd), () => fs.fsyncSync(fd)),
     dataSync: (fd) => attempt('fdatasync', describeDescriptor(fd), () => fs.fdatasyncSync(fd)),
     close(fd) {

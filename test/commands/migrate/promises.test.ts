@@ -1,0 +1,155 @@
+/** The promises of `migrate`, on files of real etcd. */
+import assert from 'node:assert/strict';
+import { chmodSync, linkSync } from 'node:fs';
+import { test } from 'node:test';
+import { memberDir, unpacked } from '../../support/fixtures.ts';
+import { NEEDS_LOCKS, NEEDS_ROOT } from '../../support/needs.ts';
+import {
+  assertDurable,
+  changeValue,
+  corruptWrites,
+  DATABASE,
+  type Failure,
+  failureTests,
+  fillDiskAt,
+  Folder,
+  hex,
+  lockFailures,
+  SEGMENT,
+  zeroing,
+} from '../../support/promises.ts';
+
+const UP = 'data --no-lock --to 3.7';
+const DOWN = 'data --no-lock --to 3.5';
+const FIX = `${DOWN} --fix-cluster-version`;
+/** The raft snapshot at the last applied entry. */
+const NEW_SNAP = 'data/member/snap/0000000000000002-0000000000000021.snap';
+const STORAGE_VERSION = hex('storageVersion');
+
+for (const [from, to] of [
+  ['3.5', '3.6'],
+  ['3.5', '3.7'],
+  ['3.6', '3.7'],
+] as const) {
+  test(`migrate from ${from} to ${to} changes only the storage version`, async (t) => {
+    const folder = new Folder(t, from);
+    const expected = folder.buckets(DATABASE);
+    expected['meta']![STORAGE_VERSION] = hex(`${to}.0`);
+    await folder.runKeeping(`migrate data --no-lock --to ${to}`, { outputs: [DATABASE] });
+    assert.deepEqual(folder.buckets(DATABASE), expected);
+    await folder.run('verify data');
+  });
+}
+
+for (const [from, to] of [
+  ['3.6', '3.5'],
+  ['3.7', '3.6'],
+] as const) {
+  test(`migrate from ${from} to ${to} lowers both versions, and hides the newer entries`, async (t) => {
+    const folder = new Folder(t, from);
+    const expected = folder.buckets(DATABASE);
+    expected['cluster']![hex('clusterVersion')] = hex(`${to}.0`);
+    if (to === '3.5') delete expected['meta']![STORAGE_VERSION];
+    else expected['meta']![STORAGE_VERSION] = hex(`${to}.0`);
+    chmodSync(folder.path(DATABASE), 0o640);
+    const oldRecords = folder.read(SEGMENT).subarray(0, 12_000);
+    const outputs = [DATABASE, SEGMENT, NEW_SNAP];
+    await folder.runKeeping(`migrate data --no-lock --to ${to} --fix-cluster-version`, { outputs });
+    assert.deepEqual(folder.buckets(DATABASE), expected);
+    assert.equal(folder.mode(DATABASE), '640');
+    assert.ok(folder.read(NEW_SNAP).includes(`"Value":"${to}.0"`));
+    assert.ok(folder.read(SEGMENT).includes(oldRecords));
+    // The start of a snapshot record with index 33 and term 2.
+    assert.ok(folder.read(SEGMENT).includes('082110021a', 0, 'hex'));
+    await folder.run('verify data');
+  });
+}
+
+test('migrate with --force changes only the storage version, and warns', async (t) => {
+  const folder = new Folder(t);
+  const expected = folder.buckets(DATABASE);
+  delete expected['meta']![STORAGE_VERSION];
+  const { stdout, stderr } = await folder.runKeeping(`migrate ${DOWN} --force`, { outputs: [DATABASE] });
+  assert.deepEqual(folder.buckets(DATABASE), expected);
+  assert.match(stdout + stderr, /will not start/);
+});
+
+test('migrate writes nothing in a dry run, or to a member that is up to date', async (t) => {
+  const folder = new Folder(t);
+  for (const line of [`${UP} --dry-run`, `${FIX} --dry-run`, 'data --no-lock --to 3.6'])
+    await folder.runKeeping(`migrate ${line}`);
+});
+
+test('migrate leaves a second hard link of the database unchanged', async (t) => {
+  const folder = new Folder(t);
+  linkSync(folder.path(DATABASE), folder.path('link.db'));
+  await folder.runKeeping(`migrate ${UP}`, { outputs: [DATABASE] });
+  assert.equal(folder.buckets(DATABASE)['meta']![STORAGE_VERSION], hex('3.7.0'));
+});
+
+test('migrate keeps the owner', NEEDS_ROOT, async (t) => {
+  const folder = new Folder(t);
+  folder.setOwner('data', 123, 456);
+  await folder.run(`migrate ${FIX}`);
+  assert.deepEqual(folder.owners('data'), ['123:456']);
+});
+
+test('migrate rolls back a transaction that does not read back', async (t) => {
+  const folder = new Folder(t);
+  const before = folder.buckets(DATABASE);
+  corruptWrites(folder, '3.7.0');
+  await folder.run(`migrate ${UP}`, 3);
+  assert.deepEqual(folder.buckets(DATABASE), before);
+});
+
+for (const line of [UP, FIX])
+  test(`migrate ${line} syncs its result`, (t) => assertDurable(new Folder(t), `migrate ${line}`));
+
+function failure(
+  when: string,
+  line: string,
+  exitCode: number,
+  code: string,
+  prepare: Failure['prepare'],
+): Failure {
+  return { when, line, exitCode, code, ...(prepare && { prepare }) };
+}
+
+const changing = (file: string, change: (bytes: Buffer) => Buffer) => (folder: Folder) =>
+  folder.change(file, change);
+
+failureTests('migrate', [
+  ...lockFailures('data --to 3.7'),
+  {
+    ...failure('a dry run beside a running etcd', `${UP} --dry-run`, 4, 'lock.held', (folder) =>
+      folder.lock(),
+    ),
+    ...NEEDS_LOCKS,
+  },
+  { when: 'a result that etcd would reject', line: DOWN, exitCode: 4, code: 'migrate.blocked' },
+  { when: 'such a dry run', line: `${DOWN} --dry-run`, exitCode: 4, code: 'migrate.blocked' },
+  { when: 'an unknown version', line: 'data --no-lock --to 3.99', exitCode: 5, code: 'migrate.unsupported' },
+  { when: 'a backup', line: 'backup.db --to 3.7', exitCode: 1, code: 'io.not-a-directory' },
+  failure('data of 3.4', UP, 5, 'migrate.unsupported', (folder) =>
+    folder.addMember('data', memberDir('3.4')),
+  ),
+  failure('a fix of one member of three', `${FIX} --force`, 4, 'migrate.diverges', (folder) =>
+    folder.addMember('data', unpacked('restore/restored-3node-by-3.6.tar.gz', 'r3.6/member')),
+  ),
+  failure('a newer database from the leader', UP, 4, 'log.start', (folder) =>
+    folder.write('data/member/snap/0000000000000100.snap.db', folder.read(DATABASE)),
+  ),
+  failure('a destroyed meta page', `${UP} --force`, 3, 'bolt.meta.', changing(DATABASE, zeroing(1))),
+  failure('a changed WAL record', UP, 3, 'wal.record.crc', changing(SEGMENT, changeValue)),
+  failure('a WAL that ends before the database', UP, 3, 'log.', (folder) =>
+    folder.change(SEGMENT, (bytes) => bytes.fill(0, 2160)),
+  ),
+  failure('a value that differs from the WAL', FIX, 3, 'agreement.', changing(DATABASE, changeValue)),
+  ...['val5', '"Root"', 'storageVersion3.7.0'].map((text) =>
+    failure(`a disk that changes ${text}`, text.endsWith('0') ? UP : FIX, 3, '', (folder) => {
+      linkSync(folder.path(DATABASE), folder.path('link.db'));
+      corruptWrites(folder, text);
+    }),
+  ),
+  failure('a full disk', FIX, 1, 'io.no-space', (folder) => fillDiskAt(folder, 'clusterVersion3.5.0')),
+]);

@@ -1,0 +1,277 @@
+/** The promises of `restore`, on files of real etcd. */
+import assert from 'node:assert/strict';
+import { mkdirSync, statSync, utimesSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { restoredMemberDir, VERSIONS } from '../../support/fixtures.ts';
+import { editRows } from '../../support/member-copy.ts';
+import { NEEDS_LOCKS, NEEDS_ROOT } from '../../support/needs.ts';
+import { kubernetesDatabase } from '../../support/kubernetes.ts';
+import {
+  assertDurable,
+  type Buckets,
+  changeValue,
+  corruptWrites,
+  DATABASE,
+  dumpedBuckets,
+  type Failure,
+  failureTests,
+  fillDiskAt,
+  Folder,
+  hex,
+  onWrite,
+  readStart,
+  RECORD_DAMAGE,
+  resealed,
+  SCHEMA_DAMAGE,
+  SEGMENT,
+  userData,
+  zeroing,
+} from '../../support/promises.ts';
+
+const ALONE = 'backup.db --data-dir out';
+const CLUSTER =
+  '--initial-cluster a=http://127.0.0.1:41101,b=http://127.0.0.1:41102,c=http://127.0.0.1:41103';
+const ALL = `backup.db --all-members out ${CLUSTER}`;
+const RESULT = 'out/member/snap/db';
+const FIRST_SEGMENT = `wal/${basename(SEGMENT)}`;
+const BILLION = 1_000_000_000;
+const outputs = ['out'];
+
+const toRevision = (key = ''): number => Number.parseInt(key.slice(0, 16), 16);
+const lastRevision = (buckets: Buckets): number => toRevision(Object.keys(buckets['key']!).at(-1));
+const compactRevision = (buckets: Buckets): number =>
+  toRevision(buckets['meta']![hex('scheduledCompactRev')]);
+
+for (const version of VERSIONS) {
+  test(`restore keeps the keys, leases and users of a backup of ${version}`, async (t) => {
+    const folder = new Folder(t, version);
+    await folder.runKeeping(`restore ${ALONE}`, { outputs });
+    const expected = dumpedBuckets(`expected/buckets-snap-${version}.json`);
+    assert.deepEqual(userData(folder.buckets(RESULT)), userData(expected));
+    assert.equal(compactRevision(folder.buckets(RESULT)), 12);
+  });
+}
+
+for (const [archive, inner, flags] of [
+  ['restored-3node-by-3.6', 'r3.6', `--name a ${CLUSTER} --initial-cluster-token tokR`],
+  ['restored-3node-by-3.6', 'r3.6', `--name a ${CLUSTER} --initial-cluster-token tokR --preserve-layout`],
+  [
+    'restored-bump1000-by-3.6',
+    'rb3.6',
+    '--name solo --initial-cluster solo=http://127.0.0.1:41104 --initial-cluster-token tokS --bump-revision 1000 --mark-compacted',
+  ],
+] as const) {
+  test(`restore ${flags} writes the ids, the WAL and the rows of etcdutl`, async (t) => {
+    const folder = new Folder(t);
+    folder.addMember('upstream', restoredMemberDir({ archive, inner }));
+    await folder.run(`restore ${ALONE} ${flags}`);
+    const segment = readStart(folder.path(join('out/member', FIRST_SEGMENT)));
+    assert.ok(segment.equals(folder.read(join('upstream/member', FIRST_SEGMENT))));
+    assert.deepEqual(folder.list('out/member/snap'), folder.list('upstream/member/snap'));
+    const [ours, theirs] = [folder.buckets(RESULT), folder.buckets('upstream/member/snap/db')];
+    // etcdutl leaves the voters of the old cluster.
+    const voters = Object.keys(theirs['members']!).map((id) =>
+      BigInt(`0x${Buffer.from(id, 'hex').toString()}`),
+    );
+    theirs['meta']![hex('confState')] = hex(`{"voters":[${voters.join()}],"auto_leave":false}`);
+    assert.deepEqual(ours, theirs);
+  });
+}
+
+test('restore gives all members the same database, and a raised and compacted revision', async (t) => {
+  const folder = new Folder(t);
+  await folder.runKeeping(`restore ${ALL}`, { outputs });
+  const [first, ...others] = ['a', 'b', 'c'].map((name) => `out/${name}.etcd/member`);
+  const buckets = folder.buckets(`${first}/snap/db`);
+  assert.deepEqual([lastRevision(buckets), compactRevision(buckets)], [BILLION + 19, BILLION + 19]);
+  assert.equal(Object.keys(buckets['members']!).length, 3);
+  const readWal = (member: string): Buffer => readStart(folder.path(join(member, FIRST_SEGMENT)));
+  for (const other of others) {
+    assert.deepEqual(folder.buckets(`${other}/snap/db`), buckets);
+    assert.ok(!readWal(other).equals(readWal(first!)), 'two members have the same id');
+  }
+  const readKeys = async (path: string): Promise<string> => (await folder.run(`kv ls ${path}`)).stdout;
+  assert.equal(await readKeys(`${first}/snap/db`), await readKeys('backup.db'));
+});
+
+test('restore gives each new cluster other ids', async (t) => {
+  const folder = new Folder(t);
+  await folder.run(`restore ${ALONE}`);
+  await folder.run('restore backup.db --data-dir other');
+  assert.notDeepEqual(folder.buckets(RESULT)['members'], folder.buckets('other/member/snap/db')['members']);
+});
+
+test('restore raises the revision of Kubernetes data, and above that of an old directory', async (t) => {
+  const folder = new Folder(t);
+  await folder.run(`restore ${kubernetesDatabase('k8s-small')} --data-dir k8s`);
+  assert.ok(compactRevision(folder.buckets('k8s/member/snap/db')) > BILLION);
+  await folder.run('restore backup.db --data-dir old --bump-revision 5000000000 --mark-compacted');
+  await folder.run(`restore ${ALONE} --old-data-dir old`);
+  assert.ok(compactRevision(folder.buckets(RESULT)) >= 6 * BILLION + 19);
+});
+
+test('restore writes the versions of --target-version', async (t) => {
+  const folder = new Folder(t);
+  await folder.run(`restore ${ALONE} --target-version 3.5`);
+  const { meta, cluster } = folder.buckets(RESULT);
+  assert.deepEqual(
+    [meta![hex('storageVersion')], cluster![hex('clusterVersion')]],
+    [undefined, hex('3.5.0')],
+  );
+});
+
+test('restore applies the WAL of a member as etcd does, or up to --until', async (t) => {
+  const folder = new Folder(t);
+  await folder.run('restore data --data-dir early --until 15');
+  assert.equal(lastRevision(folder.buckets('early/member/snap/db')), 15);
+  folder.useLaggingMember();
+  await folder.runKeeping('restore data --data-dir out', { outputs });
+  assert.deepEqual(
+    userData(folder.buckets(RESULT)),
+    userData(dumpedBuckets('tail/tail-after-buckets-3.6.json')),
+  );
+});
+
+test('restore continues only with the flag that a fault needs', async (t) => {
+  const folder = new Folder(t);
+  await folder.run(`restore ${DATABASE} --data-dir bare --skip-hash-check`);
+  assert.deepEqual(userData(folder.buckets('bare/member/snap/db')), userData(dumpedBuckets()));
+  folder.change('backup.db', zeroing(5));
+  const { stdout, stderr } = await folder.run(`restore ${ALONE} --accept-loss`);
+  assert.match(stdout + stderr, /may be lost/);
+});
+
+test('restore writes private files, and the WAL to --wal-dir', async (t) => {
+  const folder = new Folder(t);
+  mkdirSync(folder.path('out/lost+found'), { recursive: true });
+  await folder.runKeeping(`restore ${ALONE} --wal-dir wal`, { outputs: ['out/member', 'wal'] });
+  assert.deepEqual(folder.list('out/member'), ['snap']);
+  const modes = ['out/member', RESULT, 'wal', FIRST_SEGMENT].map((name) => folder.mode(name));
+  assert.deepEqual(modes, ['700', '600', '700', '600']);
+  assert.equal(statSync(folder.path(FIRST_SEGMENT)).size, 64_000_000);
+});
+
+test('restore takes the owner from --owner, the target or the input member', NEEDS_ROOT, async (t) => {
+  const folder = new Folder(t);
+  mkdirSync(folder.path('empty'));
+  folder.setOwner('empty', 3, 4);
+  folder.setOwner('data', 5, 6);
+  await folder.run(`restore ${ALONE} --owner 1:2`);
+  await folder.run('restore backup.db --data-dir empty');
+  await folder.run('restore data --data-dir copy');
+  assert.deepEqual(
+    ['out', 'empty', 'copy'].flatMap((name) => folder.owners(name)),
+    ['1:2', '3:4', '5:6'],
+  );
+});
+
+test('restore writes nothing in a dry run', async (t) => {
+  const folder = new Folder(t);
+  for (const line of [ALL, 'data --data-dir out']) await folder.runKeeping(`restore ${line} --dry-run`);
+});
+
+test('restore syncs its result', (t) => assertDurable(new Folder(t), `restore ${ALL}`));
+
+function damaged(when: string, flags: string, code: string, change: (bytes: Buffer) => Buffer): Failure {
+  const prepare = (folder: Folder): void => folder.change('backup.db', change);
+  return { when, line: `${ALONE} ${flags}`.trim(), exitCode: 3, code, prepare };
+}
+
+function occupied(when: string, line: string, file: string): Failure {
+  return {
+    when,
+    line,
+    exitCode: 4,
+    code: 'restore.target-exists',
+    prepare: (folder) => folder.write(file, ''),
+  };
+}
+
+function miswritten(text: string, line: string): Failure {
+  const prepare = (folder: Folder): void => corruptWrites(folder, text);
+  return { when: `a disk that changes ${text} in ${line}`, line, exitCode: 3, code: '', prepare };
+}
+
+failureTests('restore', [
+  ...['', '--dry-run', '--preserve-layout', '--preserve-layout --quick'].map((flags) =>
+    damaged(`a wrong SHA-256 ${flags}`, flags, 'backup.digest', changeValue),
+  ),
+  ...[...RECORD_DAMAGE, ...SCHEMA_DAMAGE].map(([what, code, change]) =>
+    damaged(what, '', code, resealed(change)),
+  ),
+  damaged('damage with --preserve-layout', '--preserve-layout', 'bolt.page.id', resealed(zeroing(5))),
+  damaged('damage with --skip-hash-check', '--skip-hash-check', 'bolt.page.id', zeroing(5)),
+  damaged('a backup that is cut off', '', 'backup.size', (bytes) => bytes.subarray(0, 20_000)),
+  {
+    when: 'a file without a SHA-256',
+    line: `${DATABASE} --data-dir out`,
+    exitCode: 1,
+    code: 'backup.digest-missing',
+  },
+  {
+    when: 'a member that has lost entries',
+    line: 'data --data-dir out',
+    exitCode: 4,
+    code: 'recover.loss',
+    prepare(folder) {
+      folder.change(DATABASE, zeroing(0, 16));
+      folder.change(SEGMENT, changeValue);
+    },
+  },
+  {
+    when: 'a running etcd',
+    line: 'data --data-dir out',
+    exitCode: 4,
+    code: 'lock.held',
+    prepare: (folder) => folder.lock(),
+    ...NEEDS_LOCKS,
+  },
+  {
+    when: 'an input that changes during the copy',
+    line: ALONE,
+    exitCode: 1,
+    code: 'backup.changing',
+    outputs: ['backup.db'],
+    prepare: (folder) =>
+      onWrite(folder, (bytes) => {
+        utimesSync(folder.path('backup.db'), 1, 1);
+        return bytes;
+      }),
+  },
+  occupied('a data directory that is not empty', ALONE, 'out/file'),
+  occupied('a WAL directory that is not empty', `${ALONE} --wal-dir wal`, 'wal/file'),
+  occupied('a last member that exists', ALL, 'out/c.etcd/file'),
+  miswritten('val5', ALONE),
+  miswritten('val5', `${ALONE} --preserve-layout --quick`),
+  miswritten('val5', 'data --data-dir out'),
+  miswritten('"Root"', ALONE),
+  {
+    when: 'a disk that is full after the database',
+    line: ALL,
+    exitCode: 1,
+    code: 'io.no-space',
+    prepare: (folder) => fillDiskAt(folder, '"Root"'),
+  },
+  { when: 'a target inside the input', line: 'data --data-dir data/out', exitCode: 2, code: 'usage' },
+  {
+    when: 'a name outside the cluster',
+    line: `${ALONE} --name d ${CLUSTER}`,
+    exitCode: 2,
+    code: 'restore.membership',
+  },
+  { when: 'a bump without a compaction', line: `${ALONE} --bump-revision 5`, exitCode: 2, code: 'usage' },
+  {
+    when: 'a computed bump for one member of several',
+    line: `${ALONE} --name a ${CLUSTER} --bump-revision auto`,
+    exitCode: 4,
+    code: 'restore.bump',
+  },
+  {
+    when: 'the alarm CORRUPT',
+    line: `${DATABASE} --data-dir out --skip-hash-check`,
+    exitCode: 4,
+    code: 'recover.loss',
+    prepare: (folder) => editRows(folder.path('data'), 'alarm', { '\x08\x01\x10\x02': '' }),
+  },
+]);
