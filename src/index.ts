@@ -14,14 +14,17 @@ export {
 } from './commands/bundle/options.ts';
 export { checkV2store, type CheckV2storeResult } from './commands/check-v2store/options.ts';
 export { compare, type CompareResult } from './commands/compare/options.ts';
-export { convert, type ConvertOptions, type ConvertResult } from './commands/convert/options.ts';
+export { convert } from './commands/convert/command.ts';
+export type { ConvertOptions, ConvertResult } from './commands/convert/convert.ts';
 export { defrag } from './commands/defrag/command.ts';
 export type { DefragOptions, DefragResult } from './commands/defrag/defrag.ts';
 export { diff, type ChangedKey, type DiffOptions } from './commands/diff/options.ts';
 export { doctor, type DoctorOptions, type DoctorResult } from './commands/doctor/options.ts';
-export { drill, type DrillOptions, type DrillResult } from './commands/drill/options.ts';
+export { drill } from './commands/drill/command.ts';
+export type { DrillOptions, DrillResult } from './commands/drill/drill.ts';
 export { du, type DuOptions, type DuResult } from './commands/du/options.ts';
-export { edit, type EditOptions, type EditResult } from './commands/edit/options.ts';
+export { edit } from './commands/edit/command.ts';
+export type { EditOptions, EditResult } from './commands/edit/edit.ts';
 export { hashkv, type HashkvOptions, type HashkvResult } from './commands/hashkv/options.ts';
 export { k8sDeleted, type K8sDeletedOptions } from './commands/k8s/deleted-options.ts';
 export { k8sExtract, type K8sExtractOptions, type K8sExtractResult } from './commands/k8s/extract-options.ts';
@@ -29,10 +32,14 @@ export { k8sGet, type K8sGetOptions, type KubeObject } from './commands/k8s/get-
 export { kvEvents, type KeyEvent, type KvEventsOptions } from './commands/kv/events-options.ts';
 export { kvGet, type KvGetOptions } from './commands/kv/get-options.ts';
 export { kvRestore, type KvRestoreOptions, type KvRestoreResult } from './commands/kv-restore/options.ts';
-export { migrate, type MigrateOptions, type MigrateResult } from './commands/migrate/options.ts';
-export { recover, type RecoverOptions, type RecoverResult } from './commands/recover/options.ts';
+export { migrate } from './commands/migrate/command.ts';
+export type { MigrateOptions, MigrateResult } from './commands/migrate/migrate.ts';
+export { recover } from './commands/recover/command.ts';
+export type { RecoverOptions, RecoverResult } from './commands/recover/recover.ts';
 export { report, type ReportOptions, type ReportResult } from './commands/report/options.ts';
-export { restore, type RestoreOptions, type RestoreResult } from './commands/restore/options.ts';
+export { restore } from './commands/restore/command.ts';
+export type { RestoreOptions } from './commands/restore/request.ts';
+export type { RestoreResult } from './commands/restore/result.ts';
 export { save, type SaveOptions, type SaveResult } from './commands/save/options.ts';
 export { status, type StatusResult } from './commands/status/options.ts';
 export {

@@ -17,7 +17,7 @@ import { appendRange, countRevisions, type RevisionRange, subtractRanges } from 
 import { isEdited, type Origin, type OriginFacts } from '../store/schema/origin.ts';
 import type { Version } from '../store/versions.ts';
 
-/** The result of `recover`. Sizes are in bytes, and times are in milliseconds. */
+/** The outcome of a recovery. */
 export interface RecoverReport
   extends
     Pick<
@@ -40,8 +40,11 @@ export interface RecoverReport
 
 /** The inputs of one history, and the state that they lead to. */
 export interface InputHistory {
+  /** The inputs to pass to another recovery. */
   paths: string[];
+  /** Revision of that state. */
   revision: number;
+  /** Number of keys in that state. */
   keyCount: number;
 }
 
@@ -63,8 +66,13 @@ const BASES: Record<RecoveryBaseKind, (path: string) => string> = {
 };
 
 /** Returns the base with its position. */
-export function describeBase({ base: { kind, path, index, revision } }: RecoverReport): string {
-  return `${BASES[kind](path)}, at ${index === undefined ? '' : `entry ${index}, `}revision ${revision}`;
+export function describeBase({
+  kind,
+  path,
+  index,
+  revision,
+}: Omit<RecoverReport['base'], 'index'> & { index: number | null }): string {
+  return `${BASES[kind](path)}, at ${index === null ? '' : `entry ${index}, `}revision ${revision}`;
 }
 
 /** Returns one sentence for each loss and for each group of affected keys. */
@@ -104,6 +112,11 @@ export function describeRecovery(report: RecoverReport): string[] {
     ...describeAssumption(report).map((sentence) => `assumed: ${sentence}`),
     describeVerdict(report),
   ];
+}
+
+/** Returns a verdict as the results of commands have it. */
+export function verdictJson(verdict: RecoverReport['verdict']): 'consistent' | 'partial' {
+  return verdict === 'CONSISTENT' ? 'consistent' : 'partial';
 }
 
 /** A result after its audit. */

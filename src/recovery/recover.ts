@@ -126,10 +126,7 @@ export async function recover(
     reasons.push(`${path} may hold data of etcd, so pass it on its own or leave it out with --exclude`);
   if (options.walDir !== undefined && inputs.every((input) => input.isFile))
     inputs.push(await openDamagedInput(options.walDir, {}, context));
-  return await inputs.reduce(
-    (work, input) => input.withDisplayPaths(work),
-    recoverOpened(inputs, { ...options, unreadable: reasons, skipped }, context),
-  );
+  return await writeRecovery(inputs, { ...options, unreadable: reasons, skipped }, context);
 }
 
 async function mayBeInput(path: string, context: Context): Promise<boolean> {
@@ -155,8 +152,8 @@ async function openWithFiles(
     listMemberFiles(input);
     return input;
   } catch (error) {
-    using failed = input;
-    throw failed.withDisplayPaths(error);
+    using _ = input;
+    throw error;
   }
 }
 
@@ -208,8 +205,8 @@ export interface Recovery extends Disposable {
   assertUnchanged(): void;
 }
 
-/** Like `recover`, for inputs that are already open. */
-async function recoverOpened(
+/** Plans the recovery, and writes the files that the options name. */
+async function writeRecovery(
   inputs: readonly OpenedInput[],
   options: OpenedOptions,
   context: Context,
@@ -220,7 +217,7 @@ async function recoverOpened(
   using staged = stagedList<StagedFile>();
   const stage = (path: string): StagedFile =>
     staged[staged.push(stageFile(context.disk, path, { mode: FILE_MODE })) - 1]!;
-  const shown = inputs.reduce((list, input) => input.withDisplayPaths(list), report.losses);
+  const shown = context.names.withDisplayPaths(report.losses);
   if (options.lost !== undefined) writeLost(shown, recovery.affectedKeys(), stage(options.lost));
   recovery.releaseKeys();
   if (options.output !== undefined) {

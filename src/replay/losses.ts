@@ -6,33 +6,35 @@ import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
 import { describeRanges, type RevisionRange } from './ranges.ts';
 import { writeIn } from './shared-history.ts';
 
+/**
+ * - `revisions`: these revisions are certainly lost.
+ * - `partial-revisions`: the last changes of these revisions may be missing.
+ * - `compacted-keys`: keys that were last written at these revisions may be missing.
+ * - `lost-pages`: keys that were written at these revisions may be missing, outdated or back after a deletion.
+ * - `later-writes`: writes after the result's revision may be missing.
+ * - `uncommitted`: writes that are not known to be committed were skipped.
+ * - `values`: a value may be wrong, and it is unknown which one.
+ * - `bucket`: leases, users, roles or v2 keys are lost or old.
+ * - `history`: an input may be from the other side of a restore or an offline edit.
+ * - `entries`: WAL entries are missing, or their outcome is unknown, so any key that they wrote may be wrong.
+ * - `unproven`: nothing confirms the result, so keys may be missing, old or wrong.
+ */
+export type LossKind =
+  | 'revisions'
+  | 'partial-revisions'
+  | 'compacted-keys'
+  | 'lost-pages'
+  | 'later-writes'
+  | 'uncommitted'
+  | 'values'
+  | 'bucket'
+  | 'history'
+  | 'entries'
+  | 'unproven';
+
 /** Data that is lost or may be lost. */
 export interface Loss {
-  /**
-   * - `revisions`: these revisions are certainly lost.
-   * - `partial-revisions`: the last changes of these revisions may be missing.
-   * - `compacted-keys`: keys that were last written at these revisions may be missing.
-   * - `lost-pages`: keys that were written at these revisions may be missing, outdated or back after a deletion.
-   * - `later-writes`: writes after the result's revision may be missing.
-   * - `uncommitted`: writes that are not known to be committed were skipped.
-   * - `values`: a value may be wrong, and it is unknown which one.
-   * - `bucket`: leases, users, roles or v2 keys are lost or old.
-   * - `history`: an input may be from the other side of a restore or an offline edit.
-   * - `entries`: WAL entries are missing, or their outcome is unknown, so any key that they wrote may be wrong.
-   * - `unproven`: nothing confirms the result, so keys may be missing, old or wrong.
-   */
-  kind:
-    | 'revisions'
-    | 'partial-revisions'
-    | 'compacted-keys'
-    | 'lost-pages'
-    | 'later-writes'
-    | 'uncommitted'
-    | 'values'
-    | 'bucket'
-    | 'history'
-    | 'entries'
-    | 'unproven';
+  kind: LossKind;
   message: string;
   revisions?: readonly RevisionRange[];
   /** Indexes of the WAL entries that are lost. */
@@ -99,9 +101,11 @@ export interface AffectedKey {
 
 /** Number of records that one source contributed. */
 export interface SourceCount {
+  /** The input. */
   path: string;
   /** `tree`: reachable from a valid meta page. `WAL`: written by an entry. `page scan`: found in another page. */
   by: 'tree' | 'WAL' | 'page scan';
+  /** Number of records. */
   recordCount: number;
 }
 

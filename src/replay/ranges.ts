@@ -2,7 +2,9 @@
 
 /** The revisions from `first` to `last`, inclusive. */
 export interface RevisionRange {
+  /** The lowest number in the range. */
   first: number;
+  /** The highest number in the range. */
   last: number;
 }
 

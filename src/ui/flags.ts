@@ -31,6 +31,8 @@ interface FlagBase {
   isVerbatim?: boolean;
   /** Whether an empty value stays in a list, so that the operation can reject an unset variable of a script. */
   keepsEmpty?: boolean;
+  /** Whether a boolean is undefined if it is not given, because `false` has a meaning of its own. */
+  isTristate?: true;
   /** Whether the command fails without the flag. */
   isRequired?: true;
   /** Types that the library accepts for a text flag besides a string. `true` stands for `bare`. */
@@ -65,7 +67,8 @@ interface KindValues {
 
 type ValueOf<F extends Flag> =
   | (F extends { kind: 'choice'; words: readonly (infer Word)[] } ? Word : KindValues[F['kind']])
-  | (F extends { default: string } | { isRequired: true } | { kind: 'boolean' | 'list' } ? never : undefined);
+  | (F extends { default: string } | { isRequired: true } | { kind: 'boolean' | 'list' } ? never : undefined)
+  | (F extends { isTristate: true } ? undefined : never);
 
 /** Validated and converted values of the flags `F`. */
 export type FlagValues<F extends Flags> = { -readonly [Name in keyof F]: ValueOf<F[Name]> };
@@ -105,7 +108,8 @@ export function flagValues<F extends Flags>(
     if (texts.length === 0 && flag.default !== undefined) texts.push(flag.default);
     // The last value of a repeated flag wins.
     const last = texts.at(-1);
-    if (flag.kind === 'boolean') values[name] = last === 'true';
+    if (last === undefined && flag.isTristate) values[name] = undefined;
+    else if (flag.kind === 'boolean') values[name] = last === 'true';
     else if (flag.kind === 'list') values[name] = readList(texts, flag);
     else values[name] = last === undefined ? undefined : readValue(formatLabel(name), flag, last);
   }

@@ -4,6 +4,11 @@ import type { Context } from '../context.ts';
 import { readIdentities } from '../input/identities.ts';
 import type { FlagCall, Flags } from './flags.ts';
 
+/** Returns the flags that a suggested command needs to read the same input, each with a leading space. */
+export function identityFlags(paths: readonly string[]): ShellText {
+  return paths.reduce<ShellText>((all, path) => sh`${all} ${option('identity', path)}`, sh``);
+}
+
 /** Throws if an identity file is unreadable, or holds no secret key of age. */
 export function inputAccessOf({
   flags,
@@ -11,7 +16,7 @@ export function inputAccessOf({
 }: Pick<FlagCall<{}>, 'flags' | 'given'>): Pick<Context, 'identities' | 'inputFlags' | 'networkTimeoutMs'> {
   return {
     identities: flags.identity.flatMap(readIdentities),
-    inputFlags: flags.identity.reduce<ShellText>((all, path) => sh`${all} ${option('identity', path)}`, sh``),
+    inputFlags: identityFlags(flags.identity),
     // The default of the flag is meant for a lock, and is too short for a network.
     networkTimeoutMs: given.has('timeout') ? flags.timeout : undefined,
   };

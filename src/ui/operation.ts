@@ -33,8 +33,8 @@ type PrinterHooks<Op extends Operation> = Options<Op> extends { printer?: infer 
 /** The options that a listing receives if it skips damage. */
 export type WithItems<Own extends DamageOptions, Listed> = Filled<Own, 'onFinding'> & ItemOptions<Listed>;
 
-/** Options whose names have no flag: the callbacks, and those of every function. */
-type Unflagged = `on${Capitalize<string>}` | 'printer' | keyof RunOptions;
+/** Options whose names have no flag: the callbacks, those of every function, and facts that only a command can pass. */
+type Unflagged = 'fromCommand' | `on${Capitalize<string>}` | 'printer' | keyof RunOptions;
 
 type FlagOptions<F extends Flags> = {
   [Name in keyof F as F[Name] extends { isCommandOnly: true } ? never : CamelCase<Name>]: FlagValues<F>[Name];
@@ -59,7 +59,7 @@ type RequiredNames<F extends Flags> = {
 /** The options as a caller gives them. Flags supply the defaults. */
 type Given<F extends Flags, Own> = Omit<
   { [Name in keyof Own]?: Own[Name] | undefined },
-  'onItem' | 'printer'
+  'onItem' | 'printer' | 'fromCommand'
 > &
   Pick<Own, RequiredNames<F> & keyof Own>;
 
@@ -93,6 +93,8 @@ export interface CommandSteps<Own, Outcome> {
 
 interface OperationDefinition<F extends Flags, Op extends Operation>
   extends Definition<F, Op>, ResultText<Result<NoInfer<Op>>, CommandCall<NoInfer<F>>> {
+  /** Whether etcdutl accepts any output format here, because it prints nothing. */
+  ignoresFormatUpstream?: boolean;
   /** Returns the exit status. Defaults to `good`. */
   status?(result: Result<NoInfer<Op>>): ExitStatus;
   /** Replaces `print(await perform())`, for example to behave like etcdutl. */
@@ -137,7 +139,8 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
     async run(given) {
       const call = withPositions(definition.flags, given);
       // An unknown format fails before the work. A command with formats of its own checks them itself.
-      if (!('write-out' in definition.flags)) formatOf(call);
+      const ignoresFormat = definition.ignoresFormatUpstream && call.style.compat;
+      if (!('write-out' in definition.flags) && !ignoresFormat) formatOf(call);
       const { perform, finish } = startCommand(definition, call);
       const print = (result: Result<Op>): ExitStatus => {
         const status = definition.status?.(result) ?? 'good';

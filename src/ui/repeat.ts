@@ -4,7 +4,7 @@ import { formatUntil } from '../replay/until-text.ts';
 import type { Until } from '../replay/until.ts';
 
 /** Flags that shape only the output of one run. */
-const NOT_REPEATED = ['verbose', 'json', 'write-out'];
+const NOT_REPEATED = ['verbose', 'quiet', 'json', 'write-out'];
 
 /** Returns the command `name` with the operands and flags of `call`, except for the flags in `omitted`. */
 export function repeatCommand(

@@ -6,16 +6,10 @@ import { contradiction } from './key-range.ts';
 
 /** Returns undefined if the flag is absent. Throws `usage` for an invalid value, or if `--rev` is set too. */
 export function readUntil(
-  {
-    until: text,
-    rev = 0,
-  }: {
-    until: string | undefined;
-    rev?: number;
-  },
+  { until, rev = 0 }: { until?: string | number | Date | undefined; rev?: number | undefined },
   notice?: Context['notice'],
 ): Until | undefined {
-  if (text === undefined) return undefined;
+  if (until === undefined) return undefined;
   if (rev !== 0) throw contradiction('until', 'rev');
-  return parseUntil(text, notice);
+  return parseUntil(until instanceof Date ? until.toISOString() : String(until), notice);
 }

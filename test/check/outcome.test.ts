@@ -196,7 +196,7 @@ test('points from the database of a member to its directory, whose WAL can hold 
   const member = memberDir('3.6');
   const database = join(member, 'snap', 'db');
   assert.deepEqual((await verify(database)).next.step, { kind: 'check-member', path: member });
-  const options = { target: { dataDir: join(scratch(t), 'data') }, isHashCheckSkipped: true, isDryRun: true };
+  const options = { target: { dataDir: join(scratch(t), 'data') }, skipHashCheck: true, dryRun: true };
   const { warnings } = await restoreSnapshot(database, options, plainContext());
   assert.match(warnings.join(), /lacks any writes that only the WAL holds/);
 });

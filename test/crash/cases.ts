@@ -12,7 +12,8 @@ import { OutputFile } from '../../src/output/file.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { fetchSnapshot } from '../../src/commands/save/fetch.ts';
 import { writeMetricsFile } from '../../src/output/metrics-file.ts';
-import { restoreSnapshot, type RestoreOptions } from '../../src/commands/restore/restore.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../src/commands/restore/request.ts';
 import { saveSnapshot } from '../../src/commands/save/save.ts';
 import type { Version } from '../../src/store/versions.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
@@ -81,17 +82,21 @@ const DEFRAGS: Case[] = [
 
 const CLUSTER = {
   initialCluster: 'm1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380',
-  token: 'crash-test',
-  learners: ['m3'],
+  initialClusterToken: 'crash-test',
+  learner: ['m3'],
 };
 
 type RestoreCase = Omit<Case, 'run' | 'isRefusedOnceDone'>;
 
-function restoreCase(options: (root: string) => RestoreOptions, more: RestoreCase): Case {
+function restoreCase(options: (root: string) => RestoreRequest, more: RestoreCase): Case {
   return {
     ...more,
     run: (root, context) =>
-      restoreSnapshot(join(root, 'backup.db'), { token: CLUSTER.token, ...options(root) }, context),
+      restoreSnapshot(
+        join(root, 'backup.db'),
+        { initialClusterToken: CLUSTER.initialClusterToken, ...options(root) },
+        context,
+      ),
     isRefusedOnceDone: true,
   };
 }
@@ -100,7 +105,7 @@ function restoreCase(options: (root: string) => RestoreOptions, more: RestoreCas
 const single = (
   name: string,
   version: Version,
-  options: Partial<RestoreOptions> = {},
+  options: Partial<RestoreRequest> = {},
   isVariant = false,
 ): Case =>
   restoreCase((root) => ({ ...options, target: { dataDir: join(root, 'here/data') } }), {
@@ -163,7 +168,7 @@ const RESTORES: Case[] = [
     run: (root, context) =>
       restoreSnapshot(
         join(root, 'data'),
-        { token: CLUSTER.token, target: { dataDir: join(root, 'here/data') } },
+        { initialClusterToken: CLUSTER.initialClusterToken, target: { dataDir: join(root, 'here/data') } },
         context,
       ),
     checked: [{ path: 'data' }, { path: 'here/data' }],
@@ -213,7 +218,7 @@ const TO_LEVEL: Case = {
   isInGate: true,
   before: () => new Map([...written('3.6')(), ['here', directory(0o755)]]),
   run: (root, context) =>
-    convert({ path: join(root, 'data'), output: join(root, 'here/level'), to: 'level' }, context),
+    convert(join(root, 'data'), { output: join(root, 'here/level'), to: 'level' }, context),
   checked: [{ path: 'data' }, { path: 'here/level' }],
   isRefusedOnceDone: true,
 };
@@ -225,7 +230,7 @@ const CONVERSIONS: Case[] = [
     before: () => after(TO_LEVEL),
     run: (root, context) => {
       const path = join(root, 'here/level/member/snap/db');
-      return convert({ path, output: join(root, 'here/back.db'), to: 'bolt' }, context);
+      return convert(path, { output: join(root, 'here/back.db'), to: 'bolt' }, context);
     },
     checked: [{ path: 'here/level' }, { path: 'here/back.db' }],
     isRefusedOnceDone: true,

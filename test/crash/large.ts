@@ -80,7 +80,7 @@ async function largeMember(version: Version): Promise<Tree> {
     const dataDir = join(root, 'data');
     await restoreSnapshot(
       join(root, 'backup.db'),
-      { token: 'large', bump: 0, target: { dataDir } },
+      { initialClusterToken: 'large', bump: 0, target: { dataDir } },
       plainContext(),
     );
     const database = join(root, DATA_DATABASE);
@@ -120,7 +120,7 @@ export const LARGE_CASES: readonly Case[] = [
     run: (root, context) =>
       restoreSnapshot(
         join(root, 'backup.db'),
-        { token: 'large', bump: 0, target: { dataDir: join(root, 'here/data') } },
+        { initialClusterToken: 'large', bump: 0, target: { dataDir: join(root, 'here/data') } },
         context,
       ),
     checked: [{ path: 'here/data' }],

@@ -33,10 +33,7 @@ const RUNS: ReadonlyArray<[name: string, run: Run]> = [
   [
     'migrate',
     (root, disk) =>
-      migrate(
-        { dataDir: join(root, 'data'), target: { major: 3, minor: 6 }, timeoutMs: 1000 },
-        plainContext({ disk }),
-      ),
+      migrate(join(root, 'data'), { targetVersion: '3.6', timeout: 1000 }, plainContext({ disk })),
   ],
 ];
 
@@ -45,7 +42,7 @@ async function crashCase(folder: string): Promise<Tree> {
   const root = join(folder, 'first');
   const disk = hastyDisk();
   const path = copyFixture(join(folder, 'bolt'), '3.5');
-  await convert({ path, output: join(root, 'data'), to: 'level' }, plainContext({ disk }));
+  await convert(path, { output: join(root, 'data'), to: 'level' }, plainContext({ disk }));
   return readTree(root);
 }
 

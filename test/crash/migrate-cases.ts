@@ -19,15 +19,13 @@ const migrateCase = ({ name, before, from, to, isFixing = false, walDir }: Migra
   name,
   before,
   run: (root, context) => {
-    const [major, minor] = to.split('.').map(Number) as [number, number];
     const options = {
-      dataDir: join(root, 'data'),
       walDir: walDir === undefined ? undefined : join(root, walDir),
-      target: { major, minor },
+      targetVersion: to,
       fixClusterVersion: isFixing,
-      timeoutMs: TIMEOUT_MS,
+      timeout: TIMEOUT_MS,
     };
-    return migrate(options, context);
+    return migrate(join(root, 'data'), options, context);
   },
   checked: [{ path: 'data', ...(walDir === undefined ? {} : { walDir }) }],
   ...(isFixing ? { swapped: DATA_DATABASE } : { edited: DATA_DATABASE }),

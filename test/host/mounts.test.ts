@@ -53,6 +53,6 @@ test('names the missing disk of k3s, and hands over no restore', needsLinux(), a
     'var/lib/rancher/.keep': '',
   });
   assert.equal((await diagnoseRoot(root)).cause?.id, 'disk-unmounted');
-  const options = { root, target: { allMembers: 'out' }, environment: {} };
+  const options = { root, target: { allMembers: 'out' } };
   await assert.rejects(prepareHost(options, plainContext()), /rancher is not mounted/);
 });

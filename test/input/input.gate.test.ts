@@ -113,10 +113,10 @@ describe('an input', () => {
     await assert.rejects(restoreSnapshot(path, options, context), { code: 'bundle.gzip' });
     const warnings: string[] = [];
     const log = { ...context.log, warn: (_: object, message: string) => void warnings.push(message) };
-    await assert.rejects(restoreSnapshot(path, { ...options, isHashCheckSkipped: true }, context), {
+    await assert.rejects(restoreSnapshot(path, { ...options, skipHashCheck: true }, context), {
       code: 'bundle.gzip',
     });
-    const report = await restoreSnapshot(path, { ...options, acceptsLoss: true }, plainContext({ log }));
+    const report = await restoreSnapshot(path, { ...options, acceptLoss: true }, plainContext({ log }));
     assert.match(report.warnings.join('\n'), /a value may be wrong/);
     assert.match(warnings.join('\n'), /the CRC-32 of the content/);
   });

@@ -232,8 +232,8 @@ for (const version of VERSIONS.filter(isTestedInFull)) {
       cpSync(dataDir, copy, { recursive: true });
       await defrag(dataDir, OPTIONS, plainContext());
       const [level, back] = [`${dataDir}-level`, `${dataDir}-back`];
-      await convert({ path: copy, output: level, to: 'level' }, plainContext());
-      await convert({ path: level, output: back, to: 'bolt' }, plainContext());
+      await convert(copy, { output: level, to: 'level' }, plainContext());
+      await convert(level, { output: back, to: 'bolt' }, plainContext());
       // Each server replays the WAL entries after the database's last one.
       const contents: unknown[] = [];
       for (const directory of [dataDir, back, copy]) {

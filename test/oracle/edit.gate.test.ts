@@ -7,7 +7,7 @@ import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
 import { plainContext } from '../../src/context.ts';
 import { compareMembers } from '../../src/commands/compare/compare.ts';
-import { editDatabase, type EditReport } from '../../src/commands/edit/edit.ts';
+import { editDatabase, type EditResult } from '../../src/commands/edit/edit.ts';
 import type { EditChanges } from '../../src/commands/edit/changes.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { scratch } from '../support/scratch.ts';
@@ -28,7 +28,7 @@ import { QUICK } from './server.ts';
 const QUOTA = 1 << 20;
 const CHEAP_PASSWORDS = ['--bcrypt-cost=4'];
 
-async function edit(dataDir: string, changes: EditChanges): Promise<EditReport & { output: string }> {
+async function edit(dataDir: string, changes: EditChanges): Promise<EditResult & { output: string }> {
   const output = `${dataDir}.db`;
   return { ...(await editDatabase(dataDir, { changes, output }, plainContext())), output };
 }

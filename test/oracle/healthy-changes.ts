@@ -195,7 +195,7 @@ async function restoredByUs(version: Version, { folder, sample }: Kitchen): Prom
   const initialCluster = ['a', 'b', 'c']
     .map((name, index) => `${name}=http://127.0.0.1:${index + 1}`)
     .join(',');
-  await restoreSnapshot(backup, { target: { allMembers }, initialCluster, learners: ['c'] }, plainContext());
+  await restoreSnapshot(backup, { target: { allMembers }, initialCluster, learner: ['c'] }, plainContext());
   for (const name of ['a', 'c'])
     await sample({ name: `member ${name} of three`, path: join(allMembers, `${name}.etcd`) });
   for (const targetVersion of VERSIONS) {

@@ -115,7 +115,7 @@ for (const version of VERSIONS) {
         await writeOlder(older);
         assert.equal((await verifyAll([operand])).outcome, 'good', operand);
         const report = await drill(operand, { etcd: etcdProgram(t, version) }, context);
-        assert.equal(report.hash, hash, operand);
+        assert.equal(report.keysSha256, hash, operand);
         const name = await writeOlder(damaged);
         const { outcome, backups } = await verifyAll([operand]);
         assert.deepEqual([outcome, backups[0]!.path], ['damage', `${operand}/${name}`]);
@@ -141,7 +141,7 @@ for (const version of VERSIONS) {
     }
     const { pruned, sizeBytes, revision } = await takeBackup(options, context);
     assert.deepEqual([pruned, sizeBytes > UPLOAD_PART_SIZE], [[first.path], true]);
-    const { hash } = await drill(options.destination, { etcd: etcdProgram(t, version) }, context);
+    const { keysSha256: hash } = await drill(options.destination, { etcd: etcdProgram(t, version) }, context);
     assert.equal(hash, (await keysAt(client, revision)).hash);
     setVariables(t, { AWS_SECRET_ACCESS_KEY: 'wrong' });
     assert.equal((await verifyAll([options.destination])).counts.unchecked, 1);

@@ -74,7 +74,7 @@ test('the level engine holds the same data as real etcd', { skip }, async (t) =>
   await subject.kill();
   await unfinished;
   const converted = join(folder, 'converted');
-  await convert({ path: dataDir, output: converted, to: 'bolt' }, plainContext());
+  await convert(dataDir, { output: converted, to: 'bolt' }, plainContext());
   subject = await startSubject({ dataDir });
   const heir = await startEtcd('3.6', { dataDir: converted });
   endAfter(t, () => heir);

@@ -21,8 +21,7 @@ import { readMetas } from '../../src/format/bolt/meta.ts';
 import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/context.ts';
 import { readDatabaseSchema } from '../../src/datadir/schema-reader.ts';
-import { migrate, type MigrateOptions, type MigrateReport } from '../../src/commands/migrate/migrate.ts';
-import { parseTarget } from '../../src/commands/migrate/plan.ts';
+import { migrate, type MigrateOptions, type MigrateResult } from '../../src/commands/migrate/migrate.ts';
 import { usedSizeOf } from '../crash/case.ts';
 import { type ExitStatus, startVictim } from '../crash/child.ts';
 import { IN_PLACE } from '../crash/migrate-cases.ts';
@@ -110,8 +109,8 @@ function copyOf(source: Source, name: string): string {
   return dataDir;
 }
 
-function run(dataDir: string, to: string, over: Partial<MigrateOptions> = {}): Promise<MigrateReport> {
-  return migrate({ dataDir, target: parseTarget(to), timeoutMs: 1000, ...over }, plainContext());
+function run(dataDir: string, to: string, over: Partial<MigrateOptions> = {}): Promise<MigrateResult> {
+  return migrate(dataDir, { targetVersion: to, ...over, timeout: over.timeout ?? 1000 }, plainContext());
 }
 
 /** Fails if etcd starts from upstream's migration, which would make our refusal wrong. */

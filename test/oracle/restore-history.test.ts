@@ -91,7 +91,12 @@ for (const version of ['3.5', '3.6', '3.7'] as const)
           `--initial-advertise-peer-urls=${peerUrls}`,
           '--initial-cluster-token=t',
         ];
-        const options = { target: { name, dataDir, peerUrls }, initialCluster, token: 't', bump: BUMP };
+        const options = {
+          target: { name, dataDir, peerUrls },
+          initialCluster,
+          initialClusterToken: 't',
+          bump: BUMP,
+        };
         if (name === 'a')
           await succeeded(
             etcdutl(version, [

@@ -7,11 +7,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
 import { recover } from '../../src/recovery/recover.ts';
-import {
-  type RestoreOptions,
-  type RestoreReport,
-  restoreSnapshot,
-} from '../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../src/commands/restore/request.ts';
+import type { RestoreResult } from '../../src/commands/restore/result.ts';
+import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { scratch } from '../support/scratch.ts';
 import { databasePath } from '../support/simulated-member.ts';
@@ -110,7 +108,7 @@ async function started(t: TestContext, version: Version, options: StartOptions):
 }
 
 interface Restored {
-  report: RestoreReport;
+  report: RestoreResult;
   start: StartOptions & { name: string; ports: Ports };
 }
 
@@ -118,7 +116,7 @@ interface Restored {
 async function restoreOne(
   dir: string,
   snapshot: string,
-  over: Partial<RestoreOptions> = {},
+  over: Partial<RestoreRequest> = {},
   walDir?: string,
 ): Promise<Restored> {
   const ports = await freeMemberPorts();
@@ -227,7 +225,7 @@ describe('a cluster restored in one run', { concurrency: 2 }, () => {
       const { snapshot, content } = await sourceOf(from);
       const { servers, report } = await restoreThree(t, { snapshot, to, learners: ['c'] });
       const listed = (await ask(servers[0]!, ['member', 'list'])).stdout.split('\n');
-      const learner = report.members.find((member) => member.isLearner)!.id.toString(16);
+      const learner = report.members.find((member) => member.learner)!.id;
       assert.match(
         listed.find((line) => line.startsWith(learner))!,
         /, true$/,
@@ -262,12 +260,17 @@ interface Three {
 async function restoreThree(
   t: TestContext,
   { snapshot, to, learners = [] }: Three,
-): Promise<{ servers: EtcdServer[]; report: RestoreReport }> {
+): Promise<{ servers: EtcdServer[]; report: RestoreResult }> {
   const dir = scratch(t);
   const names = ['a', 'b', 'c'];
   const ports = await Promise.all(names.map(() => freeMemberPorts()));
   const initialCluster = names.map((name, i) => `${name}=${peerUrlOf(ports[i]!)}`).join(',');
-  const options = { target: { allMembers: join(dir, 'out') }, initialCluster, targetVersion: to, learners };
+  const options = {
+    target: { allMembers: join(dir, 'out') },
+    initialCluster,
+    targetVersion: to,
+    learner: learners,
+  };
   const report = await restoreSnapshot(snapshot, { ...options, bump: 0 }, plainContext());
   const servers = await startCluster(
     to,
@@ -306,7 +309,7 @@ describe('a bumped revision', { concurrency: 2 }, () => {
     const { header } = await getAll(old);
     await old.kill();
 
-    const { report, start } = await restoreOne(dir, snapshot, { oldDataDirs: [oldDataDir] });
+    const { report, start } = await restoreOne(dir, snapshot, { oldDataDir: [oldDataDir] });
     assert.ok(report.bump!.newRevision >= header.revision + 1e9, JSON.stringify(report.bump));
     assert.ok(report.bump!.newRevision < header.revision + 1e9 + 3000);
     const server = await started(t, '3.6', start);

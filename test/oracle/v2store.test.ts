@@ -8,8 +8,7 @@ import test, { type TestContext } from 'node:test';
 import { realDisk } from '../../src/base/fs/disk.ts';
 import { editBolt } from '../../src/format/bolt/tx.ts';
 import { plainContext } from '../../src/context.ts';
-import { migrate, type MigrateOptions, type MigrateReport } from '../../src/commands/migrate/migrate.ts';
-import { parseTarget } from '../../src/commands/migrate/plan.ts';
+import { migrate, type MigrateOptions, type MigrateResult } from '../../src/commands/migrate/migrate.ts';
 import { checkV2Store, type V2StoreReport } from '../../src/commands/check-v2store/check-v2store.ts';
 import {
   ask,
@@ -33,8 +32,8 @@ function scratch(t: TestContext): string {
   return folder;
 }
 
-function run(dataDir: string, to: string, over: Partial<MigrateOptions> = {}): Promise<MigrateReport> {
-  return migrate({ dataDir, target: parseTarget(to), timeoutMs: 1000, ...over }, plainContext());
+function run(dataDir: string, to: string, over: Partial<MigrateOptions> = {}): Promise<MigrateResult> {
+  return migrate(dataDir, { targetVersion: to, ...over, timeout: over.timeout ?? 1000 }, plainContext());
 }
 
 /** Returns the last sentence that both programs print. */

@@ -46,7 +46,7 @@ test('the package includes the docs, and provides the program, the library and i
     console.log((await status('large.db')).totalKey, verdict);`,
   );
   const output = execFileSync(process.execPath, ['call.mjs', fixture('snap/snap-3.6.db')], { cwd });
-  assert.equal(output.toString(), '1 COMES UP\n');
+  assert.equal(output.toString(), '1 comes-up\n');
 
   writeFileSync(
     join(cwd, 'use.mts'),

@@ -79,7 +79,11 @@ async function restored(t: TestContext, commitCount = 1): Promise<{ backup: stri
   // Two restores with the same flags give the same ids.
   const [empty, first] = [join(scratch(t), 'empty.db'), join(scratch(t), 'first')];
   writeFileSync(empty, sealed(await (await SimulatedMember.start(t)).commit()));
-  await restoreSnapshot(empty, { target: { dataDir: first }, bump: 0, token: 'same' }, plainContext());
+  await restoreSnapshot(
+    empty,
+    { target: { dataDir: first }, bump: 0, initialClusterToken: 'same' },
+    plainContext(),
+  );
   const original = await SimulatedMember.open(t, 0n, readFileSync(databasePath(first)));
   for (let i = 0; i < 3; i++) original.append(new Uint8Array());
   original.apply(...Array.from({ length: 8 }, (_, i) => put(`old${i}`)));
@@ -89,7 +93,11 @@ async function restored(t: TestContext, commitCount = 1): Promise<{ backup: stri
   }
   const [backup, dataDir] = [join(scratch(t), 'backup.db'), join(scratch(t), 'restored')];
   writeFileSync(backup, sealed(await original.commit()));
-  await restoreSnapshot(backup, { target: { dataDir }, bump: 0, token: 'same' }, plainContext());
+  await restoreSnapshot(
+    backup,
+    { target: { dataDir }, bump: 0, initialClusterToken: 'same' },
+    plainContext(),
+  );
   const member = await SimulatedMember.open(t, 0n, readFileSync(databasePath(dataDir)));
   member.append(new Uint8Array());
   for (let i = 0; i < 30; i++) {
@@ -139,11 +147,15 @@ async function valuesAfterRestore(
   const [first, dataDir] = [join(scratch(t), 'first'), join(scratch(t), 'second')];
   const [backup, output] = [join(scratch(t), 'backup.db'), join(scratch(t), 'result.db')];
   writeFileSync(backup, sealed(await (await SimulatedMember.start(t)).commit()));
-  await restoreSnapshot(backup, { target: { dataDir: first }, bump: 0, token: 'same' }, plainContext());
+  await restoreSnapshot(
+    backup,
+    { target: { dataDir: first }, bump: 0, initialClusterToken: 'same' },
+    plainContext(),
+  );
   const original = await SimulatedMember.open(t, 0n, readFileSync(databasePath(first)));
   original.apply(...puts(40));
   writeFileSync(backup, sealed(await original.commit()));
-  await restoreSnapshot(backup, { target: { dataDir }, bump, token: 'same' }, plainContext());
+  await restoreSnapshot(backup, { target: { dataDir }, bump, initialClusterToken: 'same' }, plainContext());
   appendTo(dataDir, (writer) => {
     for (const [i, request] of requests.entries())
       writer.entry({ ...original.append(request), index: i + 2 });
@@ -202,7 +214,11 @@ test('keeps the newest database of a member as the base beside its own result', 
 test('does not take a rollback of the backup before a restore for a later state', async (t) => {
   const { backup } = await restored(t);
   const [dataDir, output] = [join(scratch(t), 'restored'), join(scratch(t), 'rollback.db')];
-  await restoreSnapshot(backup, { target: { dataDir }, bump: 1000, token: 'same' }, plainContext());
+  await restoreSnapshot(
+    backup,
+    { target: { dataDir }, bump: 1000, initialClusterToken: 'same' },
+    plainContext(),
+  );
   await plan([backup], { until: { revision: 3 }, output });
   assert.deepEqual((await plan([dataDir, backup, output])).losses, []);
 });

@@ -226,6 +226,8 @@ test('wal-of-another-cluster: exits 4 unless --ignore-cluster-id is given', asyn
     const { stdout } = await runCommand([...args, '--ignore-cluster-id', '--accept-loss']);
     assert.match(stdout, /can mix the data of two clusters/);
   }
+  assert.equal((await runCommand(['recover', dataDir])).exitCode, 4);
+  assert.match((await runCommand(['recover', dataDir, '--ignore-cluster-id'])).stdout, /two clusters/);
   await (await serveAt(dataDir, { ignoreClusterId: true })).server.stop(1000);
 });
 

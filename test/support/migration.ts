@@ -7,7 +7,7 @@ import type { MemberState } from '../../src/datadir/member-state.ts';
 import { type MigrationPaths, readMember } from '../../src/datadir/reader.ts';
 import { obstaclesTo } from '../../src/datadir/upgrade.ts';
 import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
-import { migrate, type MigrateOptions, type MigrateReport } from '../../src/commands/migrate/migrate.ts';
+import { migrate, type MigrateOptions, type MigrateResult } from '../../src/commands/migrate/migrate.ts';
 import { parseTarget } from '../../src/commands/migrate/plan.ts';
 
 export const databaseOf = (dataDir: string): string => join(dataDir, 'member', 'snap', 'db');
@@ -23,9 +23,9 @@ export function runMigrate(
   to: string,
   over: Partial<MigrateOptions> = {},
   log?: Log,
-): Promise<MigrateReport> {
-  const options = { dataDir, target: parseTarget(to), timeoutMs: 50, ...over };
-  return migrate(options, plainContext(log ? { log } : {}));
+): Promise<MigrateResult> {
+  const options = { targetVersion: to, ...over, timeout: over.timeout ?? 50 };
+  return migrate(dataDir, options, plainContext(log ? { log } : {}));
 }
 
 export function membersIn(dataDir: string): Promise<{ state: MemberState; wal: EffectiveWal }> {

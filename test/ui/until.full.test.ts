@@ -88,9 +88,9 @@ test('a point that later writes could move has no limit only with a proven end',
     const { verdict, limits } = JSON.parse(stdout) as { verdict: string; limits: string[] };
     return limits.length > 0 ? `${verdict} with limits` : verdict;
   };
-  assert.equal(await verdictOf(BACKUP, '2027-01-01T00:00Z'), 'CONSISTENT with limits');
-  assert.equal(await verdictOf(DATA_DIR, '2027-01-01T00:00Z'), 'CONSISTENT');
-  assert.equal(await verdictOf(DATA_DIR, BEFORE_DELETE), 'CONSISTENT');
+  assert.equal(await verdictOf(BACKUP, '2027-01-01T00:00Z'), 'consistent with limits');
+  assert.equal(await verdictOf(DATA_DIR, '2027-01-01T00:00Z'), 'consistent');
+  assert.equal(await verdictOf(DATA_DIR, BEFORE_DELETE), 'consistent');
 });
 
 test('recover and restore write the state before a namespace was deleted', async (t) => {

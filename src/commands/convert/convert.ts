@@ -23,9 +23,9 @@ import { assertStopped } from '../../datadir/assert-stopped.ts';
 import { fingerprintOf } from '../../datadir/fingerprint.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
 import { changedWhileRead } from '../../store/database.ts';
-import { type RevisionHash } from '../../store/mvcc/hash.ts';
-import { type Converted, rewrite } from '../../store/rewrite.ts';
+import { rewrite } from '../../store/rewrite.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
+import type { RunOptions } from '../../ui/options.ts';
 import { copyFile } from '../restore/database.ts';
 import { assertFree } from '../restore/target.ts';
 import {
@@ -36,28 +36,44 @@ import {
 } from '../../output/rewrite/engines.ts';
 import { assertNothingReceived } from '../../output/rewrite/exclusive.ts';
 
-export interface ConvertOptions {
-  /** A backup, a database of either engine, or the data directory of a stopped member. */
-  path: string;
-  /** WAL directory, if it is outside the data directory. */
-  walDir?: string | undefined;
+/** The options of `convert`. */
+export interface ConvertOptions extends RunOptions {
+  /** The storage engine of the result. */
+  to: EngineName;
   /**
    * Path to create. It is a data directory if the input is a data directory. Otherwise it is a file for the engine
    * `bolt` and a directory for the engine `level`.
    */
   output: string;
-  to: EngineName;
+  /** WAL directory of the input, if it is outside its data directory. */
+  walDir?: string | undefined;
 }
 
-/** The result of `convert`. Sizes are in bytes, and times are in milliseconds. */
-export interface ConvertReport extends Converted {
+/** The result of `convert`. */
+export interface ConvertResult {
+  /** The input, as it was given. */
   path: string;
+  /** The new database or data directory. */
   output: string;
+  /** The storage engine of the input. */
   from: EngineName;
+  /** The storage engine of the result. */
   to: EngineName;
+  /** Size of the old database. */
   sizeBeforeBytes: number;
-  /** KV hash, which is the same on both engines. */
-  hashKv: RevisionHash;
+  /** Size of the new database. */
+  sizeBytes: number;
+  /** Number of records, which includes old versions and deletions. */
+  recordCount: number;
+  /** CRC-32C over all buckets, the same before and after. */
+  hash: number;
+  /** Hash of the keys as `hashkv` computes it, the same before and after. */
+  hashKv: number;
+  /** Revision up to which `hashKv` covers the keys. */
+  revision: number;
+  /** Revision of the last compaction, or -1. */
+  compactRevision: number;
+  /** Duration of the work. */
   tookMs: number;
 }
 
@@ -70,27 +86,26 @@ interface InputPaths {
 }
 
 /** Converts the input. Returns after the output is verified and committed. */
-export async function convert(options: ConvertOptions, context: Context): Promise<ConvertReport> {
-  using input = await openInput(options.path, { walDir: options.walDir, skipsLevelCopy: true }, context);
-  input.assertSound();
-  return await input.withDisplayPaths(convertOpened(input, options));
-}
-
-async function convertOpened(opened: OpenedInput, options: ConvertOptions): Promise<ConvertReport> {
-  const { context } = opened;
+export async function convert(
+  path: string,
+  options: ConvertOptions,
+  context: Context,
+): Promise<ConvertResult> {
+  using opened = await openInput(path, { walDir: options.walDir, skipsLevelCopy: true }, context);
+  opened.assertSound();
   // A LevelDB inside an archive has already been copied to a bbolt file, so remember its original engine.
   const packedEngine = opened.level && 'level';
   const began = performance.now();
-  const { path, walDir = path, output, to } = options;
+  const { walDir = path, output, to } = options;
   assertOutside(output, path, walDir);
-  const input = inputOf(opened);
+  const input = locateFiles(opened);
   if (input.engine.name === to && packedEngine === undefined)
     throw new UsageError('usage', `${path} already uses the ${to} engine`, {
       hint: `to rewrite it: ${sh`etcdkit defrag ${argument(path)} -o ${argument(output)}`}`,
     });
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('converting') });
   const result = input.member
-    ? await convertMember({ ...input, member: input.member }, options, context, pacer)
+    ? await convertMember({ ...input, path, member: input.member }, options, context, pacer)
     : await convertFile(input, options, context, pacer);
   return {
     path,
@@ -98,11 +113,11 @@ async function convertOpened(opened: OpenedInput, options: ConvertOptions): Prom
     from: packedEngine ?? input.engine.name,
     to,
     ...result,
-    tookMs: performance.now() - began,
+    tookMs: Math.round(performance.now() - began),
   };
 }
 
-function inputOf({ path, walDir, database, isUnpacked }: OpenedInput): InputPaths {
+function locateFiles({ path, walDir, database, isUnpacked }: OpenedInput): InputPaths {
   return {
     isUnpacked,
     engine: engineOf(database),
@@ -111,7 +126,7 @@ function inputOf({ path, walDir, database, isUnpacked }: OpenedInput): InputPath
   };
 }
 
-type Result = Omit<ConvertReport, 'path' | 'output' | 'from' | 'to' | 'tookMs'>;
+type Result = Omit<ConvertResult, 'path' | 'output' | 'from' | 'to' | 'tookMs'>;
 
 async function convertFile(
   input: InputPaths,
@@ -130,7 +145,7 @@ async function convertFile(
 }
 
 async function convertMember(
-  input: InputPaths & { member: DataDir },
+  input: InputPaths & { path: string; member: DataDir },
   options: ConvertOptions,
   context: Context,
   pacer: Pacer,
@@ -157,7 +172,7 @@ async function convertMember(
   const result = await ENGINES[options.to].create(disk, path, (target) =>
     convertDatabase(input, { path, target }, pacer),
   );
-  if (fingerprintOf(around) !== fingerprint) throw changedWhileRead({ source: { name: options.path } });
+  if (fingerprintOf(around) !== fingerprint) throw changedWhileRead({ source: { name: input.path } });
   pacer.check();
   await commit(staged);
   return result;
@@ -177,11 +192,15 @@ async function convertDatabase(
   pacer: Pacer,
 ): Promise<Result> {
   using opened = closing(engine.open(database));
-  const { sha256, ...written } = await rewrite(opened.source, undefined, target, pacer);
+  const { sizeBytes, sha256, recordCount, hash } = await rewrite(opened.source, undefined, target, pacer);
+  const { hash: hashKv, hashRevision: revision, compactRevision } = await opened.hashKv(path, pacer);
   return {
-    ...written,
-    sizeBytes: written.sizeBytes + (sha256?.length ?? 0),
     sizeBeforeBytes: opened.sizeBytes,
-    hashKv: await opened.hashKv(path, pacer),
+    sizeBytes: sizeBytes + (sha256?.length ?? 0),
+    recordCount,
+    hash,
+    hashKv,
+    revision,
+    compactRevision,
   };
 }

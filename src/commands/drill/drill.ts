@@ -9,7 +9,8 @@ import { removeTree } from '../../base/fs/staging.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ownCommand } from '../../base/work/program.ts';
 import { withClient } from '../../client/with-client.ts';
-import { ToolError } from '../../errors.ts';
+import { ToolError, UsageError } from '../../errors.ts';
+import { formatId } from '../../format/ids.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import {
   type ListedBackup,
@@ -27,7 +28,11 @@ import { memberDatabaseOf } from '../../datadir/paths.ts';
 import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
 import { freeUrls, startDrillServer } from './server.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
-import { type RestoreOptions, restoreSnapshot } from '../restore/restore.ts';
+import type { RunOptions } from '../../ui/options.ts';
+import { readUntil } from '../../ui/until.ts';
+import type { RestoreOptions } from '../restore/request.ts';
+import { restoreSnapshot } from '../restore/restore.ts';
+import type { RestoredAlarm } from '../restore/result.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {
   absent: 'no SHA-256 has confirmed its values',
@@ -38,45 +43,59 @@ const START_TIMEOUT_MS = 600_000;
 /** etcd's default. A larger database gets a larger quota, as it had in its cluster. */
 const QUOTA_BYTES_MIN = 2 * 2 ** 30;
 
+/** The options of `drill`. */
 export interface DrillOptions
   extends
-    Pick<ListOptions, 'exclude'>,
-    Pick<RestoreOptions, 'until' | 'keepTail' | 'acceptsLoss' | 'isHashCheckSkipped' | 'targetVersion'> {
+    RunOptions,
+    Pick<RestoreOptions, 'until' | 'keepTail' | 'acceptLoss' | 'skipHashCheck' | 'targetVersion'> {
   /** Path of an etcd program. Defaults to the bundled server. */
   etcd?: string | undefined;
   /** Keeps the restored data directory at this path, which must not exist. Its authentication is off. */
   output?: string | undefined;
-  /** Time for the server to answer, in milliseconds, or 0 for no limit. Defaults to ten minutes. */
-  startTimeoutMs?: number | undefined;
+  /** Milliseconds to wait for the server to answer, or 0 for no limit. Defaults to ten minutes. */
+  startTimeout?: number | undefined;
+  /** Globs of the files to skip in a folder of backups. */
+  exclude?: readonly string[] | undefined;
 }
 
-/** The result of `drill`. Times are in milliseconds. */
-export interface DrillReport {
+/** The result of `drill`. */
+export interface DrillResult {
   /** The backup that was restored. For a folder of backups, it is the newest. */
   path: string;
+  /** `comes-up`: a server has started and returned every key. Any other outcome is an error. */
+  verdict: 'comes-up';
   /** The server and its version, such as `etcd 3.6.5`. */
   server: string;
+  /** Revision at which the keys were read. */
   revision: number;
+  /** Number of keys that the server has returned. */
   keyCount: number;
   /** SHA-256 of the keys in hex, which is equal for the database and the server. */
-  hash: string;
-  /** Names of the alarms that are active in the restored cluster. */
-  alarms: string[];
-  /** Whether `acceptsLoss` was needed, or the input is itself a partial recovery. */
-  isLossy: boolean;
+  keysSha256: string;
+  /** Alarms that are active in the restored cluster. */
+  alarms: RestoredAlarm[];
+  /** Whether `acceptLoss` was needed, or the input is itself a partial recovery. */
+  lossy: boolean;
   /** How the input was derived, and what it lacks. */
   notes: string[];
-  output: string | undefined;
-  /** Time to fetch, check and restore the input. With `startMs`, it is the time of a recovery. */
+  /** The data directory, if it was kept. */
+  output: string | null;
+  /** Time of a recovery: the sum of `restoreMs` and `startMs`. */
+  recoveryMs: number;
+  /** Time to fetch, check and restore the input. */
   restoreMs: number;
   /** Time until the server answered. */
   startMs: number;
+  /** Time to read the keys. */
   readMs: number;
 }
 
 /** Runs the drill. Throws the errors of `restoreSnapshot`, and `drill.failed`. The input is not changed. */
-export async function drill(operand: string, options: DrillOptions, context: Context): Promise<DrillReport> {
-  const { output, etcd, startTimeoutMs = START_TIMEOUT_MS } = options;
+export async function drill(operand: string, options: DrillOptions, context: Context): Promise<DrillResult> {
+  const { output, etcd, startTimeout = START_TIMEOUT_MS } = options;
+  if (etcd === '')
+    throw new UsageError('usage', '--etcd must not be empty', { hint: 'pass the path of an etcd program' });
+  const until = readUntil(options, context.notice);
   const { signal } = context;
   context.expectPhases?.(2);
   if (output !== undefined) {
@@ -91,7 +110,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const initialCluster = `${MEMBER_NAME}=${peerUrl}`;
 
   const target = { name: MEMBER_NAME, dataDir, peerUrls: peerUrl };
-  const restoring = { ...options, target, initialCluster, bump: 0, disablesAuth: true };
+  const restoring = { ...options, until, target, initialCluster, bump: 0, disablesAuth: true };
   const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
   const database = memberDatabaseOf(join(dataDir, 'member'));
@@ -115,8 +134,8 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     command,
     label,
     clientUrl,
-    clusterId: restored.clusterId,
-    timeoutMs: startTimeoutMs,
+    clusterId: BigInt(`0x${restored.clusterId}`),
+    timeoutMs: startTimeout,
     signal,
   };
   const [started, startMs] = await timed(() => startDrillServer(starting));
@@ -124,7 +143,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
 
   const read = withClient({ endpoint: clientUrl }, signal, async (client) => ({
     ...(await hashServedKeys(client, stored, context)),
-    alarms: (await client.call('Alarm', {})).alarms.map(({ alarm }) => alarmName(alarm)),
+    alarms: (await client.call('Alarm', {})).alarms,
   }));
   const [served, readMs] = await timed(() => read).catch((error: unknown) => {
     if (!(error instanceof ToolError) || error.code !== 'rpc.status') throw error;
@@ -139,18 +158,25 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   }
   const { origin, verdict } = restored;
   const recoveryNote =
-    verdict && !options.until
-      ? `rebuilt by a recovery (${verdict}), so the input itself may be damaged`
+    verdict && !until
+      ? `rebuilt by a recovery (${verdict.toUpperCase()}), so the input itself may be damaged`
       : undefined;
   const digestNote = DIGEST_NOTES[restored.digest];
   return {
-    ...served,
     path,
+    verdict: 'comes-up',
     server: etcd === undefined ? `the bundled server as etcd ${server.version}` : `etcd ${server.version}`,
-    alarms: [...new Set(served.alarms)],
-    isLossy: verdict === 'PARTIAL' || origin?.isLossy === true,
+    revision: served.revision,
+    keyCount: served.keyCount,
+    keysSha256: served.hash,
+    alarms: served.alarms.map(({ memberId, alarm }) => ({
+      memberId: formatId(memberId),
+      alarm: alarmName(alarm),
+    })),
+    lossy: verdict === 'partial' || origin?.lossy === true,
     notes: [recoveryNote, ...(origin?.changes ?? []), digestNote].filter((note) => note !== undefined),
-    output,
+    output: output ?? null,
+    recoveryMs: restoreMs + startMs,
     restoreMs,
     startMs,
     readMs,
@@ -159,7 +185,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
 
 async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: number]> {
   const began = performance.now();
-  return [await run(), performance.now() - began];
+  return [await run(), Math.round(performance.now() - began)];
 }
 
 /** Returns the newest backup of a folder, because a recovery would use that one. */

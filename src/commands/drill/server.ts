@@ -18,12 +18,12 @@ const TOO_OLD_LINE = /version .* is not supported|downgrade/;
 
 /** Returns two URLs on loopback whose ports were free a moment ago. */
 export async function freeUrls(): Promise<{ clientUrl: string; peerUrl: string }> {
-  const listeners = [createServer(), createServer()].map((one) => one.listen(0, '127.0.0.1'));
-  await Promise.all(listeners.map((one) => once(one, 'listening')));
+  const listeners = [createServer(), createServer()].map((listener) => listener.listen(0, '127.0.0.1'));
+  await Promise.all(listeners.map((listener) => once(listener, 'listening')));
   const [clientUrl, peerUrl] = listeners.map(
     (one) => `http://127.0.0.1:${(one.address() as AddressInfo).port}`,
   );
-  await Promise.all(listeners.map((one) => once(one.close(), 'close')));
+  await Promise.all(listeners.map((listener) => once(listener.close(), 'close')));
   return { clientUrl: clientUrl!, peerUrl: peerUrl! };
 }
 
@@ -78,7 +78,7 @@ export async function startDrillServer(options: ServerOptions): Promise<DrillSer
   };
   const explain = (problem: string): ToolError => {
     const lines = log.split('\n').filter((line) => line.trim() !== '');
-    const fatal = lines.find((one) => FATAL_LINE.test(one));
+    const fatal = lines.find((text) => FATAL_LINE.test(text));
     const line = fatal ?? lines.at(-1);
     const reason = line === undefined ? '' : `${fatal ? '' : '; its last output'}: ${summarize(line)}`;
     const hint = TOO_OLD_LINE.test(fatal ?? '') && `add --to with the version of ${options.label}`;

@@ -1,25 +1,60 @@
 /** The `edit` command. */
 import { UsageError } from '../../errors.ts';
-import { EDIT_FLAGS, editEntry, runEdit } from './options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { writeReport } from '../../ui/output.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { readPassword } from '../../ui/password.ts';
+import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { editText } from './print.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
 
 const FLAGS = {
-  'data-dir': { kind: 'text', text: 'Read this data directory; the same as the argument' },
-  ...EDIT_FLAGS,
+  'data-dir': {
+    kind: 'text',
+    isCommandOnly: true,
+    text: 'Read this data directory; the same as the argument',
+  },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'stream',
+    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
+  },
+  compact: {
+    kind: 'text',
+    bare: 'latest',
+    also: ['number', 'boolean'],
+    text: 'Drop the history before this revision; without one, all history',
+  },
+  delete: { kind: 'list', isVerbatim: true, text: 'Delete this key; may be repeated' },
+  'delete-prefix': {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Delete all keys with this prefix; may be repeated',
+  },
+  disarm: { kind: 'boolean', text: 'Clear all alarms, such as NOSPACE' },
+  'revoke-lease': {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Revoke the lease with this hex id, or all that have expired, with their keys',
+    words: ['expired'],
+  },
+  auth: { kind: 'choice', words: ['disable'], text: 'Change authentication' },
+  password: { kind: 'text', text: 'Set the password of this user to the first line of standard input' },
+  'accept-loss': {
+    kind: 'boolean',
+    text: 'Edit a member even if the result may lack writes, such as v2 keys',
+  },
+  'dry-run': SHARED_FLAGS['dry-run'],
 } as const satisfies Flags;
 
-type EditCall = CommandCall<typeof FLAGS>;
-
-export const edit = defineCommand({
+export const editCommand = defineOperation({
   name: 'edit',
   summary: 'Compact, delete keys, clear alarms or reset access without a server',
-  detail:
-    'Writes a backup of the input with the changes, and verifies it. The input is a backup or a stopped member, whose whole WAL is applied first. It is never changed. The result starts a new history: stop all members, edit the newest (etcdkit compare finds it), and restore all from the result. A lease has expired if its TTL is shorter than the time since the last write to the input.',
+  detail: [
+    'Writes a backup of the input with the changes, and verifies it. The input is a backup or a stopped member, whose whole WAL is applied first. It is never changed.',
+    'The result starts a new history: stop all members, edit the newest (etcdkit compare finds it), and restore all from the result.',
+    'A lease has expired if its TTL is shorter than the time since the last write to the input.',
+  ],
   operands: { usage: '<file|dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -29,20 +64,27 @@ export const edit = defineCommand({
     ['edit /var/lib/etcd -o edited.db --password root', 'set a new root password'],
     ['edit backup.db -o open.db --auth disable', 'write a backup without authentication'],
   ],
-  run,
+  load: async () => (await import('./edit.ts')).edit,
+  inputs: (call) => [readPath(call)],
+  text: editText,
+  run: async (_call, { perform, print }) => print(await perform({ onPassword: askPassword })),
 });
 
-async function run(call: EditCall): Promise<void> {
-  const path = call.flags['data-dir'];
-  const print = choosePrinter(call);
+/**
+ * Writes a changed backup of a backup or a stopped member. The result starts a new history, so all members must be
+ * restored from it. Throws `edit.rejected`, `CorruptError`, and `recover.loss` unless `acceptLoss` is set.
+ */
+export const edit = editCommand.call;
+
+const askPassword = (user: string): Promise<string> => readPassword(`New password of ${user}: `);
+
+function readPath({ flags }: CommandCall<typeof FLAGS>): string {
+  const path = flags['data-dir'];
   if (path === undefined) throw new UsageError('usage.arguments', 'edit needs a backup or a data directory');
-  if (path === '-' && call.flags.password !== undefined)
+  if (path === '-' && flags.password !== undefined)
     throw new UsageError(
       'usage.arguments',
       'the input and the password cannot both come from standard input',
     );
-  const askPassword = (user: string): Promise<string> => readPassword(`New password of ${user}: `);
-  const report = await runEdit(path, call, askPassword, await call.context());
-  if (formatOf(call) === 'simple') writeReport(editText(report));
-  else print({ entries: [editEntry(report)] });
+  return path;
 }

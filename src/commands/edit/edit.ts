@@ -51,43 +51,62 @@ import { formOf } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
 import { assertSchema } from '../restore/source.ts';
 import { writeBackup } from '../../output/write-backup.ts';
+import { keyText } from '../../ui/key-text.ts';
+import type { RunOptions } from '../../ui/options.ts';
+import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';
 import { checkedSource } from '../../output/rewrite/checked-copy.ts';
 
-export interface OfflineEditOptions {
-  changes: EditChanges;
-  /** Path of the backup to create. It must not exist. `-` is stdout, and `.gz` is gzip. A dry run needs none. */
+/** The options of `edit`. */
+export interface EditOptions extends RunOptions, ChangeOptions {
+  /** Path of the backup to create. It must not exist, and `.gz` is gzip. A dry run needs none. */
   output?: string | undefined;
   /** WAL directory of the input, if it is outside its data directory. */
   walDir?: string | undefined;
   /** Reports the result without writing it. */
-  isDryRun?: boolean | undefined;
+  dryRun?: boolean | undefined;
   /**
    * Edits a member even if the result may lack writes: its v2 keys, disputed transactions, or those after its removal.
    */
-  acceptsLoss?: boolean | undefined;
+  acceptLoss?: boolean | undefined;
 }
 
-/** The result of `edit`. Sizes are in bytes, and times are in milliseconds. */
-export interface EditReport {
+type FileOptions = Omit<EditOptions, keyof ChangeOptions>;
+
+/** The result of `edit`. */
+export interface EditResult {
+  /** The input, as it was given. */
   path: string;
-  output: string | undefined;
-  isDryRun: boolean;
+  /** The new backup. */
+  output: string | null;
+  /** Whether nothing was written. */
+  dryRun: boolean;
   /** One line for each change. */
   changes: string[];
-  /** The first few keys that were deleted, as `latin1` strings, and the number of all. */
-  deletedKeys: string[];
+  /** The first few keys that were deleted. */
+  deletedKeys: Array<{
+    /** The key as text, with escapes if it is binary. */
+    key: string;
+    /** The exact bytes of the key. */
+    keyBase64: string;
+  }>;
+  /** Number of all deleted keys. */
   deletedCount: number;
+  /** The losses that were accepted, and other remarks. */
   notes: string[];
   /** Index of the last WAL entry that the result includes. */
-  appliedIndex: number;
+  consistentIndex: number;
+  /** Revision of the result. */
   revision: number;
+  /** Size of the old database. */
   sizeBeforeBytes: number;
+  /** Size of the new backup, before compression. */
   sizeBytes: number;
-  /** Hash of the keys, as printed by `hashkv`. */
+  /** Hash of the keys, as `hashkv` computes it. */
   hashKv: number;
-  /** The command that restores all members from the result. Undefined for a dry run. */
-  next: ShellText | undefined;
+  /** The command that restores all members from the result. Empty for a dry run. */
+  next: ShellText[];
+  /** Duration of the work. */
   tookMs: number;
 }
 
@@ -114,38 +133,38 @@ const HISTORY_NOTE =
  * with v2 keys, `recover.loss` if writes may be lost, `lock.held` for a running member, and `CorruptError` if the input
  * is damaged.
  */
-export async function editDatabase(
-  path: string,
-  options: OfflineEditOptions,
-  context: Context,
-): Promise<EditReport> {
-  context.expectPhases?.(3);
-  const file = editOutputOf(path, options, context);
-  using input = await openInput(path, options, context);
-  input.assertSound();
-  return await input.withDisplayPaths(editOpened(input, options, file));
+export async function edit(path: string, options: EditOptions, context: Context): Promise<EditResult> {
+  // A wrong output fails before the operator is asked for a password.
+  planOutput(path, options, context);
+  return await editDatabase(path, { ...options, changes: await readChanges(options) }, context);
 }
 
-async function editOpened(
-  input: OpenedInput,
-  options: OfflineEditOptions,
-  file: OutputFile | undefined,
-): Promise<EditReport> {
+/** Like {@link edit}, for changes that are already parsed. */
+export async function editDatabase(
+  operand: string,
+  options: FileOptions & { changes: EditChanges },
+  context: Context,
+): Promise<EditResult> {
+  const { output = null, walDir, dryRun = false } = options;
+  context.expectPhases?.(3);
+  const file = planOutput(operand, options, context);
+  using input = await openInput(operand, { walDir }, context);
+  input.assertSound();
+
   const began = performance.now();
-  const { name: path, files, context } = input;
-  const { output, isDryRun = false } = options;
+  const { name: path, files } = input;
   const isMember = files.memberDir !== undefined;
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
   using original = await (isMember ? openMember(input, options, pacer) : openBackup(input, pacer));
-  if (!options.acceptsLoss)
+  if (!options.acceptLoss)
     assertNoLoss(
       'recover.loss',
       original.losses[0],
       `edit ${memberAround(input.path) ?? 'its data directory'}`,
     );
   const changed = await change(original, options.changes, {
-    ageSeconds: ageOf(input, original.newestPath),
+    ageSeconds: readAge(input, original.newestPath),
     pacer,
   });
 
@@ -155,26 +174,26 @@ async function editOpened(
   const leaves = new GatheredLeaves(original.rows, { name: 'the edited database', buckets: BUCKETS });
   const { hash } = await hashKv(leaves, { revision: 0, pacer });
   original.assertUnchanged();
-  let next: ShellText | undefined;
-  if (file && !isDryRun) {
+  const next: ShellText[] = [];
+  if (file && !dryRun) {
     await file.write(async (staged) => {
       await writeBackup({ open: () => source, inputBytes: sizeBytes }, staged, context);
       original.assertUnchanged();
     });
-    next = restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []);
+    next.push(restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []));
   }
-  const tookMs = performance.now() - began;
-  return { ...changed, path, output, isDryRun, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
+  const tookMs = Math.round(performance.now() - began);
+  return { path, output, dryRun, ...changed, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
 }
 
-/** Returns the output, which a dry run may lack. Creates nothing, and throws if `editDatabase` would not accept it. */
-export function editOutputOf(
+/** Returns the output, which a dry run may lack. Creates nothing, and throws if it is unusable. */
+function planOutput(
   path: string,
-  { output, walDir, isDryRun }: Omit<OfflineEditOptions, 'changes'>,
+  { output, walDir, dryRun }: FileOptions,
   context: Context,
 ): OutputFile | undefined {
   if (output !== undefined) return new OutputFile(output, { inputs: [path, walDir ?? path] }, context);
-  if (isDryRun) return undefined;
+  if (dryRun) return undefined;
   if (isLocalDirectory(path)) throw inPlaceError(path);
   throw new UsageError('usage.arguments', 'edit needs --output, or --dry-run');
 }
@@ -220,11 +239,7 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
   };
 }
 
-async function openMember(
-  input: OpenedInput,
-  { acceptsLoss }: OfflineEditOptions,
-  pacer: Pacer,
-): Promise<Original> {
+async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer: Pacer): Promise<Original> {
   const base = await openBase(input.files, { pacer });
   try {
     assertEditable(base, input);
@@ -244,7 +259,7 @@ async function openMember(
     const removal = `${input.name} is not a member of its cluster, so it lacks the later writes`;
     const version = unsupportedVersionOf(base.schema, base.wal);
     const unknownRules = version && `etcd ${version} wrote the WAL, and its rules are unknown`;
-    if (!acceptsLoss) {
+    if (!acceptLoss) {
       assertNoLoss('recover.loss', unknownRules, 'upgrade the cluster');
       assertNoLoss('v2store.custom-content', v2, 'move the keys to the v3 API');
       assertNoLoss('recover.loss', describeDisputed(replay), DISPUTED_REMEDY);
@@ -284,7 +299,7 @@ function assertNoLoss(code: ErrorCode, loss: string | undefined, remedy: string)
 const FIRST_RELEASE_MS = Date.UTC(2016, 0);
 
 /** Returns the seconds since the last write to the input, or undefined if its time is unknown. */
-function ageOf({ manifest, isUnpacked, archivePath }: OpenedInput, newestPath: string): number | undefined {
+function readAge({ manifest, isUnpacked, archivePath }: OpenedInput, newestPath: string): number | undefined {
   const isStream = isUnpacked && archivePath === undefined;
   const timeMs = manifest ? Date.parse(manifest.takenAt) : isStream ? 0 : statSync(newestPath).mtimeMs;
   return timeMs > FIRST_RELEASE_MS ? (Date.now() - timeMs) / 1000 : undefined;
@@ -296,7 +311,7 @@ async function change(
   wanted: EditChanges,
   { ageSeconds, pacer }: { ageSeconds: number | undefined; pacer: Pacer },
 ): Promise<
-  Pick<EditReport, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'appliedIndex' | 'revision'>
+  Pick<EditResult, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'consistentIndex' | 'revision'>
 > {
   const schema = schemaOfView(rows, source.name);
   const keys = await MvccStore.open(rows, pacer);
@@ -325,10 +340,13 @@ async function change(
   const keepsDeleted = revision > Math.max(revisionBefore, keys.compactRevision);
   return {
     changes,
-    deletedKeys,
+    deletedKeys: deletedKeys.map((key) => ({
+      key: keyText(key),
+      keyBase64: Buffer.from(key, 'latin1').toString('base64'),
+    })),
     deletedCount,
     notes: [...losses, ...notes, ...(keepsDeleted ? [HISTORY_NOTE] : [])],
-    appliedIndex: applier.consistentIndex,
+    consistentIndex: applier.consistentIndex,
     revision,
   };
 }

@@ -1,24 +1,36 @@
 /** The `migrate` command. */
-import { MIGRATE_FLAGS, migrateEntry, runMigrate } from './options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
+import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { writeReport } from '../../ui/output.ts';
-import { migrateText } from './print.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { migrateText } from './print.ts';
 
 const FLAGS = {
-  'data-dir': { ...SHARED_FLAGS['data-dir'], isRequired: true },
-  ...MIGRATE_FLAGS,
+  'data-dir': { ...SHARED_FLAGS['data-dir'], isRequired: true, isCommandOnly: true },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  'target-version': {
+    ...SHARED_FLAGS['target-version'],
+    kind: 'text',
+    words: SUPPORTED_VERSIONS,
+    isRequired: true,
+  },
+  force: { kind: 'boolean', text: 'Continue even if the migration or the target etcd would reject the data' },
+  'dry-run': SHARED_FLAGS['dry-run'],
+  'fix-cluster-version': {
+    kind: 'boolean',
+    text: 'Lower the cluster version and write a raft snapshot if the target needs it',
+  },
+  'no-lock': SHARED_FLAGS['no-lock'],
 } as const satisfies Flags;
 
-type MigrateCall = CommandCall<typeof FLAGS>;
-
-export const migrate = defineCommand({
+export const migrateCommand = defineOperation({
   name: 'migrate',
   summary: "Migrate a stopped member's files to another etcd version",
-  detail:
-    'Changes the storage version as etcdutl does, and checks that the target version can start from the result. Without a fix, that is one transaction in place, and the rest of the database is not verified; --dry-run verifies it. The cluster version is stored in the database, the newest .snap file and the WAL, and 3.7 cannot read v2 requests. If there are obstacles, they are reported and nothing is changed, unless --fix-cluster-version is set. In a cluster of several members, it refuses to lower the cluster version, migrate up to 3.7, cancel a downgrade or discard v2 data, even with --force; see "etcdkit runbook failed-upgrade".',
+  detail: [
+    'Changes the storage version as etcdutl does, and checks that the target version can start from the result. Without a fix, that is one transaction in place, and the rest of the database is not verified; --dry-run verifies it.',
+    'The cluster version is stored in the database, the newest .snap file and the WAL, and 3.7 cannot read v2 requests. If there are obstacles, they are reported and nothing is changed, unless --fix-cluster-version is set.',
+    'In a cluster of several members, it refuses to lower the cluster version, migrate up to 3.7, cancel a downgrade or discard v2 data, even with --force; see "etcdkit runbook failed-upgrade".',
+  ],
   operands: { usage: '<dir>', min: 0, max: 1, flags: ['data-dir'], upstream: 'ignore' },
   flags: FLAGS,
   examples: [
@@ -29,14 +41,18 @@ export const migrate = defineCommand({
     ],
     ['migrate /var/lib/etcd --target-version 3.7 --dry-run', 'list the obstacles to 3.7'],
   ],
-  run,
+  load: async () => (await import('./migrate.ts')).migrate,
+  inputs: ({ flags }) => [flags['data-dir']],
+  text: migrateText,
+  async run(call, { perform, print }) {
+    const result = await perform();
+    // etcdutl prints nothing to stdout.
+    if (!call.style.compat || result.dryRun) print(result);
+  },
 });
 
-async function run(call: MigrateCall): Promise<void> {
-  const print = choosePrinter(call);
-  const report = await runMigrate(call.flags['data-dir'], call, await call.context());
-  // etcdutl prints nothing to stdout.
-  if (call.style.compat && !report.isDryRun) return;
-  if (formatOf(call) === 'simple') writeReport(migrateText(report));
-  else print({ entries: [migrateEntry(call.flags['data-dir'], report)] });
-}
+/**
+ * Migrates a stopped member in place. Throws `migrate.blocked`, `migrate.diverges`, `CorruptError`, and `RefusedError` if
+ * etcd runs on it.
+ */
+export const migrate = migrateCommand.call;

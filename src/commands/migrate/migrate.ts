@@ -41,7 +41,7 @@ import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
-import { type MigrationPlan, planAll } from './plan.ts';
+import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
 import { engineOf } from '../../output/rewrite/engines.ts';
 import {
   assertDatabase,
@@ -50,31 +50,42 @@ import {
   assertNothingReceived,
 } from '../../output/rewrite/exclusive.ts';
 import { removeLeftovers } from '../../output/rewrite/replacement.ts';
+import type { Filled, RunOptions } from '../../ui/options.ts';
 
-export interface MigrateOptions {
-  dataDir: string;
+/** The options of `migrate`. */
+export interface MigrateOptions extends RunOptions {
+  /** The etcd version to migrate to, such as `3.6`. */
+  targetVersion: string;
   /** WAL directory, if it is outside the data directory. */
   walDir?: string | undefined;
-  /** The etcd version to migrate to, as returned by `parseTarget`. */
-  target: MinorVersion;
   /** Continues if the plan fails or the target server would not start. */
-  force?: boolean;
-  /** Reports the plan without writing. */
-  isDryRun?: boolean;
+  force?: boolean | undefined;
+  /** Runs all checks and reports the plan without writing. */
+  dryRun?: boolean | undefined;
   /** Changes the cluster version, downgrade state, members and WAL as far as the target server requires. */
-  fixClusterVersion?: boolean;
-  /** Timeout for the database lock. 0 waits forever. */
-  timeoutMs: number;
-  /** Continues if this host does not support locking. */
-  noLock?: boolean;
+  fixClusterVersion?: boolean | undefined;
+  /** Continues if this host has no file locks. */
+  noLock?: boolean | undefined;
 }
 
-/** The result of `migrate`. Times are in milliseconds. */
-export interface MigrateReport {
+type FilledOptions = Filled<MigrateOptions, 'timeout'>;
+
+/** The result of `migrate`. */
+export interface MigrateResult {
+  /** The data directory, as it was given. */
   path: string;
-  /** Minor version, such as `3.6`. */
+  /** The database in it. */
+  database: string;
+  /** The etcd version of the data before the run, such as `3.6`. */
   from: string;
+  /** The target version. */
   to: string;
+  /** Whether the files were changed, or would be in a real run. */
+  changed: boolean;
+  /** Whether nothing was written. */
+  dryRun: boolean;
+  /** Whether `force` was needed. */
+  forced: boolean;
   /** Storage version after each step, such as `3.5.0`. Empty if it was already correct. */
   steps: string[];
   /** Obstacles that prevented the target server from starting. */
@@ -83,41 +94,26 @@ export interface MigrateReport {
   fixes: string[];
   /** Obstacles that a forced migration left. */
   remaining: string[];
+  /** Remarks, such as what was not verified. */
   notes: string[];
-  isForced: boolean;
-  isDryRun: boolean;
+  /** Duration of the work. */
   tookMs: number;
 }
 
 /** Migrates a stopped member. After a failure, it has either the old or the new version. */
-export async function migrate(options: MigrateOptions, context: Context): Promise<MigrateReport> {
-  const { dataDir, isDryRun = false } = options;
-  const path = isDryRun ? dataDir : inPlacePathOf(dataDir, 'migrate');
-  using input = await openInput(
-    path,
-    { walDir: options.walDir, skipsLevelCopy: true, isInPlace: true },
-    context,
-  );
+export async function migrate(
+  dataDir: string,
+  options: FilledOptions,
+  context: Context,
+): Promise<MigrateResult> {
+  const { walDir, dryRun = false } = options;
+  const target = parseTarget(options.targetVersion);
+  const source = dryRun ? dataDir : inPlacePathOf(dataDir, 'migrate');
+  using input = await openInput(source, { walDir, skipsLevelCopy: true, isInPlace: true }, context);
   input.assertSound();
-  if (input.isFile) throw notMigratable(input, options.target);
-  return await input.withDisplayPaths(migrateOpened(input, options));
-}
+  if (input.isFile) throw notMigratable(input, target);
 
-function notMigratable({ name, kind }: OpenedInput, target: MinorVersion): ToolError {
-  const restore = sh`${restoreCommand(name)} --to ${argument(formatMinor(target))}`;
-  return new ToolError('io.not-a-directory', `${name} is a file, but migrate changes a data directory`, {
-    where: { file: name },
-    hint:
-      kind === 'backup'
-        ? `if it is intact, restore it for that version: ${restore}`
-        : 'pass the directory that contains member/',
-    upstream: `stat ${join(name, MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME)}: no such file or directory`,
-  });
-}
-
-async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promise<MigrateReport> {
   const began = performance.now();
-  const { context } = input;
   const memberDir = join(input.path, MEMBER_DIRECTORY);
   const snapDir = join(memberDir, SNAP_DIRECTORY);
   const paths = {
@@ -132,25 +128,39 @@ async function migrateOpened(input: OpenedInput, options: MigrateOptions): Promi
   const from = detectSchema(schema, paths.database);
   assertLastCommitIntact(paths.database);
   if (!options.force) assertNothingReceived(snapDir, schema.consistentIndex);
-  const isUpToDate = compareMinor(from, options.target) === 0;
+  const isUpToDate = compareMinor(from, target) === 0;
   if (isUpToDate) context.log.info({ 'storage-version': formatMinor(from) }, 'storage version up-to-date');
-  const report: MigrateReport = {
-    path: paths.database,
+  const result: MigrateResult = {
+    path: dataDir,
+    database: paths.database,
     from: formatMinor(from),
-    to: formatMinor(options.target),
+    to: formatMinor(target),
+    changed: false,
+    dryRun,
+    forced: false,
     steps: [],
     found: [],
     fixes: [],
     remaining: [],
     notes: [],
-    isForced: false,
-    isDryRun: options.isDryRun ?? false,
     tookMs: 0,
   };
   if (isUpToDate && !existsSync(paths.walDir))
-    report.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
-  else await migrateMember({ paths, schema, from, report, pacer }, options, context);
-  return { ...report, tookMs: performance.now() - began };
+    result.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
+  else await migrateMember({ paths, schema, from, target, result, pacer }, options, context);
+  return { ...result, tookMs: Math.round(performance.now() - began) };
+}
+
+function notMigratable({ name, kind }: OpenedInput, target: MinorVersion): ToolError {
+  const restore = sh`${restoreCommand(name)} --to ${argument(formatMinor(target))}`;
+  return new ToolError('io.not-a-directory', `${name} is a file, but migrate changes a data directory`, {
+    where: { file: name },
+    hint:
+      kind === 'backup'
+        ? `if it is intact, restore it for that version: ${restore}`
+        : 'pass the directory that contains member/',
+    upstream: `stat ${join(name, MEMBER_DIRECTORY, SNAP_DIRECTORY, DATABASE_NAME)}: no such file or directory`,
+  });
 }
 
 /**
@@ -169,36 +179,39 @@ interface Job {
   paths: MigrationPaths;
   schema: SchemaState;
   from: MinorVersion;
-  report: MigrateReport;
+  target: MinorVersion;
+  result: MigrateResult;
   pacer: Pacer;
 }
 
-async function migrateMember(job: Job, options: MigrateOptions, context: Context): Promise<void> {
-  const { paths, schema, report, pacer, from } = job;
-  const { target, fixClusterVersion: isFixing = false, force: isForced = false, dataDir, walDir } = options;
+async function migrateMember(job: Job, options: FilledOptions, context: Context): Promise<void> {
+  const { paths, schema, result, pacer, from, target } = job;
+  const { fixClusterVersion: isFixing = false, force: isForced = false, walDir } = options;
+  const dataDir = result.path;
   const { wal, isComplete } = await scanOnce(paths.walDir, pacer);
   const state = memberStateOf(schema, wal, readUsableSnaps(paths.snapDir, context.log));
-  const mayEditInPlace = !options.isDryRun && canEditInPlace(paths.database);
+  const mayEditInPlace = !options.dryRun && canEditInPlace(paths.database);
   await assertMemberAgrees(job, wal, { isForced, comparesRecords: isFixing || !mayEditInPlace });
   const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
   if (!isForced && !isComplete) await assertWalComplete(paths.walDir, pacer);
-  report.steps = plan.steps;
-  report.found = plan.found.map(({ message }) => message);
-  report.fixes = plan.fix?.changes ?? [];
-  report.remaining = plan.remaining.map(({ message }) => message);
-  report.notes.push(...plan.notes);
-  report.isForced = plan.failure !== undefined || plan.remaining.length > 0;
+  result.steps = plan.steps;
+  result.found = plan.found.map(({ message }) => message);
+  result.fixes = plan.fix?.changes ?? [];
+  result.remaining = plan.remaining.map(({ message }) => message);
+  result.notes.push(...plan.notes);
+  result.changed = result.steps.length > 0 || result.fixes.length > 0;
+  result.forced = plan.failure !== undefined || plan.remaining.length > 0;
   if (plan.failure)
     context.log.info({ error: plan.failure.message }, 'normal migrate failed, trying with force');
-  for (const obstacle of report.remaining)
+  for (const obstacle of result.remaining)
     context.log.warn({ obstacle }, `etcd ${formatMinor(target)} will not start from the result`);
   const isInPlace = mayEditInPlace && !plan.fix;
   if (isInPlace)
-    report.notes.push(
+    result.notes.push(
       `the rest of the database was not verified; to do that: ${verifyCommand(dataDir, walDir)}`,
     );
-  else if (options.isDryRun || plan.edits.size === 0) await assertCopyable(paths.database, pacer);
-  if (options.isDryRun) return;
+  else if (options.dryRun || plan.edits.size === 0) await assertCopyable(paths.database, pacer);
+  if (options.dryRun) return;
   pacer.check();
   removeLeftovers(context.disk, paths);
   if (plan.edits.size === 0 && !plan.fix) return;
@@ -207,7 +220,7 @@ async function migrateMember(job: Job, options: MigrateOptions, context: Context
     assertNoWriter(paths.database, identityOf(paths.database));
     await editInPlace(context.disk, paths.database, plan.edits, pacer);
   } else await write(plan, job, wal, options, context);
-  logDone(plan, options.target, context);
+  logDone(plan, target, context);
 }
 
 /** Reads an intact WAL once. Any other is read again as a server would, which throws the damage that stops a server. */
@@ -232,12 +245,12 @@ async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
 
 /** Throws if database and WAL disagree. With `isForced` the disagreement becomes a note. */
 async function assertMemberAgrees(
-  { paths, schema, report, pacer }: Job,
+  { paths, schema, result, pacer }: Job,
   wal: EffectiveWal,
   { isForced, comparesRecords }: { isForced: boolean; comparesRecords: boolean },
 ): Promise<void> {
   using stored = openStoredRows(paths.database);
-  const sink: FindingSink = isForced ? ({ message }) => report.notes.push(message) : throwDamage;
+  const sink: FindingSink = isForced ? ({ message }) => result.notes.push(message) : throwDamage;
   const subject = { file: paths.database, rows: stored.view, schema, wal, sink, pacer };
   if (comparesRecords) await checkAgreement(subject);
   else checkPlacement(subject);
@@ -249,15 +262,15 @@ async function assertMemberAgrees(
  */
 async function lockMember(
   paths: MigrationPaths,
-  options: MigrateOptions,
+  options: FilledOptions,
   context: Context,
 ): Promise<Lock | undefined> {
-  const { timeoutMs, noLock, isDryRun } = options;
-  if (isDryRun) {
+  const { timeout: timeoutMs, noLock, dryRun } = options;
+  if (dryRun) {
     if (isLockedByOther(paths.database)) throw lockedError(paths.database);
     assertNoWriter(paths.database, identityOf(paths.database));
   }
-  const lock = isDryRun ? undefined : await lockDatabase(paths.database, { timeoutMs, noLock }, context);
+  const lock = dryRun ? undefined : await lockDatabase(paths.database, { timeoutMs, noLock }, context);
   try {
     if (existsSync(paths.walDir))
       for (const { path } of listSegments(paths.walDir).segments)
@@ -281,13 +294,13 @@ async function write(
   plan: MigrationPlan,
   job: Job,
   log: EffectiveWal,
-  options: MigrateOptions,
+  options: FilledOptions,
   context: Context,
 ): Promise<void> {
   const { disk } = context;
-  const { paths, pacer } = job;
+  const { paths, pacer, target } = job;
   const { fix, edits } = plan;
-  const { target, noLock, timeoutMs } = options;
+  const { noLock, timeout: timeoutMs } = options;
   using staged = stagedList<StagedFile>();
   const old = identityOf(paths.database);
   if (fix) staged.push(stageSnap(disk, paths, fix, target));
@@ -302,13 +315,14 @@ async function write(
     log: context.log,
     async verify() {
       assertNoWriter(paths.database, edits.size > 0 ? old : undefined);
-      await verifyMigrated(plan, job, options);
+      await verifyMigrated(plan, job);
     },
   });
 }
 
 /** Reads the member again, and throws if the version is wrong or there is an unexpected obstacle. */
-async function verifyMigrated(plan: MigrationPlan, job: Job, { target }: MigrateOptions): Promise<void> {
+async function verifyMigrated(plan: MigrationPlan, job: Job): Promise<void> {
+  const { target } = job;
   const { state } = await readMember(job.paths, plainContext().log, new Pacer());
   const remaining = obstaclesTo(target, state).filter(({ kind }) =>
     plan.remaining.every((known) => known.kind !== kind),

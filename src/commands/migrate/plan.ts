@@ -81,7 +81,7 @@ export function planAll(state: MemberState, log: EffectiveWal, options: PlanOpti
   assertNoDivergence(divergenceOf(target, state, { hasFix: needsFix }), options);
   const fix = needsFix ? fixFor(target, state, log) : undefined;
   const remaining = fix ? leftBy(fix, found, state, options) : found;
-  const steps = stepsOf(options, remaining);
+  const steps = planSteps(options, remaining);
   const failure = steps instanceof ToolError ? steps : undefined;
   if (failure && !isForced) throw explained(failure, found, fix, { state, log, options });
   if (remaining.length > 0 && !isForced)
@@ -141,11 +141,11 @@ function leftBy(
 ): Obstacle[] {
   const lost = isForced ? [] : found.filter(({ kind }) => kind === 'v2-content');
   const after = obstaclesTo(target, afterFix(target, state, fix));
-  return [...after.filter(({ kind }) => lost.every((one) => one.kind !== kind)), ...lost];
+  return [...after.filter(({ kind }) => lost.every((obstacle) => obstacle.kind !== kind)), ...lost];
 }
 
 /** Returns the steps, or the error on which etcd's own migration fails. */
-function stepsOf(
+function planSteps(
   { from, target }: PlanOptions,
   remaining: readonly Obstacle[],
 ): ReturnType<typeof planMigration> | ToolError {

@@ -1,25 +1,36 @@
 /** The `recover` command. */
+import { parseUntil } from '../../replay/until-text.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { RECOVER_FLAGS, recoverEntry, runRecover } from './options.ts';
+import { identityFlags } from '../../ui/input-access.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { repeatCommand } from '../../ui/repeat.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { readUntil } from '../../ui/until.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import { writeNotice } from '../../ui/output.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
-import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
+import { recoverText } from './print.ts';
 
 const FLAGS = {
-  ...RECOVER_FLAGS,
+  output: SHARED_FLAGS.output,
+  until: SHARED_FLAGS.until,
+  'keep-tail': SHARED_FLAGS['keep-tail'],
+  lost: {
+    kind: 'text',
+    writes: 'plain',
+    text: 'List every loss and every affected key in this new file, as JSON lines',
+  },
+  exclude: SHARED_FLAGS.exclude,
+  newest: SHARED_FLAGS.newest,
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
   verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
-export const recover = defineCommand({
+export const recoverCommand = defineOperation({
   name: 'recover',
   summary: 'Write a sound backup from damaged files, WALs and older backups',
-  detail:
-    'Takes all that is left of one cluster, in any order: data directories, databases, backups, folders of backups and WAL directories. Without -o it prints the plan and writes no backup. An audit decides the verdict. CONSISTENT exits with 0: the cluster had this state, and no input suggests a later one. PARTIAL exits with 3, and the report lists what is lost or uncertain. The inputs are not changed.',
+  detail: [
+    'Takes all that is left of one cluster, in any order: data directories, databases, backups, folders of backups and WAL directories. Without -o it prints the plan and writes no backup.',
+    'An audit decides the verdict. CONSISTENT exits with 0: the cluster had this state, and no input suggests a later one. PARTIAL exits with 3, and the report lists what is lost or uncertain.',
+    'The inputs are not changed.',
+  ],
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -28,27 +39,20 @@ export const recover = defineCommand({
     ['recover a.etcd b.etcd -o rescued.db --lost lost.jsonl', 'combine two members, and list the losses'],
     ['recover a.etcd -o before.db --until before-delete:/registry/namespaces/shop', 'stop before a deletion'],
   ],
-  run,
+  load: async () => (await import('./recover.ts')).runRecover,
+  inputs: ({ operands }) => [operands],
+  status: ({ verdict }) => (verdict === 'partial' ? 'damage' : 'good'),
+  text(result, call) {
+    const { lost, identity, verbose } = call.flags;
+    const until = result.until === null ? undefined : parseUntil(result.until);
+    const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], until);
+    return recoverText(result, { lost, command, inputFlags: identityFlags(identity), isVerbose: verbose });
+  },
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const { flags, operands } = call;
-  const print = choosePrinter(call);
-  const until = readUntil(flags, writeNotice);
-  const { recoverText } = await import('./print.ts');
-  const context = await call.context();
-  const report = await runRecover(operands, call, until, context);
-  const command = repeatCommand('recover', call, ['data-dir', 'output', 'lost'], until);
-  if (formatOf(call) === 'simple')
-    writeVerdicts(
-      call,
-      recoverText(report, {
-        lost: flags.lost,
-        command,
-        inputFlags: context.inputFlags,
-        isVerbose: flags.verbose,
-      }),
-    );
-  else print({ entries: [recoverEntry(report)] });
-  return report.verdict === 'PARTIAL' ? 'damage' : 'good';
-}
+/**
+ * Builds a sound backup from all that is left of one cluster. Without `output`, only the plan is made. A loss is not an
+ * error: `verdict` is then `partial`. Throws `recover.nothing`, `recover.until`, `agreement.cluster` for two histories,
+ * and `restore.target-exists`.
+ */
+export const recover = recoverCommand.call;

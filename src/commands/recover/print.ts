@@ -1,4 +1,4 @@
-/** Formats the report of `recover`. */
+/** Formats the result of `recover`. */
 import { showBytes } from '../../base/bytes/order.ts';
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
@@ -9,50 +9,53 @@ import {
   describeAssumption,
   describeBase,
   describeHistory,
-  describeVerdict,
   isOfPages,
   lacksOnlyTail,
-  type RecoverReport,
   revisionsIn,
 } from '../../recovery/recover-summary.ts';
 import { freeName } from '../verify/verdict.ts';
-import { type AffectedGroup, type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../replay/losses.ts';
+import { type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../replay/losses.ts';
 import { subtractRanges } from '../../replay/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
 import { dataLine, labeledLine as line, stepLines, tookLine, wrapped } from '../../ui/print/text.ts';
+import type { AffectedKeys, RecoverResult } from './recover.ts';
 
 interface RecoverTextOptions {
   /** Path of the full list of losses. */
   lost: string | undefined;
-  /** The command that has made the report. */
+  /** The command that has made the result. */
   command: ShellText;
   /** The flags that another command needs to read the inputs, each with a leading space. */
   inputFlags?: ShellText | undefined;
   isVerbose: boolean;
 }
 
-/** Returns the text report, from the verdict to the next step. */
+/** Returns the text result, from the verdict to the next step. */
 export function recoverText(
-  report: RecoverReport,
+  result: RecoverResult,
   { lost, command, inputFlags = sh``, isVerbose }: RecoverTextOptions,
 ): string {
-  const { paths, backup, replay, revision } = report;
-  const losses = joinPageLosses(report.losses);
-  let text = wrapped('', describeVerdict(report), 2) + line('inputs', paths.join(', '));
-  for (const warning of report.warnings) text += line('warning', warning);
-  if (report.until !== undefined) text += line('until', report.until);
-  text += line('base', describeBase(report));
-  for (const change of report.origin ? describeOrigin(report.origin) : []) text += line('origin', change);
-  if (replay && replay.to > replay.from) {
-    const requests = Array.from(replay.counts, ([what, count]) => `${count} ${what}`).join(', ');
-    text += line('WAL', `entries ${replay.from + 1} to ${replay.to}${isVerbose ? `: ${requests}` : ''}`);
+  const { paths, output, appliedEntries, revision, untilDescription } = result;
+  const losses = joinPageLosses(result.losses);
+  let text = wrapped('', result.summary, 2) + line('inputs', paths.join(', '));
+  for (const warning of result.warnings) text += line('warning', warning);
+  if (untilDescription !== null) text += line('until', untilDescription);
+  text += line('base', describeBase(result.base));
+  for (const change of result.origin ? describeOrigin(result.origin) : []) text += line('origin', change);
+  if (appliedEntries) {
+    const requests = result.requests.map(({ kind, count }) => `${count} ${kind}`).join(', ');
+    text += line(
+      'WAL',
+      `entries ${appliedEntries.first} to ${appliedEntries.last}${isVerbose ? `: ${requests}` : ''}`,
+    );
   }
-  if (report.sources.length === 0) text += line('records', 'none, so the result has no keys');
-  for (const [i, { path, by, recordCount }] of report.sources.entries()) {
+  if (result.sources.length === 0) text += line('records', 'none, so the result has no keys');
+  for (const [i, { path, by, recordCount }] of result.sources.entries()) {
     const how = by === 'page scan' ? ', found by the page scan' : '';
     text += line(i === 0 ? 'records' : '', `${withCommas(recordCount)} from ${path}${how}`);
   }
-  for (const sentence of describeAssumption(report)) text += line('assumed', sentence);
+  for (const sentence of describeAssumption({ uncoveredCount: result.uncoveredCount ?? undefined }))
+    text += line('assumed', sentence);
   for (const [i, { kind, message }] of losses.entries()) {
     const isFirst = losses[i - 1]?.kind !== kind;
     const isGroup = !isFirst || losses[i + 1]?.kind === kind;
@@ -60,14 +63,14 @@ export function recoverText(
     if (isGroup) text += line('', `  ${message}`);
   }
   // The verdict line has the limits of any other result.
-  for (const limit of report.verdict === 'PARTIAL' ? report.limits : [])
-    text += line('unknown', report.until === undefined ? `more writes may be missing: ${limit}` : limit);
-  for (const group of report.affected) text += groupLines(group, lost);
-  if (backup) {
-    text += line('written', `${backup.path}, revision ${revision}, ${humanizeBytes(backup.sizeBytes)}`);
-    if (isVerbose) text += line('SHA-256', Buffer.from(backup.sha256).toString('hex'));
+  for (const limit of result.verdict === 'partial' ? result.limits : [])
+    text += line('unknown', untilDescription === null ? `more writes may be missing: ${limit}` : limit);
+  for (const group of result.affected) text += groupLines(group, lost);
+  if (output !== null) {
+    text += line('written', `${output}, revision ${revision}, ${humanizeBytes(result.sizeBytes!)}`);
+    if (isVerbose) text += line('SHA-256', result.sha256!);
   }
-  return text + (isVerbose ? tookLine(report.tookMs) : '') + nextStep(report, { command, inputFlags });
+  return text + (isVerbose ? tookLine(result.tookMs) : '') + nextStep(result, { command, inputFlags });
 }
 
 /** Replaces the overlapping ranges of damaged pages with one loss for each outcome. The JSON keeps them apart. */
@@ -77,7 +80,7 @@ function joinPageLosses(losses: readonly Loss[]): readonly Loss[] {
   const all = revisionsIn(parts);
   const uncompacted = revisionsIn(parts.filter(({ kind }) => kind !== 'compacted-keys'));
   const compacted = all.filter(({ first, last }) =>
-    uncompacted.every((one) => one.last < first || one.first > last),
+    uncompacted.every((range) => range.last < first || range.first > last),
   );
   return [
     ...lossesIn('compacted-keys', compacted),
@@ -86,11 +89,12 @@ function joinPageLosses(losses: readonly Loss[]): readonly Loss[] {
   ];
 }
 
-function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | undefined): string {
+function groupLines({ doubt, keyCount: count, examples }: AffectedKeys, lost: string | undefined): string {
   let text = line('KEYS', `${plural(count, 'key')}: ${UNCERTAINTIES[doubt]}`);
-  for (const { key, rangeEnd, revision, index } of examples) {
-    const range = rangeEnd ? `${showBytes(key)} to ${showBytes(rangeEnd)}` : showBytes(key);
-    const place = index === undefined ? revision && ` (revision ${revision})` : ` (entry ${index})`;
+  for (const { keyBase64, rangeEndBase64, revision, index } of examples) {
+    const bounds = [keyBase64, rangeEndBase64].filter((bound) => bound !== null);
+    const range = bounds.map((bound) => showBytes(Buffer.from(bound, 'base64'))).join(' to ');
+    const place = index === null ? revision && ` (revision ${revision})` : ` (entry ${index})`;
     text += dataLine('', `  ${range}${place ?? ''}`);
   }
   const list = lost === undefined ? `${flagText('lost')} FILE lists all` : `all are listed in ${lost}`;
@@ -98,31 +102,34 @@ function groupLines({ doubt, count, examples }: AffectedGroup, lost: string | un
 }
 
 function nextStep(
-  report: RecoverReport,
+  result: RecoverResult,
   { command, inputFlags }: Record<'command' | 'inputFlags', ShellText>,
 ): string {
-  const { backup, verdict, laterPaths, downgradedVersion } = report;
-  const version = downgradedVersion ? sh` ${option('target-version', downgradedVersion)}` : '';
-  const output = sh`-o ${argument(freeName(report.paths[0]!))}`;
-  if (lacksOnlyTail(report))
+  const { output: backup, verdict, laterPaths, targetVersion } = result;
+  const version = targetVersion ? sh` ${option('target-version', targetVersion)}` : '';
+  const output = sh`-o ${argument(freeName(result.paths[0]!))}`;
+  if (lacksOnlyTail(result))
     return stepLines('To apply the last entries too', sh`${command} ${option('keep-tail')} ${output}`);
-  if (report.histories.length > 0) {
-    const steps = report.histories.map((one) =>
-      stepLines(`To recover ${describeHistory(one)}`, sh`${commandOfHistory(one)}${inputFlags} ${output}`),
+  if (result.histories.length > 0) {
+    const steps = result.histories.map((history) =>
+      stepLines(
+        `To recover ${describeHistory(history)}`,
+        sh`${commandOfHistory(history)}${inputFlags} ${output}`,
+      ),
     );
     return `The inputs may be of different histories. Choose one.\n${steps.join('')}`;
   }
-  if (verdict === 'PARTIAL' && report.sources.length === 0)
+  if (verdict === 'partial' && result.sources.length === 0)
     return 'A restore would give an empty cluster. Add a backup, a WAL or another member to the inputs.\n';
   const goal =
-    report.until === undefined
+    result.untilDescription === null
       ? 'To restore it'
       : 'For single objects or keys, use k8s extract or kv restore. To roll the whole cluster back';
-  if (backup)
+  if (backup !== null)
     return stepLines(
       goal,
-      sh`${restoreCommand(backup.path, laterPaths)}${laterPaths.length > 0 ? inputFlags : ''}${version}`,
+      sh`${restoreCommand(backup, laterPaths)}${laterPaths.length > 0 ? inputFlags : ''}${version}`,
     );
-  const gaps = verdict === 'PARTIAL' ? 'Other members or backups as inputs may fill the gaps. ' : '';
+  const gaps = verdict === 'partial' ? 'Other members or backups as inputs may fill the gaps. ' : '';
   return stepLines(`${gaps}To write the backup`, sh`${command} ${output}`);
 }

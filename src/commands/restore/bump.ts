@@ -69,7 +69,7 @@ export async function planBump(
  * that came from the clock keeps following it, or a later restore from the clock would fall below it.
  */
 function revisionAbove(revision: number, old: readonly OldRevision[]): number {
-  const highest = Math.max(revision, ...old.map((one) => one.revision));
+  const highest = Math.max(revision, ...old.map((bound) => bound.revision));
   const followsClock = highest > CLOCK_REVISION_MIN || old.some(({ isLowerBound }) => isLowerBound);
   const fromClock = Date.now() * MICROSECONDS_PER_MS + BUMP_MARGIN;
   return followsClock && fromClock > highest ? fromClock : highest + BUMP_MARGIN;
@@ -88,7 +88,7 @@ async function readOldDirectory(
   context: Context,
 ): Promise<OldRevision> {
   using input = await openDamagedInput(path, { walDir }, context);
-  const old = await input.withDisplayPaths(readOldRevision(input));
+  const old = await readOldRevision(input);
   const pacer = new Pacer({ signal: context.signal });
   const relation = old.revision <= BUMP_MARGIN ? await compareRecords(input, backup, pacer) : undefined;
   const isUnrelated =

@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { isHostName, option, sh, type ShellText } from '../../base/text/shell.ts';
+import { isHostName, option, sh } from '../../base/text/shell.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
@@ -20,32 +20,8 @@ import {
 } from '../../datadir/cluster-plan.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import type { OldMembers } from './old-members.ts';
+import type { RestoreRequest } from './request.ts';
 import type { MemberTarget, RestoreTarget } from './target.ts';
-
-export interface NewClusterOptions {
-  target: RestoreTarget;
-  /**
-   * Members of the new cluster, in the form `name=url,name=url,…`. For `allMembers`, the default is those of the input.
-   */
-  initialCluster?: string | undefined;
-  /** Defaults to a random token if this run makes the whole cluster, and to `etcd-cluster` otherwise. */
-  token?: string | undefined;
-  /** Names of members that do not vote. */
-  learners?: readonly string[];
-  /**
-   * Amount to raise the revision by, or `auto`; 0 keeps the revision. The default is `auto` if `oldDataDirs` are given,
-   * for `allMembers`, and for the only member of a cluster with Kubernetes data.
-   */
-  bump?: number | 'auto' | undefined;
-  /** Data directories or backups of the old cluster, whose revisions `auto` exceeds. */
-  oldDataDirs?: readonly string[] | undefined;
-  /** Keeps etcdutl's defaults for the token and the bump. */
-  isCompatible?: boolean | undefined;
-  /** The command line of this run, for a hint that adds `--initial-cluster` to it. */
-  commandLine?: ShellText | undefined;
-  /** Resolves a host name in a peer URL. Defaults to the system resolver. */
-  resolve?: (host: string) => Promise<string>;
-}
 
 /** A member that this run creates a directory for. */
 export interface Local {
@@ -63,25 +39,25 @@ const TOKEN_SIZE = 8;
 const UNNAMED_PREFIX = 'unnamed-';
 
 /** Returns whether this run creates the directory of every member. */
-export function isWholeCluster({ target, initialCluster = DEFAULT_CLUSTER }: NewClusterOptions): boolean {
+export function isWholeCluster({ target, initialCluster = DEFAULT_CLUSTER }: RestoreRequest): boolean {
   const entries = initialCluster.split(',').filter((entry) => entry !== '');
   return 'allMembers' in target || new Set(entries.map((entry) => entry.split('=')[0])).size <= 1;
 }
 
 /** Returns whether the members are those of the input. */
-export function takesMembers({ target, initialCluster }: NewClusterOptions): boolean {
+export function takesMembers({ target, initialCluster }: RestoreRequest): boolean {
   return 'allMembers' in target && initialCluster === undefined;
 }
 
 /** Returns whether a random token and a bump can be the defaults. */
-export function hasOwnDefaults(options: NewClusterOptions): boolean {
+export function hasOwnDefaults(options: RestoreRequest): boolean {
   return !options.isCompatible && isWholeCluster(options);
 }
 
 /** Returns the bump that the options ask for, if any. Throws `restore.bump` if each host would compute another. */
-export function requestedBump(options: NewClusterOptions): NewClusterOptions['bump'] {
-  const { oldDataDirs = [], bump = oldDataDirs.length > 0 ? 'auto' : undefined } = options;
-  if (bump !== 'auto' && bump !== 0 && oldDataDirs.length > 0)
+export function requestedBump(options: RestoreRequest): RestoreRequest['bump'] {
+  const { oldDataDir = [], bump = oldDataDir.length > 0 ? 'auto' : undefined } = options;
+  if (bump !== 'auto' && bump !== 0 && oldDataDir.length > 0)
     throw new UsageError(
       'usage',
       '--old-data-dir computes the bump, so --bump-revision must not be a number',
@@ -95,13 +71,14 @@ export function requestedBump(options: NewClusterOptions): NewClusterOptions['bu
 }
 
 /** Plans the cluster of `initialCluster`. Throws `restore.membership` if the options are invalid. */
-export async function planNewCluster(options: NewClusterOptions): Promise<NewCluster> {
-  const { target, initialCluster = DEFAULT_CLUSTER, learners = [], resolve } = options;
+export async function planNewCluster(options: RestoreRequest): Promise<NewCluster> {
+  const { target, initialCluster = DEFAULT_CLUSTER, learner: learners = [], resolve } = options;
   // An unset shell variable must not pass as a new token.
-  if (options.token === '' && !options.isCompatible)
+  if (options.initialClusterToken === '' && !options.isCompatible)
     throw new UsageError('usage', '--initial-cluster-token needs a value that is not empty');
   const token =
-    options.token ?? (hasOwnDefaults(options) ? randomBytes(TOKEN_SIZE).toString('hex') : DEFAULT_TOKEN);
+    options.initialClusterToken ??
+    (hasOwnDefaults(options) ? randomBytes(TOKEN_SIZE).toString('hex') : DEFAULT_TOKEN);
   const local =
     'allMembers' in target
       ? undefined
@@ -110,11 +87,11 @@ export async function planNewCluster(options: NewClusterOptions): Promise<NewClu
   return {
     cluster,
     token,
-    locals: cluster.locals.map((member) => ({ member, target: targetOf(member, target) })),
+    locals: cluster.locals.map((member) => ({ member, target: planMemberTarget(member, target) })),
   };
 }
 
-function targetOf({ name }: Member, target: RestoreTarget): MemberTarget {
+function planMemberTarget({ name }: Member, target: RestoreTarget): MemberTarget {
   if (!('allMembers' in target))
     return { dataDir: target.dataDir || `${name}.etcd`, walDir: target.walDir || undefined };
   if (isDirectoryName(name)) return { dataDir: join(target.allMembers, `${name}.etcd`), walDir: undefined };
@@ -133,9 +110,9 @@ function isDirectoryName(name: string): boolean {
  * settle the new cluster, or if a directory of the old cluster has other members. etcd 3.5.1 to 3.5.19 probably did
  * not update the rows when it promoted or removed a member.
  */
-export function initialClusterOf(
+export function deriveInitialCluster(
   { members: rows, confState }: Pick<SchemaState, 'members' | 'confState'>,
-  { learners = [], commandLine = sh`etcdkit restore BACKUP --all-members DIR` }: NewClusterOptions,
+  { learner: learners = [], repeat, until }: RestoreRequest,
   old: readonly OldMembers[] = [],
 ): string {
   const members = rows.map((row) => (confState?.voters.includes(row.id) ? asVoter(row) : row));
@@ -156,7 +133,7 @@ export function initialClusterOf(
     if (isRaftKnown && !inRaft.includes(id)) problems.push(`${label} may have been removed`);
   }
   if (members.length === 0) problems.push('it lists no member');
-  const other = old.find((one) => peerUrlsOf(one.members) !== peerUrlsOf(members));
+  const other = old.find((directory) => joinPeerUrls(directory.members) !== joinPeerUrls(members));
   if (other) problems.push(`${other.path} has other members`);
   if (problems.length === 0) return formatCluster(members);
 
@@ -166,6 +143,7 @@ export function initialClusterOf(
   const names = unknown.map(({ id, name }) => name || formatId(id)).join(', ');
   const doubt = names && `; only the backup lists ${names}: leave out only members that are gone for good`;
   const hasLearner = proposed.some(({ isLearner }) => isLearner);
+  const commandLine = repeat?.(until) ?? sh`etcdkit restore BACKUP --all-members DIR`;
   const steps = [
     {
       text: `check the members in this command${doubt}${hasLearner ? '; all will vote, unless --learner names them' : ''}`,
@@ -195,8 +173,8 @@ function hasInvalidHost(url: string): boolean {
 }
 
 function isKnownTo({ members, removedMembers }: OldMembers, { id, name, peerUrls }: Member): boolean {
-  const isSame = (one: Member): boolean =>
-    one.id === id || one.name === name || one.peerUrls.some((url) => peerUrls.includes(url));
+  const isSame = (other: Member): boolean =>
+    other.id === id || other.name === name || other.peerUrls.some((url) => peerUrls.includes(url));
   return removedMembers.includes(id) || members.some(isSame);
 }
 
@@ -216,6 +194,6 @@ function formatCluster(members: readonly Member[]): string {
 }
 
 /** Returns a text that is equal for clusters on the same addresses. A member has no name before its first start. */
-function peerUrlsOf(members: readonly Member[]): string {
+function joinPeerUrls(members: readonly Member[]): string {
   return [...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort().join();
 }

@@ -1,32 +1,88 @@
 /** The `snapshot restore` command. */
 import { UsageError } from '../../errors.ts';
-import { RESTORE_FLAGS, restoreJson, runRestore } from './options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
-import { writeReport } from '../../ui/output.ts';
-import { encodeJson } from '../../ui/print/json.ts';
-import { choosePrinter } from '../../ui/print/printer.ts';
-import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { repeatCommand } from '../../ui/repeat.ts';
+import { toEntry } from '../../ui/report-entry.ts';
+import { HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { ETCDUTL_TRAITS } from '../../ui/style.ts';
-import { restoreEntries, restoreText } from './print.ts';
+import { restoreText, tableRows } from './print.ts';
+import type { RestoreCommandLine } from './request.ts';
 
 const FLAGS = {
-  ...RESTORE_FLAGS,
+  'data-dir': { ...SHARED_FLAGS['data-dir'], writes: 'plain' },
+  'wal-dir': { ...SHARED_FLAGS['wal-dir'], writes: 'plain' },
+  'source-wal-dir': { kind: 'text', text: "Read the input's WAL from this directory" },
+  'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
+  until: SHARED_FLAGS.until,
+  'keep-tail': SHARED_FLAGS['keep-tail'],
+  'accept-loss': SHARED_FLAGS['accept-loss'],
+  name: { kind: 'text', text: 'Set the name of this member (default: default)' },
+  'initial-cluster': {
+    kind: 'text',
+    text: 'Set the members, name=url,… (default: with --all-members, those of the input)',
+  },
+  'initial-cluster-token': {
+    kind: 'text',
+    text: 'Set the token (default: random; etcd-cluster for one member of several)',
+  },
+  'initial-advertise-peer-urls': {
+    kind: 'text',
+    text: "Set this member's peer URLs (default: from --initial-cluster, except with --compat)",
+  },
+  'all-members': {
+    kind: 'text',
+    writes: 'plain',
+    text: 'Restore every member to <name>.etcd in this directory',
+  },
+  learner: { kind: 'list', text: 'Make this member a learner; may be repeated' },
+  'target-version': SHARED_FLAGS['target-version'],
+  'dry-run': SHARED_FLAGS['dry-run'],
+  'skip-hash-check': SHARED_FLAGS['skip-hash-check'],
+  'bump-revision': {
+    kind: 'text',
+    also: ['number'],
+    text: 'Raise the revision by this amount, or auto (default with --all-members or Kubernetes)',
+  },
+  'mark-compacted': {
+    kind: 'boolean',
+    isTristate: true,
+    text: 'Mark the raised revision as compacted; required with an amount',
+  },
+  'old-data-dir': {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Raise the revision above that of this old data directory; may be repeated',
+  },
+  'preserve-layout': { kind: 'boolean', text: 'Copy pages unchanged instead of packing them' },
+  quick: SHARED_FLAGS.quick,
+  owner: {
+    kind: 'text',
+    text: 'Set the owner, uid:gid or name (default: that of the input member or directory)',
+  },
+  ...HOST_FLAGS,
   verbose: SHARED_FLAGS.verbose,
   'initial-memory-map-size': {
     kind: 'integer',
     min: 0,
+    isCommandOnly: true,
     text: 'Do nothing; accepted for compatibility with etcdutl',
   },
 } as const satisfies Flags;
 
 type RestoreCall = CommandCall<typeof FLAGS>;
 
-export const restore = defineCommand({
+export const restoreCommand = defineOperation({
   name: 'snapshot restore',
   summary: 'Restore a backup to the data directory of a new cluster',
-  detail:
-    'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty. A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost. If one run makes the whole cluster, the token is random, and the revision of Kubernetes data is raised by auto: to 1,000,000,000 above the highest revision of any input. One member of several, and --compat, keep the defaults of etcdutl. Without --all-members, --name and --initial-cluster, the result is one member on localhost. The printed steps are those of this host. On a server of k3s or RKE2, it checks the token, writes a plain backup with a raised revision to the directory of --all-members or the current one, and prints the steps that reset the cluster to it.',
+  detail: [
+    'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty.',
+    'A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost.',
+    'If one run makes the whole cluster, the token is random, and the revision of Kubernetes data is raised by auto: to 1,000,000,000 above the highest revision of any input. One member of several, and --compat, keep the defaults of etcdutl.',
+    'Without --all-members, --name and --initial-cluster, the result is one member on localhost.',
+    'The printed steps are those of this host. On a server of k3s or RKE2, it checks the token, writes a plain backup with a raised revision to the directory of --all-members or the current one, and prints the steps that reset the cluster to it.',
+  ],
   operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   ignoresConnection: true,
@@ -52,28 +108,40 @@ export const restore = defineCommand({
       'check the backup and show the result without writing',
     ],
   ],
-  run,
+  ignoresFormatUpstream: true,
+  load: async () => (await import('./restore.ts')).restore,
+  text: (result, { flags }) => restoreText(result, { isVerbose: flags.verbose }),
+  entries: (result, call) => (isTable(call) ? tableRows(result) : [toEntry(result)]),
+  async run(call, { perform, print }) {
+    assertDataDir(call);
+    const result = await perform({ fromCommand: describeCommandLine(call) });
+    // Neither of these outputs has the warnings.
+    if (call.style.compat || isTable(call)) {
+      const { log } = await call.context();
+      for (const warning of result.warnings) log.warn({}, warning);
+    }
+    // etcdutl prints nothing to stdout.
+    if (!call.style.compat || result.dryRun) print(result);
+    const { assertSpace } = await import('./target.ts');
+    assertSpace(result.space);
+  },
 });
 
-async function run(call: RestoreCall): Promise<void> {
-  // etcdutl prints nothing here and ignores the output format.
-  const print = call.style.compat ? undefined : choosePrinter(call);
-  assertDataDir(call);
-  const context = await call.context();
-  const etcdutl = call.style.compat && { initialMemoryMapSizeBytes: call.flags['initial-memory-map-size'] };
-  const report = await runRestore(call.operands[0]!, call, context, etcdutl);
-  const format = call.flags['write-out'];
-  const isJson = format === 'json' || format === 'jsonl';
-  const printsWarnings = print && (format === 'simple' || isJson);
-  if (!printsWarnings) for (const warning of report.warnings) context.log.warn({}, warning);
-  if (print || report.isDryRun) {
-    if (isJson) writeReport(`${encodeJson(restoreJson(report))}\n`);
-    else if (format === 'simple' || !print)
-      writeReport(restoreText(report, { isVerbose: call.flags.verbose }));
-    else print({ entries: restoreEntries(report), isList: true });
-  }
-  const { assertSpace } = await import('./restore.ts');
-  assertSpace(report.space);
+/**
+ * Creates the data directories of a new cluster from a backup or a stopped member: all of them, or none. On a server of
+ * k3s or RKE2, it writes a backup for their reset instead. Throws `CorruptError` for a damaged input,
+ * `restore.target-exists`, `restore.space`, `restore.token`, and `recover.loss` unless `acceptLoss` is set.
+ */
+export const restore = restoreCommand.call;
+
+const isTable = ({ flags }: RestoreCall): boolean => flags['write-out'] === 'table';
+
+function describeCommandLine(call: RestoreCall): RestoreCommandLine {
+  return {
+    isCompatible: call.style.compat !== undefined,
+    initialMemoryMapSizeBytes: call.style.compat && call.flags['initial-memory-map-size'],
+    repeat: (until) => repeatCommand('restore', call, [], until),
+  };
 }
 
 function assertDataDir({ flags, style }: RestoreCall): void {

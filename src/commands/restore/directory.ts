@@ -4,26 +4,14 @@ import { argument, sh } from '../../base/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { CorruptError, RefusedError, ToolError, UsageError } from '../../errors.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import type { RecoveryOptions } from '../../recovery/plan.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeFirstLoss, type KnownLosses, lacksOnlyTail } from '../../recovery/recover-summary.ts';
 import type { Recovery } from '../../recovery/recover.ts';
-import type { PageLayout } from './database.ts';
-import { type MemberTarget, walDirOf } from './target.ts';
-
-/** The options of a restore that affect the recovery of its input. */
-export interface DirectoryOptions extends RecoveryOptions {
-  /** WAL directory of the input, if it is outside its data directory. */
-  sourceWalDir?: string | undefined;
-  /** Restores what is left, even if data is lost or may be lost. */
-  acceptsLoss?: boolean | undefined;
-  layout?: PageLayout | undefined;
-  /** Runs all checks without creating the target. */
-  isDryRun?: boolean;
-}
+import type { RestoreRequest } from './request.ts';
+import { pickFirstTarget, locateWalDir } from './target.ts';
 
 /** Throws `UsageError` if an option for directories is given with a file, or the reverse. */
-export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: DirectoryOptions): void {
+export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: RestoreRequest): void {
   if ((isDirectory || options.until) && (options.layout ?? 'packed') !== 'packed')
     throw new UsageError(
       'usage.arguments',
@@ -39,16 +27,14 @@ export function assertOptionsApply({ path, isDirectory }: OpenedInput, options: 
   throw new UsageError('usage.arguments', `${flag} requires a data directory, but ${path} is not one`);
 }
 
-/** Recovers the input; the caller disposes of the result. Throws `recover.loss` for a loss, unless `acceptsLoss` is set. */
-export async function openInputRecovery(
-  input: OpenedInput,
-  options: DirectoryOptions & { target: MemberTarget },
-): Promise<Recovery> {
-  const { target, sourceWalDir: walDir, acceptsLoss } = options;
+/** Recovers the input; the caller disposes of the result. Throws `recover.loss` for a loss, unless `acceptLoss` is set. */
+export async function openInputRecovery(input: OpenedInput, options: RestoreRequest): Promise<Recovery> {
+  const { sourceWalDir: walDir, acceptLoss } = options;
+  const target = pickFirstTarget(options.target);
   const { name, context } = input;
-  for (const output of [target.dataDir, walDirOf(target)]) assertOutside(output, name, walDir ?? name);
+  for (const output of [target.dataDir, locateWalDir(target)]) assertOutside(output, name, walDir ?? name);
   const { openRecovery } = await import('../../recovery/recover.ts');
-  const refusal = acceptsLoss ? undefined : (known: KnownLosses) => lossError(known, input, walDir);
+  const refusal = acceptLoss ? undefined : (known: KnownLosses) => lossError(known, input, walDir);
   return await openRecovery([input], { ...options, refusal }, context);
 }
 

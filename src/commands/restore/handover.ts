@@ -14,7 +14,6 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { RefusedError } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
-import { formatId } from '../../format/ids.ts';
 import {
   RANCHER_UNITS,
   type RancherKind,
@@ -33,22 +32,22 @@ import { boltSource } from '../../store/rewrite.ts';
 import { knownVersion, type Version } from '../../store/versions.ts';
 import { OutputFile } from '../../output/file.ts';
 import { writeBackup } from '../../output/write-backup.ts';
-import { type RestoreOptions, type RestoreReport, restoreSnapshot } from './restore.ts';
 import { type NextStep, step } from './next-steps.ts';
+import type { RestoreRequest } from './request.ts';
+import type { RestoreResult } from './result.ts';
 
 const BOOTSTRAP_PREFIX = '/bootstrap/';
 const HASH_DIGITS = 12;
 /** The settings that decide the directory, the name and the peer URL of the member. */
 const IDENTITY_SETTINGS = ['config', 'data-dir', 'node-name', 'node-ip', 'flannel-iface'] as const;
 
-export interface HandoverOptions extends RestoreOptions {
+export interface HandoverOptions extends Omit<RestoreRequest, 'root'> {
   kind: RancherKind;
   root: Root;
   /** The directory that receives the backup. */
   folder: string;
   /** The version of the image of etcd, if the server has one. */
   imageVersion: Version | undefined;
-  environment: Readonly<Record<string, string | undefined>>;
 }
 
 /** The option with which the reset gets the token, and the steps that provide it. */
@@ -58,48 +57,51 @@ interface TokenPlan {
 }
 
 /**
- * Restores the input to a temporary member, and writes its database as a new backup. The report has that file, no
+ * Restores the input to a temporary member, and writes its database as a new backup. The result has that file, no
  * members, and the steps of the reset. Throws like `restoreSnapshot`, and `restore.token`. No output holds the token.
  */
 export async function handOver(
   path: string,
   options: HandoverOptions,
   context: Context,
-): Promise<RestoreReport> {
-  const { kind, folder, isDryRun = false } = options;
-  const dataDir = temporaryPath(join(isDryRun ? tmpdir() : nearestExisting(folder), `${kind}.etcd`));
+  restoreMember: (request: RestoreRequest) => Promise<RestoreResult>,
+): Promise<RestoreResult> {
+  const { kind, folder, dryRun = false } = options;
+  const dataDir = temporaryPath(join(dryRun ? tmpdir() : nearestExisting(folder), `${kind}.etcd`));
   using _ = { [Symbol.dispose]: () => removeTree(context.disk, dataDir) };
-  const report = await restoreSnapshot(path, temporaryOptions(dataDir, options), context);
+  const restored = await restoreMember(temporaryOptions(dataDir, options));
   using database = openDatabase(memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY)));
-  const token = planToken(path, await readTokenHashes(database, context), options);
-  const backup = join(folder, `${kind}-restore-${formatId(report.clusterId).slice(0, 8)}.db`);
-  if (isDryRun) return { ...report, backup, isDryRun, nextSteps: [] };
+  const token = planToken(path, await readTokenHashes(database, context), options, context);
+  const backup = join(folder, `${kind}-restore-${restored.clusterId!.slice(0, 8)}.db`);
+  const result = { ...restored, dryRun, output: backup, clusterId: null, token: null, nextSteps: [] };
+  if (dryRun) return result;
 
   using folders = stagedList<StagedDirectory>();
   if (!isDirectory(folder)) stageWithin(context.disk, folders, folder, undefined);
   await commit(folders);
-  const content = { open: () => boltSource(new BoltFile(database.source)), inputBytes: report.databaseBytes };
+  const content = { open: () => boltSource(new BoltFile(database.source)), inputBytes: restored.sizeBytes };
   const output = new OutputFile(backup, { inputs: [path] }, context);
   await output.write((staged) => writeBackup(content, staged, context));
-  return { ...report, backup, nextSteps: stepsOf(backup, token, options) };
+  return { ...result, nextSteps: planResetSteps(backup, token, options) };
 }
 
 /** Returns the options for the temporary member. The server's own data shows the revision to exceed, and the version. */
-function temporaryOptions(dataDir: string, options: HandoverOptions): RestoreOptions {
-  const { kind, root, imageVersion, bump = 'auto', oldDataDirs = [] } = options;
+function temporaryOptions(dataDir: string, options: HandoverOptions): RestoreRequest {
+  const { kind, root, imageVersion, bump = 'auto', oldDataDir = [] } = options;
   const current = root.resolve(`${rancherServerDirectory(root, kind)}/db/etcd`);
   const memberDir = join(current, MEMBER_DIRECTORY);
   const summary = readMemberSummary({ memberDir, walDir: join(memberDir, WAL_DIRECTORY) });
   return {
     ...options,
+    root: root.path,
     target: { dataDir },
     initialCluster: undefined,
-    learners: [],
-    isDryRun: false,
+    learner: [],
+    dryRun: false,
     isDatabaseOnly: true,
     bump,
-    oldDataDirs:
-      bump === 'auto' && hasMemberData(summary) ? [...new Set([...oldDataDirs, current])] : oldDataDirs,
+    oldDataDir:
+      bump === 'auto' && hasMemberData(summary) ? [...new Set([...oldDataDir, current])] : oldDataDir,
     versionMax: imageVersion ?? knownVersion(summary.schema?.clusterVersion ?? ''),
   };
 }
@@ -114,7 +116,7 @@ async function readTokenHashes({ source }: Database, { disk, signal }: Context):
 }
 
 /** A server without data founds an empty cluster unless it joins, so each start depends on the command before it. */
-function stepsOf(backup: string, token: TokenPlan, { kind, root }: HandoverOptions): NextStep[] {
+function planResetSteps(backup: string, token: TokenPlan, { kind, root }: HandoverOptions): NextStep[] {
   const unit = argument(RANCHER_UNITS[kind]);
   const server = rancherServerDirectory(root, kind);
   const db = argument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));
@@ -156,7 +158,8 @@ function stepsOf(backup: string, token: TokenPlan, { kind, root }: HandoverOptio
 function planToken(
   path: string,
   hashes: readonly string[],
-  { kind, root, environment }: HandoverOptions,
+  { kind, root }: HandoverOptions,
+  { environment }: Context,
 ): TokenPlan {
   if (hashes.length === 0)
     throw new RefusedError(

@@ -3,13 +3,7 @@ import { join } from 'node:path';
 import { isDirectory, realPathOf } from '../../base/fs/directory.ts';
 import { option } from '../../base/text/shell.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
-import {
-  findOtherInstallation,
-  type HostOptions,
-  listServices,
-  matchesInstallation,
-  openRoot,
-} from '../../host/find.ts';
+import { findOtherInstallation, listServices, matchesInstallation, openRoot } from '../../host/find.ts';
 import {
   dataDirOf,
   describeUnmanaged,
@@ -32,32 +26,13 @@ import { settingText } from '../../host/settings/launch.ts';
 import type { Context } from '../../context.ts';
 import { formatMinor, knownVersion, type Version } from '../../store/versions.ts';
 import type { HandoverOptions } from './handover.ts';
-import { type RestoreOptions, type RestoreReport, restoreSnapshot } from './restore.ts';
-import type { HostService } from './next-steps.ts';
+import type { HostService, RestoreRequest } from './request.ts';
 
 const TIMEOUT_MS = 2000;
 
-type Options = RestoreOptions & HostOptions & Pick<HandoverOptions, 'environment'>;
-
-/**
- * Restores with the steps of this host. For k3s and RKE2 it writes a backup instead, unless the target is a data directory
- * of its own. Throws like `restoreSnapshot`, `restore.token`, and `restore.handover` for a target in their `server/db`.
- */
-export async function restoreOnHost(
-  path: string,
-  options: Options,
-  context: Context,
-): Promise<RestoreReport> {
-  const prepared = await prepareHost(options, context);
-  if (Array.isArray(prepared))
-    return await restoreSnapshot(path, { ...options, services: prepared }, context);
-  const { handOver } = await import('./handover.ts');
-  return await handOver(path, prepared, context);
-}
-
 /** Returns the installations of the host whose settings are known, or the options for k3s or RKE2. */
 export async function prepareHost(
-  options: Options,
+  options: RestoreRequest,
   context: Context,
 ): Promise<HostService[] | HandoverOptions> {
   const root = openRoot(options.root);
@@ -93,23 +68,24 @@ export async function prepareHost(
     );
   const kind = isAllMembers || directory === undefined ? kinds.find(isInstalled) : undefined;
   if (kind !== undefined) {
-    const host = hosts.find((one) => one.kind === kind);
+    const host = hosts.find((candidate) => candidate.kind === kind);
     if (host) assertMounted(host);
     if (describesMembers(options))
       context.notice?.(`the flags for members have no effect, because ${kind} creates its members itself`);
-    return { ...options, kind, root, folder, imageVersion: host && (await knownVersionOf(host)) };
+    return { ...options, kind, root, folder, imageVersion: host && (await readKnownVersion(host)) };
   }
   if (!isAllMembers) for (const host of hosts) assertWalInPlace(host, target);
   if (root.isForeign) return [];
   const other = hosts.length === 0 && ifReadable(() => findOtherInstallation(root));
   if (other) context.notice?.(`${other.message}, which the printed steps do not fit: ${other.hint}`);
   const known = hosts.filter(({ unresolved, settings }) => !unresolved && settings.values.size > 0);
-  return await Promise.all(known.map((host) => serviceOf(host, { isSelected: all.length > 1 })));
+  return await Promise.all(known.map((host) => describeService(host, { isSelected: all.length > 1 })));
 }
 
-function describesMembers({ target, initialCluster, token, learners = [], owner }: Options): boolean {
+function describesMembers(options: RestoreRequest): boolean {
+  const { target, initialCluster, initialClusterToken, learner = [], owner } = options;
   const ofTarget = 'allMembers' in target ? [] : Object.values(target);
-  return [...ofTarget, initialCluster, token, ...learners, owner].some(Boolean);
+  return [...ofTarget, initialCluster, initialClusterToken, ...learner, owner].some(Boolean);
 }
 
 /** The disk can have later data than the backup, and would hide the restored data. */
@@ -159,13 +135,13 @@ function ifReadable<T>(read: () => T): T | undefined {
   }
 }
 
-async function knownVersionOf(host: Host): Promise<Version | undefined> {
+async function readKnownVersion(host: Host): Promise<Version | undefined> {
   const version = await readHostVersion(host, TIMEOUT_MS);
   return version && knownVersion(formatMinor(version));
 }
 
 /** Returns the URLs at which a backup may list this member, or undefined if the settings have none. */
-function peerUrlsOf(host: Host): string[] | undefined {
+function listPeerUrls(host: Host): string[] | undefined {
   const addresses = listInterfaces().map(({ address }) => address);
   const listening = { host, machine: { addresses, unboundUrls: [] } };
   const advertised = advertisedUrlsOf(listening);
@@ -174,7 +150,7 @@ function peerUrlsOf(host: Host): string[] | undefined {
     : undefined;
 }
 
-async function serviceOf(host: Host, { isSelected }: { isSelected: boolean }): Promise<HostService> {
+async function describeService(host: Host, { isSelected }: { isSelected: boolean }): Promise<HostService> {
   const { kind, root, settings } = host;
   const dataDir = dataDirOf(host);
   const selector = selectorOf({ ...host, dataDir });
@@ -187,9 +163,9 @@ async function serviceOf(host: Host, { isSelected }: { isSelected: boolean }): P
     isManaged: describeUnmanaged(host) === undefined,
     isControlPlane: kind === 'kubeadm',
     name: settingText(settings, 'name'),
-    peerUrls: peerUrlsOf(host),
+    peerUrls: listPeerUrls(host),
     dataDir,
     walDir: settingPath(host, 'wal-dir'),
-    version: await knownVersionOf(host),
+    version: await readKnownVersion(host),
   };
 }

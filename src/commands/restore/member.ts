@@ -61,7 +61,7 @@ function writeSegment(disk: Disk, { cluster, member, target, walDir }: RestoredF
       const data = confChange.encode({ type, nodeId: joining.id, context: encodeMember(joining) }, { zeros });
       writer.entry({ type: ENTRY_TYPE.confChange, term: RESTORE_TERM, index: i + 1, data });
     }
-    const vote = members.find((one) => !one.isLearner)!.id;
+    const vote = members.find((candidate) => !candidate.isLearner)!.id;
     writer.state({ term: RESTORE_TERM, vote, commit: members.length });
     const confState = TRAITS[target].storesTerm ? { confState: plannedConfState(members) } : {};
     writer.snapshot({ index: members.length, term: RESTORE_TERM, ...confState });

@@ -9,8 +9,9 @@ import { isLoopbackUrl } from '../../format/urls.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { mayHaveName } from './cluster.ts';
+import type { HostService } from './request.ts';
 
-export interface RestoredMember {
+export interface PlannedMember {
   id: bigint;
   name: string;
   peerUrls: string[];
@@ -22,32 +23,14 @@ export interface RestoredMember {
 
 /** One step, with the commands that carry it out. */
 export interface NextStep {
+  /** The action, and the hosts that it concerns. */
   text: string;
-  commands: ShellText[];
-}
-
-/** An etcd of the host on which the restore runs. */
-export interface HostService {
-  /** The value of `--installation` that selects it. */
-  selector: string;
-  /** The flags with which a `member` command finds it. */
-  flags: readonly ShellText[];
-  /** Whether the `member` commands can stop and start it. */
-  isManaged: boolean;
-  /** Whether the API server of this host uses it. */
-  isControlPlane?: boolean;
-  name: string;
-  /** The advertised peer URLs, if the settings have any. */
-  peerUrls?: readonly string[] | undefined;
-  dataDir: string;
-  /** Set if the WAL has a directory of its own. */
-  walDir: string | undefined;
-  /** The version that it starts, if that is known. */
-  version?: Version | undefined;
+  /** The commands for a shell. */
+  commands: string[];
 }
 
 interface Data {
-  members: readonly RestoredMember[];
+  members: readonly PlannedMember[];
   databaseBytes: number;
   targetVersion: Version;
 }
@@ -93,7 +76,7 @@ export function neededFlags(data: Data): Array<{ flag: string; value: string; re
 
 /** Returns whether the directories must be copied. Members on this host, or on a shared one, start where they are. */
 function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
-  const hosts = new Set(members.map(machineOf));
+  const hosts = new Set(members.map(machineName));
   return isAllMembers && hosts.size === members.length && [...hosts].some((host) => host !== 'localhost');
 }
 
@@ -101,8 +84,8 @@ function isForOtherHosts({ members, isAllMembers }: Restored): boolean {
  * Returns the services that run a member. A member for a look at the data, or a namesake in another cluster, must not
  * replace the member of the host.
  */
-export function servicesOf(
-  member: RestoredMember,
+export function findServices(
+  member: PlannedMember,
   { services = [], members }: Pick<Restored, 'services' | 'members'>,
 ): HostService[] {
   return services.filter(({ name, peerUrls }) => {
@@ -119,13 +102,13 @@ const isTooOld = (version: Version, restoredFor: Version): boolean =>
 
 export const step = (text: string, commands: ShellText[] = []): NextStep => ({ text, commands });
 
-export function nextStepsOf(restored: Restored): NextStep[] {
+export function planNextSteps(restored: Restored): NextStep[] {
   const { members, isAllMembers, isTokenRandom, targetVersion } = restored;
-  if (members.some(({ peerUrls }) => POD_HOST.test(hostOf(peerUrls[0]!))))
+  if (members.some(({ peerUrls }) => POD_HOST.test(parseHost(peerUrls[0]!))))
     return [
       step('these members are pods of a StatefulSet; install them as in "etcdkit runbook statefulset"'),
     ];
-  const matches = members.map((member) => servicesOf(member, restored));
+  const matches = members.map((member) => findServices(member, restored));
   const own = matches.flat();
   if (!isAllMembers || !isTokenRandom || own.length === 0 || own.some(({ isManaged }) => !isManaged))
     return manualSteps(restored);
@@ -134,7 +117,7 @@ export function nextStepsOf(restored: Restored): NextStep[] {
     return [
       step(`${joinWithAnd(rivals)} run the same member: restore again, and select one with --installation`),
     ];
-  const version = own.find((one) => one.version && isTooOld(one.version, targetVersion))?.version;
+  const version = own.find((service) => service.version && isTooOld(service.version, targetVersion))?.version;
   if (version === undefined) return installSteps(restored);
   return [
     step(
@@ -150,8 +133,8 @@ function installSteps(restored: Restored): NextStep[] {
   const places = restored.members
     .map((member) => ({
       member,
-      host: hostOf(member.peerUrls[0]!),
-      service: servicesOf(member, restored)[0],
+      host: parseHost(member.peerUrls[0]!),
+      service: findServices(member, restored)[0],
     }))
     .sort((a, b) => Number(!a.service) - Number(!b.service) || a.member.name.localeCompare(b.member.name));
   type Place = (typeof places)[number];
@@ -204,21 +187,21 @@ function manualSteps(restored: Restored): NextStep[] {
   ];
 }
 
-function hasSeparateWal({ dataDir = '', walDir = '' }: RestoredMember): boolean {
+function hasSeparateWal({ dataDir = '', walDir = '' }: PlannedMember): boolean {
   return resolve(walDir) !== resolve(dataDir, 'member', 'wal');
 }
 
-function startCommand(member: RestoredMember, restored: Restored): ShellText {
+function startCommand(member: PlannedMember, restored: Restored): ShellText {
   const { members, oldMembers, token } = restored;
   const { name, peerUrls, dataDir = '', walDir = '' } = member;
   const known = oldMembers.find((old) => old.name === name && old.clientUrls.length > 0);
-  const isSameHost = known?.peerUrls.some((url) => hostOf(url) === hostOf(peerUrls[0]!));
-  const neighbours = members.filter((one) => machineOf(one) === machineOf(member));
+  const isSameHost = known?.peerUrls.some((url) => parseHost(url) === parseHost(peerUrls[0]!));
+  const neighbours = members.filter((other) => machineName(other) === machineName(member));
   const port =
     CLIENT_PORT +
     PORT_STEP *
       neighbours
-        .map((one) => one.name)
+        .map((other) => other.name)
         .sort()
         .indexOf(name);
   const clientUrls = isSameHost ? known!.clientUrls : peerUrls.map((url) => url.replace(/:\d+$/, `:${port}`));
@@ -226,7 +209,9 @@ function startCommand(member: RestoredMember, restored: Restored): ShellText {
     name,
     'data-dir': isForOtherHosts(restored) ? basename(dataDir) : resolve(dataDir),
     ...(hasSeparateWal(member) && { 'wal-dir': resolve(walDir) }),
-    'initial-cluster': members.flatMap((one) => one.peerUrls.map((url) => `${one.name}=${url}`)).join(','),
+    'initial-cluster': members
+      .flatMap((other) => other.peerUrls.map((url) => `${other.name}=${url}`))
+      .join(','),
     'initial-cluster-token': token,
     // If the WAL is not at this path, etcd then exits instead of starting a new cluster.
     'initial-cluster-state': 'existing',
@@ -240,26 +225,28 @@ function startCommand(member: RestoredMember, restored: Restored): ShellText {
 }
 
 /** Returns the host of a member, with one name for all loopback addresses. */
-function machineOf({ peerUrls }: RestoredMember): string {
-  return isLoopbackUrl(peerUrls[0]!) ? 'localhost' : hostOf(peerUrls[0]!);
+function machineName({ peerUrls }: PlannedMember): string {
+  return isLoopbackUrl(peerUrls[0]!) ? 'localhost' : parseHost(peerUrls[0]!);
 }
 
-function hostOf(url: string): string {
+function parseHost(url: string): string {
   return URL.parse(url)?.hostname ?? url;
 }
 
 /** Replaces host names with the unspecified address, because etcd listens only on an IP address or on localhost. */
 function listenUrls(urls: readonly string[]): string {
   const listenUrl = (url: string): string => {
-    const host = hostOf(url);
+    const host = parseHost(url);
     const isBindable =
       host === 'localhost' || host.startsWith('[') || isIP(host) !== 0 || !url.startsWith('http');
     return isBindable ? url : url.replace(`//${host}`, '//0.0.0.0');
   };
   const listened = [...new Set(urls.map(listenUrl))];
   // The unspecified address occupies its port on every other address too.
-  const portOf = (url: string): string | undefined => /:\d+$/.exec(url)?.[0];
+  const parsePort = (url: string): string | undefined => /:\d+$/.exec(url)?.[0];
   const isCovered = (url: string): boolean =>
-    listened.some((other) => other !== url && hostOf(other) === '0.0.0.0' && portOf(other) === portOf(url));
-  return listened.filter((url) => hostOf(url) === '0.0.0.0' || !isCovered(url)).join(',');
+    listened.some(
+      (other) => other !== url && parseHost(other) === '0.0.0.0' && parsePort(other) === parsePort(url),
+    );
+  return listened.filter((url) => parseHost(url) === '0.0.0.0' || !isCovered(url)).join(',');
 }

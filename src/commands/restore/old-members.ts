@@ -30,14 +30,14 @@ export interface OldPaths {
 }
 
 /** Returns the old data directories. That of this host's etcd gets its separate WAL directory, if it exists. */
-export function oldDirectoriesOf({
-  oldDataDirs = [],
+export function listOldDirectories({
+  oldDataDir = [],
   services = [],
 }: {
-  oldDataDirs?: readonly string[] | undefined;
+  oldDataDir?: readonly string[] | undefined;
   services?: ReadonlyArray<{ dataDir: string; walDir: string | undefined }> | undefined;
 }): OldPaths[] {
-  return oldDataDirs.map((path) => {
+  return oldDataDir.map((path) => {
     const walDir = services.find(({ dataDir }) => dataDir === resolve(path))?.walDir;
     return { path, walDir: walDir !== undefined && isDirectory(walDir) ? walDir : undefined };
   });
@@ -103,6 +103,6 @@ export function isBehind(
   if (old.lastIndex >= (backup.consistentIndex ?? 0)) return false;
   const isKnown = ({ id, peerUrls }: Member): boolean =>
     backup.removedMembers.includes(id) ||
-    backup.members.some((one) => one.id === id && one.peerUrls.join() === peerUrls.join());
+    backup.members.some((other) => other.id === id && other.peerUrls.join() === peerUrls.join());
   return old.members.every(isKnown) && backup.members.every(({ id }) => !old.removedMembers.includes(id));
 }

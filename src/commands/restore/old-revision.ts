@@ -52,7 +52,7 @@ export async function readOldRevision(input: OpenedInput): Promise<OldRevision> 
   // This also rejects a path that is not etcd's, which would otherwise count as damaged.
   if (input.isLocked()) {
     // The margin of the bump covers the writes until etcd is stopped.
-    const stored = storedRevisionOf(input);
+    const stored = readStoredRevision(input);
     return { path, revision: stored ?? EMPTY_STORE_REVISION, isLowerBound: stored === undefined };
   }
   const revision = await (input.isFile ? readFile(input) : readMember(input)).catch(ignoreDataError);
@@ -61,7 +61,7 @@ export async function readOldRevision(input: OpenedInput): Promise<OldRevision> 
     : { path, revision, isLowerBound: false };
 }
 
-function storedRevisionOf({ files: { memberDir, walDir } }: OpenedInput): number | undefined {
+function readStoredRevision({ files: { memberDir, walDir } }: OpenedInput): number | undefined {
   return memberDir && walDir ? readRevisionWithBumps({ memberDir, walDir }) : undefined;
 }
 
@@ -98,7 +98,7 @@ export async function readUnverifiedRevision(input: OpenedInput): Promise<OldRev
   assertInRange(input);
   const pacer = new Pacer({ signal: input.context.signal });
   const files = listMemberFiles(input);
-  const stored = storedRevisionOf(input) ?? EMPTY_STORE_REVISION;
+  const stored = readStoredRevision(input) ?? EMPTY_STORE_REVISION;
   const showsBumps = stored > EMPTY_STORE_REVISION;
   const unread = files.databases.filter((path) => !showsBumps || path !== input.files.database);
   let revision = Math.max(stored, await scanRevision(unread, pacer));

@@ -14,15 +14,15 @@ export function parseOwner(
 ): Owner {
   const [user = '', group, ...rest] = text.split(':');
   if (user === '' || group === '' || rest.length > 0) throw unknown(text, 'is neither a name nor uid:gid');
-  const row = rowOf(files.passwd, user);
-  const uid = numberOf(user) ?? numberOf(row?.[2]);
+  const row = findRow(files.passwd, user);
+  const uid = parseId(user) ?? parseId(row?.[2]);
   if (uid === undefined) throw unknown(text, `names no user of ${files.passwd}`);
   if (group !== undefined) {
-    const gid = numberOf(group) ?? numberOf(rowOf(files.group, group)?.[2]);
+    const gid = parseId(group) ?? parseId(findRow(files.group, group)?.[2]);
     if (gid === undefined) throw unknown(text, `names no group of ${files.group}`);
     return { uid, gid };
   }
-  const own = numberOf(row?.[3]);
+  const own = parseId(row?.[3]);
   if (own === undefined) throw unknown(text, `is no user of ${files.passwd}: give the group too, as uid:gid`);
   return { uid, gid: own };
 }
@@ -31,14 +31,14 @@ function unknown(text: string, why: string): UsageError {
   return new UsageError('usage', `--owner: ${JSON.stringify(text)} ${why}`);
 }
 
-function numberOf(text: string | undefined): number | undefined {
+function parseId(text: string | undefined): number | undefined {
   if (text === undefined || !/^\d{1,10}$/.test(text)) return undefined;
   const id = Number(text);
   return id <= ID_MAX ? id : undefined;
 }
 
 /** Returns the fields of a user or group, looked up by name or id. */
-function rowOf(path: string, wanted: string): string[] | undefined {
+function findRow(path: string, wanted: string): string[] | undefined {
   let text: string;
   try {
     text = readFileSync(path, 'utf8');

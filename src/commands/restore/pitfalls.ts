@@ -32,7 +32,7 @@ export interface Choices {
 /** Returns notes on the token and the revision that the restore chose. */
 export function choiceNotes(
   { isTokenRandom, isRaised, isUnraised, isBumpFixed, isBumpComputed }: Choices,
-  { bump, isDryRun }: { bump: Bump | undefined; isDryRun: boolean },
+  { bump, dryRun }: { bump: Bump | undefined; dryRun: boolean },
 ): string[] {
   const notes = (bump?.old ?? []).map(
     ({ path, revision, isLowerBound }) =>
@@ -45,7 +45,7 @@ export function choiceNotes(
   const condition = 'if the cluster was restored or bumped after this backup';
   if (isBumpFixed) notes.push(`${condition}, the bump must exceed that too`);
   else if (isBumpComputed && bump?.old.length === 0) notes.push(`${condition}, pass --old-data-dir DIR`);
-  if (isTokenRandom && isDryRun) notes.push('the token is random, so a real run has other ids');
+  if (isTokenRandom && dryRun) notes.push('the token is random, so a real run has other ids');
   return notes;
 }
 
@@ -56,7 +56,7 @@ export function leftMemberWarnings(
 ): string[] {
   const urls = members.flatMap(({ peerUrls }) => peerUrls);
   const missing = old
-    .flatMap((one) => one.members)
+    .flatMap((directory) => directory.members)
     .filter(({ peerUrls }) => !peerUrls.some((url) => urls.includes(url)));
   const left = [...new Set(missing.map(({ name, peerUrls }) => name || peerUrls.join()))];
   if (left.length === 0) return [];

@@ -20,7 +20,7 @@ import { HISTORY_SHARE_MIN, type RowChanges } from './database.ts';
 import { readDirectoryCluster } from './old-members.ts';
 import { type OldRevision, readOldRevision, readUnverifiedRevision } from './old-revision.ts';
 import type { RestoreSource } from './restore-source.ts';
-import { knownVersionOf, type SnapshotFacts } from './source.ts';
+import { requireKnownVersion, type SnapshotFacts } from './source.ts';
 
 /** Returns the result as the source of a restore. It is valid until the recovery is disposed of. */
 export async function recoveredSource(input: OpenedInput, recovery: Recovery): Promise<RestoreSource> {
@@ -28,7 +28,12 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
   const { rows, report, inputBytes } = recovery;
   const smallRows = schemaRows(rows);
   const state = decodeSchema(smallRows, { file: path });
-  const facts = { rows: smallRows, state, version: knownVersionOf(state, path), revision: report.revision };
+  const facts = {
+    rows: smallRows,
+    state,
+    version: requireKnownVersion(state, path),
+    revision: report.revision,
+  };
   const hasLaterRevisions = isDirectory || report.until !== undefined;
   return {
     path,

@@ -6,7 +6,7 @@ import type { BackendView } from '../../store/backend/backend.ts';
 import type { DatabaseResult, PageLayout, RowChanges } from './database.ts';
 import type { OldPaths } from './old-members.ts';
 import type { OldRevision } from './old-revision.ts';
-import type { RestoreReport } from './report.ts';
+import type { RestoreResult } from './result.ts';
 import type { SnapshotFacts } from './source.ts';
 
 export interface RestoreSource {
@@ -15,7 +15,7 @@ export interface RestoreSource {
   rows: BackendView;
   /** Undefined if the rows are in no file. */
   sizeBytes: number | undefined;
-  digest: RestoreReport['digest'];
+  digest: RestoreResult['digest'];
   layout: PageLayout;
   /** The input, if it is a data directory. */
   directory?: OldPaths | undefined;

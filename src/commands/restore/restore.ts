@@ -24,17 +24,17 @@ import { recognise } from '../../datadir/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
+import { originJson } from '../../store/schema/origin.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { assertOutside } from '../../output/path.ts';
-import { describeLosses, describeRecovery } from '../../recovery/recover-summary.ts';
+import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
 import { type Bump, hasKubernetesData, planBump } from './bump.ts';
 import {
   hasOwnDefaults,
-  initialClusterOf,
+  deriveInitialCluster,
   isWholeCluster,
   type Local,
   type NewCluster,
-  type NewClusterOptions,
   planNewCluster,
   requestedBump,
   takesMembers,
@@ -43,47 +43,40 @@ import { copyFile, type DatabaseResult, rehearse, type RowChanges, writeDatabase
 import {
   afterFailedRecovery,
   assertOptionsApply,
-  type DirectoryOptions,
   isInputDamage,
   openInputRecovery,
   withRecoveryHint,
 } from './directory.ts';
 import { type EditPlan, planEdits } from './edits.ts';
 import { writeMemberFiles } from './member.ts';
-import { type HostService, servicesOf } from './next-steps.ts';
-import { isBehind, oldDirectoriesOf, type OldMembers, type OldPaths, readOldMembers } from './old-members.ts';
+import { findServices } from './next-steps.ts';
+import {
+  isBehind,
+  listOldDirectories,
+  type OldMembers,
+  type OldPaths,
+  readOldMembers,
+} from './old-members.ts';
 import type { RestoreSource } from './restore-source.ts';
-import { makeReport, type RestoreReport } from './report.ts';
+import {
+  type HostService,
+  readRequest,
+  type RestoreCommandLine,
+  type RestoreOptions,
+  type RestoreRequest,
+} from './request.ts';
+import { makeResult, type RestoreResult } from './result.ts';
 import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './source.ts';
 import {
   assertFree,
   assertSpace,
   assertWritable,
-  firstTargetOf,
-  snapDirOf,
+  pickFirstTarget,
+  locateSnapDir,
   spaceNeeds,
-  walDirOf,
+  locateWalDir,
 } from './target.ts';
 import { logChanges, logPaths } from './upstream-log.ts';
-
-export type { RestoreReport } from './report.ts';
-export { assertSpace, type RestoreTarget } from './target.ts';
-
-export interface RestoreOptions extends DirectoryOptions, NewClusterOptions {
-  /** Turns authentication off in the result. Users and roles are kept. */
-  disablesAuth?: boolean;
-  isHashCheckSkipped?: boolean;
-  /** The installations of this host, for the revision and the next steps. */
-  services?: readonly HostService[] | undefined;
-  /** The default version is that of the input, but at most this one. etcd upgrades older data itself. */
-  versionMax?: Version | undefined;
-  /** Leaves the members out of the report, because the caller uses only the database. */
-  isDatabaseOnly?: boolean;
-  /** Owner of the created files. */
-  owner?: Owner | undefined;
-  /** Accepted for compatibility and only logged. etcdkit does not use mmap. */
-  initialMemoryMapSizeBytes?: number | undefined;
-}
 
 interface Start extends NewCluster {
   source: RestoreSource;
@@ -100,42 +93,69 @@ interface Plan extends Start {
   changes: RowChanges;
 }
 
-/** Restores the backup or the stopped member at `path`. Creates either all directories or none. */
+/** Restores the backup or the stopped member at `path`, as the options say. */
+export async function restore(
+  path: string,
+  { fromCommand, ...options }: RestoreOptions & { fromCommand?: RestoreCommandLine },
+  context: Context,
+): Promise<RestoreResult> {
+  const request = readRequest(options, fromCommand, context);
+  const result = await (request.isCompatible ? restoreSnapshot : restoreOnHost)(path, request, context);
+  // The command prints the result of a dry run before it fails for lack of space.
+  if (!fromCommand) assertSpace(result.space);
+  return result;
+}
+
+/**
+ * Restores with the steps of this host. For k3s and RKE2 it writes a backup instead, unless the target is a data directory
+ * of its own. Throws like `restoreSnapshot`, `restore.token`, and `restore.handover` for a target in their `server/db`.
+ */
+export async function restoreOnHost(
+  path: string,
+  options: RestoreRequest,
+  context: Context,
+): Promise<RestoreResult> {
+  const { prepareHost } = await import('./host.ts');
+  const prepared = await prepareHost(options, context);
+  if (Array.isArray(prepared))
+    return await restoreSnapshot(path, { ...options, services: prepared }, context);
+  const { handOver } = await import('./handover.ts');
+  return await handOver(path, prepared, context, (request) => restoreSnapshot(path, request, context));
+}
+
+/** Restores the backup or the stopped member at `path`, whatever the host. Creates either all directories or none. */
 export async function restoreSnapshot(
   path: string,
-  options: RestoreOptions,
+  options: RestoreRequest,
   context: Context,
-): Promise<RestoreReport> {
-  const open = options.acceptsLoss ? openDamagedInput : openInput;
+): Promise<RestoreResult> {
+  const open = options.acceptLoss ? openDamagedInput : openInput;
   await using sharing = sharingInputs(context);
   using input = await open(path, { walDir: options.sourceWalDir }, sharing);
-  const report = await input.withDisplayPaths(restoreOpened(input, options));
+  const report = await restoreInput(input, options);
   if (input.laterDeltas) report.warnings.push(input.laterDeltas);
   return report;
 }
 
-/** Like `restoreSnapshot`, for an input that is already open. */
-export async function restoreOpened(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
+/** Copies a sound file, and recovers any other input first. */
+async function restoreInput(input: OpenedInput, options: RestoreRequest): Promise<RestoreResult> {
   const { path, context } = input;
   assertOptionsApply(input, options);
   requestedBump(options);
-  const isLenient = options.isHashCheckSkipped || options.acceptsLoss;
-  if (options.isHashCheckSkipped && !options.acceptsLoss && input.damage.some(countsAsDamage))
+  const isLenient = options.skipHashCheck || options.acceptLoss;
+  if (options.skipHashCheck && !options.acceptLoss && input.damage.some(countsAsDamage))
     context.notice?.('--skip-hash-check covers no archive; --accept-loss does');
-  if (!options.acceptsLoss) input.assertSound();
+  if (!options.acceptLoss) input.assertSound();
   for (const { message } of input.damage)
     if (context.notice) context.notice(`Warning: ${message}`);
     else context.log.warn({ path }, message);
   if (input.isDirectory) recognise(path, input);
   if (input.isDirectory || options.until) return await restoreRecovered(input, options);
-  const { dataDir, walDir = dataDir } = firstTargetOf(options.target);
+  const { dataDir, walDir = dataDir } = pickFirstTarget(options.target);
   for (const output of input.level ? [dataDir, walDir] : []) assertOutside(output, input.name);
   try {
     // A LevelDB has no SHA-256, but the checksum of each row has been verified.
-    const report = await restoreBackup(
-      input,
-      input.level ? { ...options, isHashCheckSkipped: true } : options,
-    );
+    const report = await restoreBackup(input, input.level ? { ...options, skipHashCheck: true } : options);
     for (const { message } of input.damage.filter(countsAsDamage))
       report.warnings.push(`a value may be wrong: ${message}`);
     const memberDir = memberAround(path);
@@ -155,13 +175,13 @@ export async function restoreOpened(input: OpenedInput, options: RestoreOptions)
   }
 }
 
-async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
+async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Promise<RestoreResult> {
   const began = performance.now();
   const { context } = input;
-  context.expectPhases?.(options.isDryRun ? 2 : 3);
+  context.expectPhases?.(options.dryRun ? 2 : 3);
   const { target } = options;
-  const firstTarget = firstTargetOf(target);
-  using recovery = await openInputRecovery(input, { ...options, target: firstTarget });
+  const firstTarget = pickFirstTarget(target);
+  using recovery = await openInputRecovery(input, options);
   recovery.releaseKeys();
   const member = input.isUnpacked || !input.isDirectory ? undefined : input.path;
   const owner =
@@ -179,21 +199,28 @@ async function restoreRecovered(input: OpenedInput, options: RestoreOptions): Pr
   ];
   // The notes and warnings already say what this recovery has done.
   const { verdict, origin } = recovery.report;
-  return { ...report, path: input.name, verdict, origin, notes, warnings };
+  return {
+    ...report,
+    path: input.name,
+    verdict: verdictJson(verdict),
+    origin: originJson(origin),
+    notes,
+    warnings,
+  };
 }
 
-async function restoreBackup(input: OpenedInput, options: RestoreOptions): Promise<RestoreReport> {
+async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promise<RestoreResult> {
   const began = performance.now();
   const { path, context } = input;
   const { layout = 'packed' } = options;
   // Like etcdutl, check the flags and the target before the input.
   const given = await planGivenTargets(path, options, context);
-  using digest = new DigestCheck(path, { isHashCheckSkipped: options.isHashCheckSkipped ?? false });
+  using digest = new DigestCheck(path, { skipHashCheck: options.skipHashCheck ?? false });
   try {
     using database = openDatabase(path);
     const facts = readFacts(database, { isQuick: layout === 'quick' });
     if (layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
-    if (!options.acceptsLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
+    if (!options.acceptLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
     const source: RestoreSource = {
       path,
       facts,
@@ -220,11 +247,11 @@ async function restoreBackup(input: OpenedInput, options: RestoreOptions): Promi
 /** `given` is the cluster that the flags describe, and `began` is the start time of the restore. */
 async function restoreSource(
   source: RestoreSource,
-  { given, began, ...options }: RestoreOptions & { given: NewCluster | undefined; began: number },
+  { given, began, ...options }: RestoreRequest & { given: NewCluster | undefined; began: number },
   context: Context,
-): Promise<RestoreReport> {
+): Promise<RestoreResult> {
   const { path, facts, members } = source;
-  const oldMembers = (await readOldMembers(oldDirectoriesOf(options), context)).filter(
+  const oldMembers = (await readOldMembers(listOldDirectories(options), context)).filter(
     (old) => !isBehind(old, facts.state),
   );
   const listed = members ? { members, confState: undefined } : facts.state;
@@ -232,13 +259,13 @@ async function restoreSource(
     given ??
     (await planTargets(
       path,
-      { ...options, initialCluster: initialClusterOf(listed, options, oldMembers) },
+      { ...options, initialCluster: deriveInitialCluster(listed, options, oldMembers) },
       context,
     ));
   const plan = await makePlan({ ...planned, source, oldMembers }, options, context);
-  const result = options.isDryRun ? await rehearsePlan(plan) : await build(plan, options, context);
-  if (!options.isDryRun) logPaths('restored', path, plan.locals, options, context);
-  const report = reportOf(plan, result, options, began);
+  const result = options.dryRun ? await rehearsePlan(plan) : await build(plan, options, context);
+  if (!options.dryRun) logPaths('restored', path, plan.locals, options, context);
+  const report = summarize(plan, result, options, began);
   for (const key of result.zeroedKeys)
     report.warnings.push(
       `key ${showBytes(key)} is partly overwritten with zeros; delete it, or take it from an older backup`,
@@ -249,7 +276,7 @@ async function restoreSource(
 /** Like {@link planTargets}. Returns undefined if the input has to name the members. */
 async function planGivenTargets(
   path: string,
-  options: RestoreOptions,
+  options: RestoreRequest,
   context: Context,
 ): Promise<NewCluster | undefined> {
   return takesMembers(options) ? undefined : await planTargets(path, options, context);
@@ -263,10 +290,10 @@ function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {
 }
 
 /** Plans the new cluster, and throws unless the directories of its members are free. */
-async function planTargets(path: string, options: RestoreOptions, context: Context): Promise<NewCluster> {
+async function planTargets(path: string, options: RestoreRequest, context: Context): Promise<NewCluster> {
   const planned = await planNewCluster(options);
   for (const { target } of planned.locals) {
-    if (options.oldDataDirs?.length) assertOutside(target.dataDir, ...options.oldDataDirs);
+    if (options.oldDataDir?.length) assertOutside(target.dataDir, ...options.oldDataDir);
     for (const leftover of assertFree(target)) {
       context.log.warn({ path: leftover }, 'left behind by an interrupted restore, and may be removed');
     }
@@ -275,12 +302,12 @@ async function planTargets(path: string, options: RestoreOptions, context: Conte
   return planned;
 }
 
-async function makePlan(start: Start, options: RestoreOptions, context: Context): Promise<Plan> {
+async function makePlan(start: Start, options: RestoreRequest, context: Context): Promise<Plan> {
   const { source, cluster } = start;
   const { facts, rows, readOwnRevision } = source;
   const { versionMax = facts.version } = options;
   const targetVersion = options.targetVersion ?? [facts.version, versionMax].sort(compareVersions)[0]!;
-  const oldDirectories = [...oldDirectoriesOf(options), ...replacedDirectoriesOf(start, options)].filter(
+  const oldDirectories = [...listOldDirectories(options), ...listReplacedDirectories(start, options)].filter(
     (old) => !isSourceDirectory(old, source),
   );
   const requested = requestedBump(options);
@@ -312,18 +339,21 @@ function isSourceDirectory({ path, walDir }: OldPaths, { directory }: RestoreSou
 }
 
 /** Returns the data directories of this host whose members `--all-members` replaces, unless a flag names them. */
-function replacedDirectoriesOf({ cluster: { members } }: Start, options: RestoreOptions): OldPaths[] {
-  const { services, target, oldDataDirs = [] } = options;
+function listReplacedDirectories({ cluster: { members } }: Start, options: RestoreRequest): OldPaths[] {
+  const { services, target, oldDataDir = [] } = options;
   const replaced =
-    'allMembers' in target ? members.flatMap((one) => servicesOf(one, { services, members })) : [];
+    'allMembers' in target ? members.flatMap((member) => findServices(member, { services, members })) : [];
   const hasData = (service: HostService): boolean =>
     hasMemberData(
-      readMemberSummary({ memberDir: join(service.dataDir, MEMBER_DIRECTORY), walDir: walDirOf(service) }),
+      readMemberSummary({
+        memberDir: join(service.dataDir, MEMBER_DIRECTORY),
+        walDir: locateWalDir(service),
+      }),
     );
   const paths = replaced
-    .filter((service) => hasData(service) && !oldDataDirs.some((path) => isSameFile(path, service.dataDir)))
+    .filter((service) => hasData(service) && !oldDataDir.some((path) => isSameFile(path, service.dataDir)))
     .map(({ dataDir }) => dataDir);
-  return oldDirectoriesOf({ oldDataDirs: paths, services });
+  return listOldDirectories({ oldDataDir: paths, services });
 }
 
 /** Runs all checks without writing. */
@@ -342,7 +372,7 @@ interface Place extends Local {
   database: string;
 }
 
-async function build(plan: Plan, options: RestoreOptions, context: Context): Promise<DatabaseResult> {
+async function build(plan: Plan, options: RestoreRequest, context: Context): Promise<DatabaseResult> {
   const { locals, source, changes } = plan;
   const { pacer } = changes;
   using staged = stagedList<StagedDirectory>();
@@ -357,10 +387,10 @@ async function build(plan: Plan, options: RestoreOptions, context: Context): Pro
   for (const { disk, member, snapDir, walDir } of places) {
     writeMemberFiles(disk, { cluster: plan.cluster, member, target: plan.targetVersion, snapDir, walDir });
   }
-  if ('allMembers' in options.target && options.token === undefined && hasOwnDefaults(options))
+  if ('allMembers' in options.target && options.initialClusterToken === undefined && hasOwnDefaults(options))
     for (const { disk, snapDir, target } of places)
       // Only a member directory that this run stages can take the file.
-      if (!isDirectory(dirname(snapDirOf(target))))
+      if (!isDirectory(dirname(locateSnapDir(target))))
         writeSynced(
           disk,
           join(dirname(snapDir), RANDOM_TOKEN_NAME),
@@ -371,7 +401,7 @@ async function build(plan: Plan, options: RestoreOptions, context: Context): Pro
   pacer.check();
   // etcd also writes to the directories themselves, so existing ones need the owner too.
   if (options.owner)
-    for (const path of places.flatMap(({ target }) => [target.dataDir, walDirOf(target)]))
+    for (const path of places.flatMap(({ target }) => [target.dataDir, locateWalDir(target)]))
       if (isDirectory(path)) context.disk.setOwner(path, options.owner);
   await commit(staged);
   return result;
@@ -385,23 +415,28 @@ function stageMember(
 ): Place {
   const { target } = local;
   const owner = given.owner ?? ownerOf(target.dataDir);
-  const walDir = stageWithin(given.disk, staged, walDirOf(target), owner);
-  const snapDir = stageWithin(given.disk, staged, snapDirOf(target), owner);
+  const walDir = stageWithin(given.disk, staged, locateWalDir(target), owner);
+  const snapDir = stageWithin(given.disk, staged, locateSnapDir(target), owner);
   const database = join(snapDir, DATABASE_NAME);
   return { ...local, disk: ownedDisk(given.disk, owner), walDir, snapDir, database };
 }
 
-function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, began: number): RestoreReport {
+function summarize(
+  plan: Plan,
+  result: DatabaseResult,
+  options: RestoreRequest,
+  began: number,
+): RestoreResult {
   const { source, locals, cluster, targetVersion, bump } = plan;
   const { path, facts } = source;
   const isOneOfSeveral = !options.isCompatible && !isWholeCluster(options);
-  return makeReport({
+  return makeResult({
     path,
-    isDryRun: options.isDryRun ?? false,
+    dryRun: options.dryRun ?? false,
     clusterId: cluster.id,
     members: (options.isDatabaseOnly ? [] : cluster.members).map(({ id, name, peerUrls, isLearner }) => {
       const target = locals.find((local) => local.member.id === id)?.target;
-      const paths = target ? { dataDir: target.dataDir, walDir: walDirOf(target) } : {};
+      const paths = target ? { dataDir: target.dataDir, walDir: locateWalDir(target) } : {};
       return { id, name, peerUrls, isLearner, ...paths };
     }),
     snapshot: facts,
@@ -410,9 +445,9 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     services: options.services,
     choices: {
       isAllMembers: 'allMembers' in options.target,
-      isTokenRandom: options.token === undefined && hasOwnDefaults(options),
+      isTokenRandom: options.initialClusterToken === undefined && hasOwnDefaults(options),
       isRaised: plan.isRaised,
-      lacksToken: isOneOfSeveral && options.token === undefined,
+      lacksToken: isOneOfSeveral && options.initialClusterToken === undefined,
       lacksBump: isOneOfSeveral && options.bump === undefined,
       isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
       isBumpComputed: bump !== undefined && typeof options.bump !== 'number',
@@ -427,12 +462,12 @@ function reportOf(plan: Plan, result: DatabaseResult, options: RestoreOptions, b
     targetVersion,
     clusterVersion: plan.edits.clusterVersion,
     bump,
-    sourceBytes: source.sizeBytes ?? result.sizeBytes,
+    sizeBeforeBytes: source.sizeBytes ?? result.sizeBytes,
     result,
     digest: source.digest,
     layout: source.layout,
-    space: options.isDryRun ? spaceNeeds(locals, result.sizeBytes) : [],
-    tookMs: performance.now() - began,
+    space: options.dryRun ? spaceNeeds(locals, result.sizeBytes) : [],
+    tookMs: Math.round(performance.now() - began),
   });
 }
 

@@ -35,16 +35,16 @@ export class DigestCheck {
 
   /**
    * Opens the file and starts hashing it. Throws an `io.*` error if the file is unreadable, and `kind.empty` if it is
-   * empty. Throws `backup.digest-missing` if it has no trailer, unless `isHashCheckSkipped` is set.
+   * empty. Throws `backup.digest-missing` if it has no trailer, unless `skipHashCheck` is set.
    */
-  constructor(path: string, options: { isHashCheckSkipped: boolean }) {
+  constructor(path: string, options: { skipHashCheck: boolean }) {
     this.#source = new FileSource(path);
     try {
       assertNotEmpty(this.#source);
       this.#backup = readBackup(this.#source);
       assertNothingAppended(this.#source);
-      if (!this.#backup.digest && !options.isHashCheckSkipped) throw missingDigest(path);
-      const isHashed = this.#backup.digest !== undefined && !options.isHashCheckSkipped;
+      if (!this.#backup.digest && !options.skipHashCheck) throw missingDigest(path);
+      const isHashed = this.#backup.digest !== undefined && !options.skipHashCheck;
       this.#pending = isHashed ? startSha256({ path, length: this.#backup.databaseSize }) : undefined;
     } catch (error) {
       this.#source.close();
@@ -150,11 +150,11 @@ export function readFacts(database: Database, options: { isQuick: boolean }): Sn
   const rows = readSmallRows(bolt);
   const lenient = options.isQuick ? { report: () => {} } : {};
   const state = decodeSchema(rows, { file: database.path, ...lenient });
-  return { rows, state, version: knownVersionOf(state, database.path), revision: newestRevision(bolt) };
+  return { rows, state, version: requireKnownVersion(state, database.path), revision: newestRevision(bolt) };
 }
 
 /** Returns the schema version. Throws `UnsupportedError` for an unknown one. */
-export function knownVersionOf(state: SchemaState, file: string): Version {
+export function requireKnownVersion(state: SchemaState, file: string): Version {
   const version = schemaVersionOf(state);
   if (version) return version;
   throw new UnsupportedError(

@@ -33,16 +33,16 @@ export type RestoreTarget =
   | { allMembers: string };
 
 /** Returns the directories of one member. For `allMembers`, the default name stands in for the real ones. */
-export function firstTargetOf(target: RestoreTarget): MemberTarget {
+export function pickFirstTarget(target: RestoreTarget): MemberTarget {
   if ('allMembers' in target) return { dataDir: join(target.allMembers, DEFAULT_NAME), walDir: undefined };
   return { dataDir: target.dataDir || `${target.name ?? DEFAULT_NAME}.etcd`, walDir: target.walDir };
 }
 
-export function snapDirOf({ dataDir }: MemberTarget): string {
+export function locateSnapDir({ dataDir }: MemberTarget): string {
   return join(dataDir, MEMBER_DIRECTORY, SNAP_DIRECTORY);
 }
 
-export function walDirOf({ dataDir, walDir }: MemberTarget): string {
+export function locateWalDir({ dataDir, walDir }: MemberTarget): string {
   return walDir ?? join(dataDir, MEMBER_DIRECTORY, WAL_DIRECTORY);
 }
 
@@ -52,7 +52,7 @@ export function walDirOf({ dataDir, walDir }: MemberTarget): string {
  */
 export function assertFree(target: MemberTarget): string[] {
   const { dataDir, walDir } = target;
-  const leftovers = leftoversOf(dataDir);
+  const leftovers = listLeftovers(dataDir);
   if (!leftovers) {
     throw new RefusedError(
       'restore.target-exists',
@@ -68,7 +68,7 @@ export function assertFree(target: MemberTarget): string[] {
   if (resolve(dataDir) === wal || isWithin(resolve(dataDir), wal)) {
     throw new UsageError('usage.arguments', `wal-dir ${JSON.stringify(walDir)} cannot hold the data-dir`);
   }
-  const walLeftovers = leftoversOf(walDir);
+  const walLeftovers = listLeftovers(walDir);
   if (!walLeftovers) {
     throw new RefusedError('restore.target-exists', `wal-dir ${JSON.stringify(walDir)} exists`, {
       where: { file: walDir },
@@ -82,7 +82,7 @@ export function assertFree(target: MemberTarget): string[] {
  * Returns the files that killed runs have left in a directory. Returns undefined if the directory contains anything
  * else or is not readable.
  */
-function leftoversOf(directory: string): string[] | undefined {
+function listLeftovers(directory: string): string[] | undefined {
   if (!exists(directory)) return [];
   try {
     const names = readdirSync(directory).filter((name) => name !== 'lost+found');
@@ -98,8 +98,11 @@ function exists(path: string): boolean {
 
 /** Needed and available space on one file system. */
 export interface SpaceNeed {
+  /** An existing directory on the file system. */
   path: string;
+  /** Space for the databases and the first WAL segments. */
   neededBytes: number;
+  /** Space that is available. */
   freeBytes: number;
 }
 
@@ -118,7 +121,7 @@ export function spaceNeeds(
   };
   for (const { target } of members) {
     add(target.dataDir, databaseBytes);
-    add(walDirOf(target), SEGMENT_SIZE);
+    add(locateWalDir(target), SEGMENT_SIZE);
   }
   return [...needs.values()];
 }

@@ -5,7 +5,7 @@ import type { RestoredCluster } from '../../datadir/cluster-plan.ts';
 import type { Version } from '../../store/versions.ts';
 import type { Bump } from './bump.ts';
 import type { SnapshotFacts } from './source.ts';
-import { type MemberTarget, snapDirOf, walDirOf } from './target.ts';
+import { type MemberTarget, locateSnapDir, locateWalDir } from './target.ts';
 
 /** Default mmap size of etcdutl, which it logs. */
 const UPSTREAM_MAP_SIZE = 10 * 2 ** 30;
@@ -21,9 +21,9 @@ export function logPaths(
   for (const { target } of locals) {
     const fields = {
       path,
-      'wal-dir': walDirOf(target),
+      'wal-dir': locateWalDir(target),
       'data-dir': target.dataDir,
-      'snap-dir': snapDirOf(target),
+      'snap-dir': locateSnapDir(target),
       'initial-memory-map-size': initialMemoryMapSizeBytes ?? UPSTREAM_MAP_SIZE,
     };
     log.info(fields, `${stage} snapshot`);

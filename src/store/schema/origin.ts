@@ -27,6 +27,24 @@ export interface Origin {
   members: string[];
 }
 
+/** How etcdkit has derived a backup. */
+export interface OriginJson {
+  /** The command that wrote the backup, such as `edit`. */
+  command: string;
+  /** One sentence for each change. */
+  changes: string[];
+  /** Whether data is lost or uncertain. */
+  lossy: boolean;
+  /** Why a write may be absent. */
+  doubt: string | null;
+}
+
+export function originJson(origin: Origin | undefined): OriginJson | null {
+  if (!origin) return null;
+  const { command, changes, isLossy = false, doubt = null } = origin;
+  return { command, changes, lossy: isLossy, doubt };
+}
+
 /** The fields of a record that do not identify the state. */
 export type OriginFacts = Pick<Origin, 'command' | 'changes'> & {
   isLossy?: boolean | undefined;
@@ -103,8 +121,8 @@ export function startsHistory(origin: Origin | undefined): boolean {
 }
 
 /** Returns the record as lines for the operator. */
-export function describeOrigin({ command, changes, doubt }: Origin): string[] {
-  return [`written by etcdkit ${command}`, ...changes, ...(doubt === undefined ? [] : [doubt])];
+export function describeOrigin({ command, changes, doubt = null }: Origin | OriginJson): string[] {
+  return [`written by etcdkit ${command}`, ...changes, ...(doubt === null ? [] : [doubt])];
 }
 
 /** Returns why a derived backup cannot be combined with the files of the history that it left. */

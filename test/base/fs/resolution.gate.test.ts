@@ -92,10 +92,7 @@ test('reads through a link that the operator names, but not through one below it
 const OPERATIONS: Record<string, (dataDir: string, disk: Disk) => Promise<unknown>> = {
   defrag: (dataDir, disk) => defrag(dataDir, { timeout: 1 }, plainContext({ disk })),
   migrate: (dataDir, disk) =>
-    migrate(
-      { dataDir, target: { major: 3, minor: 5 }, fixClusterVersion: true, timeoutMs: 1 },
-      plainContext({ disk }),
-    ),
+    migrate(dataDir, { targetVersion: '3.5', fixClusterVersion: true, timeout: 1 }, plainContext({ disk })),
   restore: (dataDir, disk) =>
     restoreSnapshot(
       fixture('snap/snap-3.6.db'),

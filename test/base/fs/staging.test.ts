@@ -261,12 +261,11 @@ test('rolls a migration back in the reverse order of its commit', async (t) => {
     },
   });
   const options = {
-    dataDir,
-    target: { major: 3, minor: 6 },
+    targetVersion: '3.6',
     fixClusterVersion: true,
-    timeoutMs: 1000,
+    timeout: 1000,
     noLock: true,
   };
-  await assert.rejects(migrate(options, plainContext({ disk })), { code: 'io.no-space' });
+  await assert.rejects(migrate(dataDir, options, plainContext({ disk })), { code: 'io.no-space' });
   assert.deepEqual(changed, ['.snap', '.wal', 'db', 'db', '.wal', '.snap']);
 });

@@ -38,13 +38,13 @@ describe('a database', NEEDS_LEVELDB, () => {
     test(`${path.split('/').at(-1)} comes back with the same rows and hashes`, async (t) => {
       const folder = scratch(t);
       const [level, back] = [join(folder, 'level'), join(folder, 'back.db')];
-      const there = await unchanged(path, () => convert({ path, output: level, to: 'level' }, context));
+      const there = await unchanged(path, () => convert(path, { output: level, to: 'level' }, context));
       const before = treeOf(level);
-      const here = await convert({ path: level, output: back, to: 'bolt' }, context);
+      const here = await convert(level, { output: back, to: 'bolt' }, context);
       assert.deepEqual(treeOf(level), before);
       assert.deepEqual(
-        [here.hash, here.hashKv, here.recordCount],
-        [there.hash, there.hashKv, there.recordCount],
+        [here.hash, here.hashKv, here.revision, here.compactRevision, here.recordCount],
+        [there.hash, there.hashKv, there.revision, there.compactRevision, there.recordCount],
       );
       const content = contentOfFile(path);
       assert.deepEqual(contentOfLevel(level), content);
@@ -57,7 +57,7 @@ describe('a database', NEEDS_LEVELDB, () => {
 
   test('is converted from an archive', async (t) => {
     const output = join(scratch(t), 'level');
-    await convert({ path: fixture('kubernetes/k8s-small-after-3.6.db.gz'), output, to: 'level' }, context);
+    await convert(fixture('kubernetes/k8s-small-after-3.6.db.gz'), { output, to: 'level' }, context);
     assert.ok(contentOfLevel(output).get('key')!.size > 100);
   });
 });
@@ -65,11 +65,11 @@ describe('a database', NEEDS_LEVELDB, () => {
 test('converts a LevelDB in an archive to the requested engine', NEEDS_LEVELDB, async (t) => {
   const folder = scratch(t);
   const [level, packed] = [join(folder, 'level'), join(folder, 'level.tar')];
-  const there = await convert({ path: fixture('snap/snap-3.6.db'), output: level, to: 'level' }, context);
+  const there = await convert(fixture('snap/snap-3.6.db'), { output: level, to: 'level' }, context);
   const files = readdirSync(level).map((name) => [`level/${name}`, readFileSync(join(level, name))]);
   writeFileSync(packed, tarOf(Object.fromEntries(files) as Record<string, Uint8Array>));
   for (const to of ['bolt', 'level'] as const) {
-    const report = await convert({ path: packed, output: join(folder, `new-${to}`), to }, context);
+    const report = await convert(packed, { output: join(folder, `new-${to}`), to }, context);
     assert.deepEqual([report.from, report.hash], ['level', there.hash]);
   }
 });
@@ -81,12 +81,12 @@ describe('a stopped member', NEEDS_LEVELDB, () => {
       const path = copyFixture(folder, version);
       const before = treeOf(path);
       const [level, back] = [join(folder, 'level'), join(folder, 'back')];
-      await convert({ path, output: level, to: 'level' }, context);
+      await convert(path, { output: level, to: 'level' }, context);
       assert.deepEqual(treeOf(path), before);
       const backend = await LevelBackend.open(hastyDisk(), join(level, 'member', 'snap', 'db'));
       assert.ok(backend.get('meta', Buffer.from('consistent_index')));
       await backend.close();
-      await convert({ path: level, output: back, to: 'bolt' }, context);
+      await convert(level, { output: back, to: 'bolt' }, context);
       const isLogOrSnap = (name: string): boolean => /\.(?:wal|snap)$/.test(name);
       const names = Object.keys(before).filter(isLogOrSnap);
       assert.deepEqual(Object.keys(treeOf(back)).filter(isLogOrSnap), names);
@@ -103,7 +103,7 @@ test('keeps the owner of the member', { skip: NEEDS_ROOT.skip || NEEDS_LEVELDB.s
   const [uid, gid] = [1234, 2345];
   for (const name of ['', 'member']) chownSync(join(path, name), uid, gid);
   const output = join(folder, 'level');
-  await convert({ path, output, to: 'level' }, context);
+  await convert(path, { output, to: 'level' }, context);
   for (const name of ['', 'member/snap/db/CURRENT', 'member/wal']) {
     const stat = statSync(join(output, name));
     assert.deepEqual([stat.uid, stat.gid], [uid, gid], name);
@@ -115,9 +115,9 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
     const output = scratch(t);
     writeFileSync(join(output, 'mine'), '');
     const path = fixture('snap/snap-3.6.db');
-    await assert.rejects(convert({ path, output, to: 'level' }, context), { code: 'restore.target-exists' });
+    await assert.rejects(convert(path, { output, to: 'level' }, context), { code: 'restore.target-exists' });
     const member = copyFixture(scratch(t), '3.6');
-    await assert.rejects(convert({ path: member, output, to: 'level' }, context), {
+    await assert.rejects(convert(member, { output, to: 'level' }, context), {
       code: 'restore.target-exists',
     });
     assert.deepEqual(readdirSync(output), ['mine']);
@@ -132,7 +132,7 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
       bytes[at]! ^= 1;
       writeFileSync(path, bytes);
       await assert.rejects(
-        convert({ path, output, to: 'level' }, context),
+        convert(path, { output, to: 'level' }, context),
         { name: 'CorruptError' },
         `${at}`,
       );
@@ -143,7 +143,7 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
   test('if the LevelDB is damaged', async (t) => {
     const folder = scratch(t);
     const [path, output] = [join(folder, 'level'), join(folder, 'out.db')];
-    await convert({ path: fixture('snap/snap-3.6.db'), output: path, to: 'level' }, context);
+    await convert(fixture('snap/snap-3.6.db'), { output: path, to: 'level' }, context);
     const table = join(
       path,
       readdirSync(path).find((name) => name.endsWith('.ldb'))!,
@@ -151,7 +151,7 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
     const bytes = readFileSync(table);
     bytes[200]! ^= 1;
     writeFileSync(table, bytes);
-    await assert.rejects(convert({ path, output, to: 'bolt' }, context), { name: 'CorruptError' });
+    await assert.rejects(convert(path, { output, to: 'bolt' }, context), { name: 'CorruptError' });
     assert.equal(existsSync(output), false);
   });
 
@@ -160,8 +160,8 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
     const link = join(scratch(t), 'link');
     symlinkSync(join(path, 'member'), link);
     for (const output of [join(path, 'new'), join(path, 'member', 'snap', 'new'), join(link, 'new'), ''])
-      await assert.rejects(convert({ path, output, to: 'level' }, context), { code: 'usage' });
-    await assert.rejects(convert({ path: fixture('snap/snap-3.6.db'), output: '', to: 'level' }, context), {
+      await assert.rejects(convert(path, { output, to: 'level' }, context), { code: 'usage' });
+    await assert.rejects(convert(fixture('snap/snap-3.6.db'), { output: '', to: 'level' }, context), {
       code: 'usage',
     });
     assert.deepEqual(readdirSync(path), ['member']);
@@ -169,8 +169,9 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
 
   test('if the input already uses the target engine', async (t) => {
     const output = join(scratch(t), 'out');
-    const options = { path: fixture('snap/snap-3.6.db'), output, to: 'bolt' } as const;
-    await assert.rejects(convert(options, context), { code: 'usage' });
+    await assert.rejects(convert(fixture('snap/snap-3.6.db'), { output, to: 'bolt' }, context), {
+      code: 'usage',
+    });
   });
 
   test('if the WAL is missing from the directory', async (t) => {
@@ -178,12 +179,12 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
     const walDir = join(scratch(t), 'wal');
     renameSync(join(path, 'member', 'wal'), walDir);
     const output = join(scratch(t), 'out');
-    await assert.rejects(convert({ path, output, to: 'level' }, context), { code: 'wal.sequence' });
+    await assert.rejects(convert(path, { output, to: 'level' }, context), { code: 'wal.sequence' });
     const alone = join(path, 'member', 'snap', 'db');
-    await assert.rejects(convert({ path: alone, walDir, output, to: 'level' }, context), {
+    await assert.rejects(convert(alone, { walDir, output, to: 'level' }, context), {
       code: 'usage.arguments',
     });
-    await convert({ path, walDir, output, to: 'level' }, context);
+    await convert(path, { walDir, output, to: 'level' }, context);
     assert.deepEqual(readdirSync(join(output, 'member', 'wal')), readdirSync(walDir));
   });
 
@@ -193,7 +194,7 @@ describe('writes nothing', NEEDS_LEVELDB, () => {
     copyFileSync(join(snapDir, 'db'), join(snapDir, '00000000000000ff.snap.db'));
     const output = join(scratch(t), 'out');
     mkdirSync(output);
-    await assert.rejects(convert({ path, output, to: 'level' }, context), { code: 'log.start' });
+    await assert.rejects(convert(path, { output, to: 'level' }, context), { code: 'log.start' });
     assert.deepEqual(readdirSync(output), []);
   });
 });

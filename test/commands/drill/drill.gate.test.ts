@@ -73,7 +73,7 @@ test('suggests --to if the server is too old for the data', async (t) => {
 });
 
 test('stops a server that does not answer', async (t) => {
-  const options = { etcd: scriptOf(t, 'exec sleep 1000'), startTimeoutMs: 1 };
+  const options = { etcd: scriptOf(t, 'exec sleep 1000'), startTimeout: 1 };
   await assert.rejects(drill(BACKUP, options, context), { message: /did not answer/ });
 });
 

@@ -20,7 +20,7 @@ import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeSnapFile, formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/context.ts';
 import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
-import { editDatabase, type EditReport } from '../../../src/commands/edit/edit.ts';
+import { editDatabase, type EditResult } from '../../../src/commands/edit/edit.ts';
 import type { EditChanges } from '../../../src/commands/edit/changes.ts';
 import { recover } from '../../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
@@ -45,15 +45,15 @@ const databaseIn = (dataDir: string): string => join(dataDir, 'member', 'snap', 
 function edit(
   { file, output }: { file: string; output?: string },
   changes: EditChanges,
-): Promise<EditReport> {
-  return editDatabase(file, { changes, output, isDryRun: output === undefined }, plainContext());
+): Promise<EditResult> {
+  return editDatabase(file, { changes, output, dryRun: output === undefined }, plainContext());
 }
 
 async function editFile(
   t: TestContext,
   changes: EditChanges,
   file = BACKUP,
-): Promise<EditReport & { output: string }> {
+): Promise<EditResult & { output: string }> {
   const output = join(scratch(t), 'out.db');
   const report = await unchanged(file, () => edit({ file, output }, changes));
   assert.equal((await verify(output)).verdict, (await verify(file)).verdict);
@@ -142,7 +142,7 @@ describe('edit of a backup', () => {
     const dataDir = copyFixture(scratch(t), '3.6');
     await editRows(dataDir, 'auth', { authEnabled: Uint8Array.of(1) });
     const output = join(scratch(t), 'out.db');
-    const options = { changes: { disableAuth: true }, output, acceptsLoss: true };
+    const options = { changes: { disableAuth: true }, output, acceptLoss: true };
     const { changes } = await editDatabase(databaseIn(dataDir), options, plainContext());
     assert.deepEqual(changes, ['disabled authentication']);
     assert.deepEqual((await editFile(t, { disableAuth: true }, output)).changes, [
@@ -170,10 +170,13 @@ describe('edit of a backup', () => {
     const member = await SimulatedMember.start(t);
     member.apply(put('db', '1'), put('db-new', '1'), put('web/a', '1'));
     const file = await member.directory();
-    const deleting = (...keys: string[]): Promise<EditReport> =>
+    const deleting = (...keys: string[]): Promise<EditResult> =>
       edit({ file }, { deleteKeys: keys.map((key) => Buffer.from(key)) });
     const { deletedKeys, changes } = await deleting('db', 'none');
-    assert.deepEqual([deletedKeys, changes[1]], [['db'], 'the key "none" does not exist']);
+    assert.deepEqual(
+      [deletedKeys, changes[1]],
+      [[{ key: 'db', keyBase64: 'ZGI=' }], 'the key "none" does not exist'],
+    );
     await assert.rejects(deleting('web/'), { code: 'edit.rejected', hint: /--delete-prefix/ });
   });
 
@@ -194,7 +197,7 @@ describe('edit of a backup', () => {
     const id = rowsIn(file, 'members')[0]!.replace('members/', '');
     const learner = `{"id":${BigInt(`0x${id}`)},"peerURLs":["http://10.0.0.1:2380"],"isLearner":true}`;
     await editRows(dataDir, 'members', { [id]: learner });
-    const editing = editDatabase(file, { changes: SHRINK, output, acceptsLoss: true }, plainContext());
+    const editing = editDatabase(file, { changes: SHRINK, output, acceptLoss: true }, plainContext());
     await assert.rejects(editing, /would be DAMAGED: every member/);
     assert.deepEqual(readdirSync(dirname(output)), []);
   });
@@ -250,7 +253,7 @@ describe('edit of a data directory', () => {
       writer.entry({ ...election, index: 5, data });
     });
     const report = await edit({ file }, { disarm: true });
-    assert.deepEqual([report.appliedIndex, report.revision], [5, revision + 1]);
+    assert.deepEqual([report.consistentIndex, report.revision], [5, revision + 1]);
   });
 
   test('refuses to guess which of two permissions of a key a grant replaces in a large role', async (t) => {
@@ -280,7 +283,7 @@ describe('edit of a data directory', () => {
     member.apply({ txn: { success: [{ requestTxn: { success: [{ requestPut: put('nested').put }] } }] } });
     const file = await member.directory({ database });
     await assert.rejects(edit({ file }, { disarm: true }), { code: 'recover.loss' });
-    const options = { changes: { disarm: true }, isDryRun: true, acceptsLoss: true };
+    const options = { changes: { disarm: true }, dryRun: true, acceptLoss: true };
     assert.match((await editDatabase(file, options, plainContext())).notes.join(), /depends on the release/);
     assert.equal((await recover([file], {}, plainContext())).verdict, 'PARTIAL');
   });
@@ -338,10 +341,7 @@ test('rejects a database whose other meta page is damaged, because its last comm
   writeFileSync(file, readFileSync(BACKUP).subarray(0, -32).fill(0, 0, 4096));
   await assert.rejects(edit({ file }, SHRINK), CorruptError);
   const target = { dataDir: join(scratch(t), 'data') };
-  await assert.rejects(
-    restoreSnapshot(file, { target, isHashCheckSkipped: true }, plainContext()),
-    CorruptError,
-  );
+  await assert.rejects(restoreSnapshot(file, { target, skipHashCheck: true }, plainContext()), CorruptError);
 });
 
 test('refuses to apply the WAL of a version whose rules are unknown', async () => {

@@ -23,7 +23,6 @@ import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/context.ts';
 import { readDatabaseSchema } from '../../../src/datadir/schema-reader.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
-import { parseTarget } from '../../../src/commands/migrate/plan.ts';
 import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
 import { appendTo, copyFixture, endOf, treeOf } from '../../support/member-copy.ts';
 import {
@@ -144,20 +143,20 @@ test('only a dry run and a fix read the records', async (t) => {
   const bytes = readFileSync(path);
   const leaf = new BoltFile(new MemorySource(bytes)).bucket('key')!.root * 4096;
   writeFileSync(path, bytes.fill(0, leaf, leaf + 4096));
-  await assert.rejects(run(dataDir, '3.7', { isDryRun: true }), CorruptError);
+  await assert.rejects(run(dataDir, '3.7', { dryRun: true }), CorruptError);
   await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), CorruptError);
   assert.deepEqual((await run(dataDir, '3.7')).steps, ['3.7.0']);
 });
 
 test('rolls back a transaction that does not read back', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
-  const options = { dataDir, target: parseTarget('3.7'), timeoutMs: 50 };
+  const options = { targetVersion: '3.7', timeout: 50 };
   const real = hastyDisk();
   // The disk loses the appended pages, and keeps the meta page that points to them.
   const write: typeof real.write = (fd, bytes, position) => {
     if (position < 8192) real.write(fd, bytes, position);
   };
-  await assert.rejects(migrate(options, plainContext({ disk: { ...real, write } })), {
+  await assert.rejects(migrate(dataDir, options, plainContext({ disk: { ...real, write } })), {
     code: 'migrate.failed',
   });
   assert.equal(readDatabaseSchema(databaseOf(dataDir)).storageVersion, '3.6.0');
@@ -222,13 +221,13 @@ test('a dry run has the same outcome and writes nothing', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   chmodSync(databaseOf(dataDir), 0o400);
   const before = treeOf(dataDir);
-  await assert.rejects(run(dataDir, '3.5', { isDryRun: true }), { code: BLOCKED });
-  const promised = await run(dataDir, '3.5', { isDryRun: true, fixClusterVersion: true });
-  await run(dataDir, '3.7', { isDryRun: true });
+  await assert.rejects(run(dataDir, '3.5', { dryRun: true }), { code: BLOCKED });
+  const promised = await run(dataDir, '3.5', { dryRun: true, fixClusterVersion: true });
+  await run(dataDir, '3.7', { dryRun: true });
   assert.deepEqual(treeOf(dataDir), before);
   chmodSync(databaseOf(dataDir), 0o600);
   const done = await run(dataDir, '3.5', { fixClusterVersion: true });
-  assert.deepEqual({ ...promised, isDryRun: false, tookMs: 0 }, { ...done, tookMs: 0 });
+  assert.deepEqual({ ...promised, dryRun: false, tookMs: 0 }, { ...done, tookMs: 0 });
 });
 
 test('rejects inputs that cannot be migrated', async (t) => {
@@ -281,7 +280,7 @@ test('force behaves like etcdutl and reports the consequences', async (t) => {
   const dataDir = copyFixture(folder, '3.6');
   const report = await run(dataDir, '3.5', { force: true }, down.log);
   assert.deepEqual(
-    [report.isForced, report.remaining.length, readDatabaseSchema(databaseOf(dataDir)).storageVersion],
+    [report.forced, report.remaining.length, readDatabaseSchema(databaseOf(dataDir)).storageVersion],
     [true, 1, undefined],
   );
   assert.match(down.lines[0]!, /^etcd 3\.5 will not start from the result/);
@@ -308,7 +307,7 @@ test('does not change a database that is in use', async (t) => {
   t.after(() => process.kill(-child.pid!, 'SIGKILL'));
   await new Promise((resolve) => child.stdout.once('data', resolve));
   await assert.rejects(run(dataDir, '3.7'), { code: 'lock.held' });
-  await assert.rejects(run(dataDir, '3.7', { isDryRun: true }), { code: 'lock.held' });
+  await assert.rejects(run(dataDir, '3.7', { dryRun: true }), { code: 'lock.held' });
 });
 
 test('detects an etcd that waits for the lock, before and after the rename', async (t) => {
@@ -329,8 +328,8 @@ test('detects an etcd that waits for the lock, before and after the rename', asy
   const disk = faultyDisk(undefined, {
     onCall: ({ operation, to }) => void (operation === 'rename' && to === database && open()),
   });
-  const options = { dataDir, target: parseTarget('3.5'), timeoutMs: 50, fixClusterVersion: true };
-  await assert.rejects(migrate(options, plainContext({ disk })), {
+  const options = { targetVersion: '3.5', timeout: 50, fixClusterVersion: true };
+  await assert.rejects(migrate(dataDir, options, plainContext({ disk })), {
     code: 'lock.held',
     message: /and waits for its lock/,
   });
@@ -348,8 +347,8 @@ test('rolls back if the committed files do not read back as planned', async (t) 
   // The disk reports success for the rename of the database, but loses the new file.
   const rename = (from: string, to: string): void =>
     to === databaseOf(dataDir) ? rmSync(from) : renameSync(from, to);
-  const options = { dataDir, target: parseTarget('3.5'), timeoutMs: 50, fixClusterVersion: true };
-  await assert.rejects(migrate(options, plainContext({ disk: { ...hastyDisk(), rename } })), {
+  const options = { targetVersion: '3.5', timeout: 50, fixClusterVersion: true };
+  await assert.rejects(migrate(dataDir, options, plainContext({ disk: { ...hastyDisk(), rename } })), {
     code: 'migrate.failed',
   });
   assert.deepEqual(treeOf(dataDir), before);

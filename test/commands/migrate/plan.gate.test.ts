@@ -227,7 +227,7 @@ async function assertDiverges(dataDir: string, to: Version, message: RegExp): Pr
   const before = treeOf(dataDir);
   const hint =
     to === '3.5' ? /^stop all members.*\n  etcdkit recover .*\n.* --target-version 3\.5$/ : /upgrade check/;
-  for (const options of [{}, { force: true }, { isDryRun: true }]) {
+  for (const options of [{}, { force: true }, { dryRun: true }]) {
     await assert.rejects(run(dataDir, to, { fixClusterVersion: true, ...options }), (error) => {
       assert.ok(error instanceof RefusedError);
       assert.equal(error.code, 'migrate.diverges');

@@ -7,9 +7,10 @@ import { MemorySource } from '../../../src/base/fs/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { plainContext } from '../../../src/context.ts';
 import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
-import { type RestoreOptions, restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../src/commands/restore/bump.ts';
-import { oldDirectoriesOf } from '../../../src/commands/restore/old-members.ts';
+import { listOldDirectories } from '../../../src/commands/restore/old-members.ts';
 import { readRevisionBound } from '../../../src/commands/restore/old-revision.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { memberOf } from '../../check/directories.ts';
@@ -32,7 +33,7 @@ const rowsOf = (dir: string): BoltView => new BoltView(new MemorySource(readFile
 function auto(revision: number, dir = oldDataDir(), rows = rowsOf(oldDataDir())): Promise<Bump | undefined> {
   return planBump(
     'auto',
-    { revision, rows, oldDirectories: oldDirectoriesOf({ oldDataDirs: [dir] }) },
+    { revision, rows, oldDirectories: listOldDirectories({ oldDataDir: [dir] }) },
     plainContext(),
   );
 }
@@ -77,7 +78,7 @@ describe('a bump from an old data directory', () => {
     const inputs = {
       revision: 5000,
       rows: rowsOf(oldDataDir()),
-      oldDataDirs: [oldDataDir()],
+      oldDataDir: [oldDataDir()],
     };
     const bump = (await planBump('auto', inputs, plainContext()))!;
     assert.equal(bump.amount, BUMP_MARGIN);
@@ -90,7 +91,7 @@ describe('a bump from an old data directory', () => {
   /** Restores the backup of the fixtures, and returns the new directory with its revision. */
   async function restore(
     t: TestContext,
-    options: Partial<RestoreOptions>,
+    options: Partial<RestoreRequest>,
     path = fixture('snap/snap-3.6.db'),
   ): Promise<[string, number]> {
     const dataDir = join(scratch(t), 'data');
@@ -103,8 +104,8 @@ describe('a bump from an old data directory', () => {
   }
 
   test('exceeds an earlier restore of the same backup, among several directories', async (t) => {
-    const [first, revision] = await restore(t, { oldDataDirs: [source()] });
-    assert.equal((await restore(t, { oldDataDirs: [source(), first, source()] }))[1], revision + 1e9);
+    const [first, revision] = await restore(t, { oldDataDir: [source()] });
+    assert.equal((await restore(t, { oldDataDir: [source(), first, source()] }))[1], revision + 1e9);
   });
 
   test('exceeds the end of an input that is restored to an earlier point', async (t) => {
@@ -143,8 +144,8 @@ describe('a bump from an old data directory', () => {
     const fresh = await member.directory();
     member.apply(write);
     const behind = await member.directory();
-    const followsClock = async (...oldDataDirs: string[]): Promise<boolean> =>
-      (await restore(t, { oldDataDirs }))[1] > 1e15;
+    const followsClock = async (...paths: string[]): Promise<boolean> =>
+      (await restore(t, { oldDataDir: paths }))[1] > 1e15;
     assert.equal(await followsClock(behind), true);
     assert.equal(await followsClock(fresh, source()), true);
     assert.equal(await followsClock(behind, source()), true, 'it has other records than the backup');
@@ -156,7 +157,7 @@ describe('a bump from an old data directory', () => {
     const behind = await member.directory();
     member.apply(write, write);
     const current = await member.directory();
-    const inputs = { revision: 4, rows: rowsOf(current), oldDataDirs: [behind, current] };
+    const inputs = { revision: 4, rows: rowsOf(current), oldDataDir: [behind, current] };
     assert.equal((await planBump('auto', inputs, plainContext()))!.amount, BUMP_MARGIN);
   });
 
@@ -188,7 +189,7 @@ describe('a bump from an old data directory', () => {
   });
 
   test('is suggested for an explicit `auto` without a directory', async (t) => {
-    const options = { target: { dataDir: join(scratch(t), 'data') }, bump: 'auto', isDryRun: true } as const;
+    const options = { target: { dataDir: join(scratch(t), 'data') }, bump: 'auto', dryRun: true } as const;
     const { notes } = await restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext());
     assert.match(notes.join('\n'), /restored or bumped after this backup, pass --old-data-dir/);
   });
@@ -263,18 +264,18 @@ describe('a bump from an old data directory', () => {
     const [dataDir, revision] = await restore(t, { bump: 'auto' });
     const revisionWith = async (
       name: string,
-      options: Partial<RestoreOptions> = {},
+      options: Partial<RestoreRequest> = {},
     ): Promise<number | undefined> => {
       const services = [{ selector: name, flags: [], isManaged: true, name, dataDir, walDir: undefined }];
       const cluster = {
         target: { allMembers: join(scratch(t), 'out') },
         initialCluster: 'a=http://127.0.0.1:1',
       };
-      const given = { ...cluster, services, isDryRun: true, ...options };
+      const given = { ...cluster, services, dryRun: true, ...options };
       return (await restoreSnapshot(fixture('snap/snap-3.6.db'), given, plainContext())).bump?.newRevision;
     };
     assert.equal(await revisionWith('a'), revision + BUMP_MARGIN);
     assert.equal(await revisionWith('another'), 19 + BUMP_MARGIN);
-    assert.equal(await revisionWith('a', { bump: 0, oldDataDirs: [dataDir] }), undefined);
+    assert.equal(await revisionWith('a', { bump: 0, oldDataDir: [dataDir] }), undefined);
   });
 });

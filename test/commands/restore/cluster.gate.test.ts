@@ -6,13 +6,11 @@ import { describe, test, type TestContext } from 'node:test';
 import { sh } from '../../../src/base/text/shell.ts';
 import type { Member } from '../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../src/context.ts';
-import {
-  type RestoreOptions,
-  type RestoreReport,
-  restoreSnapshot,
-} from '../../../src/commands/restore/restore.ts';
-import { initialClusterOf } from '../../../src/commands/restore/cluster.ts';
-import { nextStepsOf } from '../../../src/commands/restore/next-steps.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import type { RestoreResult } from '../../../src/commands/restore/result.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import { deriveInitialCluster } from '../../../src/commands/restore/cluster.ts';
+import { planNextSteps } from '../../../src/commands/restore/next-steps.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -28,8 +26,8 @@ const ONE_OF_TWO = {
 async function rehearse(
   t: TestContext,
   writes: Request[],
-  options: Partial<RestoreOptions> = {},
-): Promise<RestoreReport> {
+  options: Partial<RestoreRequest> = {},
+): Promise<RestoreResult> {
   const member = await SimulatedMember.start(t, memberNamed('m', 1));
   member.apply(...writes);
   const folder = scratch(t);
@@ -38,7 +36,7 @@ async function rehearse(
   const target = options.target
     ? { ...options.target, dataDir: join(folder, 'new') }
     : { allMembers: folder };
-  return await restoreSnapshot(path, { ...options, target, isDryRun: true }, plainContext());
+  return await restoreSnapshot(path, { ...options, target, dryRun: true }, plainContext());
 }
 
 function memberNamed(name: string, id: number, isLearner = false): Member {
@@ -50,37 +48,43 @@ describe('a restore of the whole cluster', () => {
     for (const options of [{}, { target: {} }]) {
       const [first, second] = [await rehearse(t, [], options), await rehearse(t, [], options)];
       assert.notEqual(first.clusterId, second.clusterId);
-      assert.equal((await rehearse(t, [], { ...options, token: first.token })).clusterId, first.clusterId);
+      assert.equal(
+        (await rehearse(t, [], { ...options, initialClusterToken: first.token! })).clusterId,
+        first.clusterId,
+      );
     }
-    const [{ name, peerUrls }] = (await rehearse(t, [])).members as [Member];
+    const [{ name, peerUrls }] = (await rehearse(t, [])).members as [RestoreResult['members'][0]];
     assert.deepEqual([name, peerUrls], ['m', ['http://10.0.0.1:2380']]);
   });
 
   test('raises the revision of any data, unless the bump is 0', async (t) => {
     for (const write of [POD, put('key', 'value')])
       assert.equal((await rehearse(t, [write])).bump?.amount, 1e9);
-    assert.equal((await rehearse(t, [POD], { bump: 0 })).bump, undefined);
+    assert.equal((await rehearse(t, [POD], { bump: 0 })).bump, null);
   });
 
   test('keeps the defaults of etcdutl if it is compatible', async (t) => {
     const { token, bump, warnings } = await rehearse(t, [POD], { isCompatible: true });
-    assert.deepEqual([token, bump, warnings], ['etcd-cluster', undefined, []]);
+    assert.deepEqual([token, bump, warnings], ['etcd-cluster', null, []]);
   });
 });
 
 describe('a restore of one member of several', () => {
   test('keeps the defaults of etcdutl, and warns about each', async (t) => {
     const { token, bump, warnings } = await rehearse(t, [POD], ONE_OF_TWO);
-    assert.deepEqual([token, bump], ['etcd-cluster', undefined]);
+    assert.deepEqual([token, bump], ['etcd-cluster', null]);
     assert.match(warnings.join('\n'), /--initial-cluster-token[^]*--bump-revision 1000000000/);
-    assert.deepEqual((await rehearse(t, [POD], { ...ONE_OF_TWO, token: 'new', bump: 0 })).warnings, []);
+    assert.deepEqual(
+      (await rehearse(t, [POD], { ...ONE_OF_TWO, initialClusterToken: 'new', bump: 0 })).warnings,
+      [],
+    );
   });
 
   test('rejects an empty token', (t) =>
-    assert.rejects(rehearse(t, [], { ...ONE_OF_TWO, token: '' }), { code: 'usage' }));
+    assert.rejects(rehearse(t, [], { ...ONE_OF_TWO, initialClusterToken: '' }), { code: 'usage' }));
 
   test('refuses to compute the bump', async (t) => {
-    for (const options of [{ bump: 'auto' as const }, { oldDataDirs: ['old'] }])
+    for (const options of [{ bump: 'auto' as const }, { oldDataDir: ['old'] }])
       await assert.rejects(rehearse(t, [POD], { ...ONE_OF_TWO, ...options }), { code: 'restore.bump' });
   });
 });
@@ -95,9 +99,9 @@ describe('the members of an input', () => {
       learnersNext: [],
       autoLeave: false,
     };
-    return initialClusterOf(
+    return deriveInitialCluster(
       { members, confState },
-      { target: { allMembers: 'out' }, commandLine: sh`RUN`, learners },
+      { target: { allMembers: 'out' }, repeat: () => sh`RUN`, learner: learners },
     );
   };
 
@@ -145,7 +149,7 @@ test('the start command has a quota above the size of a large database, and room
       dataDir: 'd',
     }));
     const restored = { members, oldMembers: [], token: 't', isAllMembers: true, databaseBytes };
-    return nextStepsOf({ ...restored, clusterId: 1n, isTokenRandom: true, targetVersion: '3.6' }).at(-1)!
+    return planNextSteps({ ...restored, clusterId: 1n, isTokenRandom: true, targetVersion: '3.6' }).at(-1)!
       .commands[0]!;
   };
   assert.doesNotMatch(commandFor(1e9, 1), /quota|learners/);

@@ -6,8 +6,9 @@ import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
 import { defrag } from '../../../src/commands/defrag/defrag.ts';
-import { type RestoreOptions, restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import type { RestoreReport } from '../../../src/commands/restore/report.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import type { RestoreResult } from '../../../src/commands/restore/result.ts';
 import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
 import { buildDatabase, type Pair, put, sealed } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -31,15 +32,15 @@ function writeBackup(t: TestContext, records: readonly Pair[] = RECORDS): string
 
 function restore(
   path: string,
-  options: Partial<RestoreOptions> = {},
+  options: Partial<RestoreRequest> = {},
   disk = UNSYNCED,
-): Promise<RestoreReport> {
+): Promise<RestoreResult> {
   return restoreSnapshot(path, { target: { dataDir: `${path}.etcd` }, ...options }, plainContext({ disk }));
 }
 
 test('copies a large backup, and gets as many rows as a packed restore', async (t) => {
   const [path, other] = [writeBackup(t), writeBackup(t)];
-  const options = { token: 'same', bump: 1000 };
+  const options = { initialClusterToken: 'same', bump: 1000 };
   const [copied, packed] = [
     await restore(path, { ...options, layout: 'preserved' }),
     await restore(other, options),

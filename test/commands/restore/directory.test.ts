@@ -23,11 +23,11 @@ test('rejects a damaged archive of a member, even with --skip-hash-check', async
   const folder = scratch(t);
   const archive = join(folder, 'member.tar.gz');
   writeFileSync(archive, bytes);
-  const options = { target: { dataDir: join(folder, 'data') }, isHashCheckSkipped: true };
+  const options = { target: { dataDir: join(folder, 'data') }, skipHashCheck: true };
   const context = plainContext({ disk: hastyDisk() });
   await assert.rejects(restoreSnapshot(archive, options, context), CorruptError);
   assert.deepEqual(readdirSync(folder), ['member.tar.gz']);
-  await restoreSnapshot(archive, { ...options, acceptsLoss: true }, context);
+  await restoreSnapshot(archive, { ...options, acceptLoss: true }, context);
 });
 
 test('creates no file besides those of the member', async (t) => {

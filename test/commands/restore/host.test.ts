@@ -8,10 +8,13 @@ import { verify } from '../../../src/check/verify.ts';
 import { ToolError } from '../../../src/errors.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { plainContext } from '../../../src/context.ts';
-import { prepareHost, restoreOnHost } from '../../../src/commands/restore/host.ts';
-import type { RestoreOptions, RestoreReport, RestoreTarget } from '../../../src/commands/restore/restore.ts';
+import { prepareHost } from '../../../src/commands/restore/host.ts';
+import { restoreOnHost } from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import type { RestoreResult } from '../../../src/commands/restore/result.ts';
+import type { RestoreTarget } from '../../../src/commands/restore/target.ts';
 import { BUMP_MARGIN } from '../../../src/commands/restore/bump.ts';
-import type { HostService } from '../../../src/commands/restore/next-steps.ts';
+import type { HostService } from '../../../src/commands/restore/request.ts';
 import { buildDatabase, deletion, metaRows, put, sealed, text } from '../../store/database-builder.ts';
 import { zipOf } from '../../support/archives.ts';
 import { pod } from '../../support/doctor-facts.ts';
@@ -54,24 +57,24 @@ for (const kind of ['k3s', 'rke2']) {
     const out = join(root, 'out');
     const target = given.target?.(join(root, server)) ?? { allMembers: out };
     const before = readdirSync(root);
-    let report: RestoreReport;
+    let report: RestoreResult;
     try {
-      report = await restoreOnHost(join(root, name), { root, target, environment }, plainContext());
+      report = await restoreOnHost(join(root, name), { root, target }, plainContext({ environment }));
     } catch (error) {
       assert.ok(error instanceof ToolError);
       assert.doesNotMatch(`${error.message} ${error.hint}`, /hunter/);
       assert.deepEqual(readdirSync(root), before);
       return error.code;
     }
-    if (report.backup === undefined) return 'restores';
+    if (report.output === null) return 'restores';
     assert.deepEqual(readdirSync(root), [...before, 'out'].sort());
-    assert.deepEqual(readdirSync(out), [basename(report.backup)]);
-    const { verdict, kind: form } = await verify(report.backup);
+    assert.deepEqual(readdirSync(out), [basename(report.output)]);
+    const { verdict, kind: form } = await verify(report.output);
     assert.deepEqual([verdict, form], ['GOOD', 'backup']);
     const steps = report.nextSteps.flatMap((step) => [step.text, ...step.commands]).join('\n');
     assert.doesNotMatch(steps, /hunter/);
     const parts = {
-      reset: `${kind} server --cluster-reset --cluster-reset-restore-path=${report.backup} `,
+      reset: `${kind} server --cluster-reset --cluster-reset-restore-path=${report.output} `,
       edit: 'remove the setting server',
       identity: ' --config=/c.yaml --node-ip=10.0.0.5',
       flag: ` --token="$${variable}"`,
@@ -155,8 +158,8 @@ function serverWith(t: TestContext, image: string, storageVersion: string) {
     'var/lib/rancher/rke2/agent/pod-manifests/etcd.yaml': podManifest({ args: [], image }),
     'b.db': sealed(buildDatabase({ records, buckets })),
   });
-  const base = { root, target: { allMembers: root }, environment: {} };
-  const restore = (options: Partial<RestoreOptions> = {}, context = plainContext()): Promise<RestoreReport> =>
+  const base = { root, target: { allMembers: root } };
+  const restore = (options: Partial<RestoreRequest> = {}, context = plainContext()): Promise<RestoreResult> =>
     restoreOnHost(join(root, 'b.db'), { ...base, ...options }, context);
   return { root, restore };
 }
@@ -168,14 +171,14 @@ for (const [server, given, targetVersion, written] of [
 ] as const)
   test(`writes a backup of ${given} as ${written} for an RKE2 with etcd ${server}`, async (t) => {
     const { restore } = serverWith(t, `etcd:v${server}.4-k3s1`, `${given}.0`);
-    const { backup } = await restore(targetVersion && { targetVersion });
+    const { output: backup } = await restore(targetVersion && { targetVersion });
     assert.equal((await verify(backup!)).facts.storageVersion, `${written}.0`);
   });
 
 test('writes the wanted state and revision, each time to a new backup', async (t) => {
   const { restore } = serverWith(t, 'etcd:v3.6.4', '3.6.0');
   const reports = [await restore(), await restore({ bump: 0, until: { deletedKey: 'a key' } })];
-  const written = await Promise.all(reports.map(({ backup }) => verify(backup!)));
+  const written = await Promise.all(reports.map(({ output }) => verify(output!)));
   assert.deepEqual(
     written.map(({ facts }) => facts.revision),
     [4 + BUMP_MARGIN, 3],
@@ -186,10 +189,7 @@ test('leaves no backup after a dry run, and reports flags without effect', async
   const { root, restore } = serverWith(t, 'etcd:v3.6.4', '3.6.0');
   const notices: string[] = [];
   const context = plainContext({ notice: (line) => void notices.push(line) });
-  const report = await restore(
-    { isDryRun: true, initialCluster: 'a=http://a:2380,b=http://b:2380' },
-    context,
-  );
+  const report = await restore({ dryRun: true, initialCluster: 'a=http://a:2380,b=http://b:2380' }, context);
   assert.deepEqual([readdirSync(root), report.members, report.nextSteps], [['b.db', 'var'], [], []]);
   assert.match(notices.join(), /the flags for members have no effect/);
 });
@@ -235,7 +235,7 @@ test("takes no steps from the service on another machine's disk", async (t) => {
     'etc/kubernetes/manifests/etcd.yaml': podManifest({ args: ['--data-dir=/var/lib/etcd'] }),
     'etc/machine-id': 'another',
   });
-  const options = { root, target: { allMembers: 'out' }, environment: {} };
+  const options = { root, target: { allMembers: 'out' } };
   assert.deepEqual(await prepareHost(options, plainContext()), []);
 });
 
@@ -250,7 +250,7 @@ for (const [listened, isMoved] of [
       `--listen-peer-urls=http://${listened}`,
     ];
     const root = hostTree(t, { 'etc/kubernetes/manifests/etcd.yaml': podManifest({ args }) });
-    const options = { root, target: { allMembers: 'out' }, environment: {} };
+    const options = { root, target: { allMembers: 'out' } };
     const [service] = (await prepareHost(options, plainContext())) as HostService[];
     assert.equal(service!.peerUrls!.includes('http://127.0.0.1:2390'), isMoved);
   });
@@ -258,8 +258,7 @@ for (const [listened, isMoved] of [
 test('restores in place only together with the WAL of the host', async (t) => {
   const root = hostTree(t, pod('--wal-dir=/var/lib/etcd/w'));
   const dataDir = join(root, 'var/lib/etcd');
-  const prepare = (target: RestoreTarget): Promise<unknown> =>
-    prepareHost({ root, target, environment: {} }, plainContext());
+  const prepare = (target: RestoreTarget): Promise<unknown> => prepareHost({ root, target }, plainContext());
   await assert.rejects(prepare({ dataDir }), { code: 'restore.target-exists' });
   assert.ok(await prepare({ dataDir, walDir: join(dataDir, 'w') }));
   assert.ok(await prepare({ dataDir: join(root, 'new') }));
@@ -269,6 +268,6 @@ test('names the tool of another installation', async (t) => {
   const root = hostTree(t, { 'var/lib/k0s/x': '' });
   const notices: string[] = [];
   const context = plainContext({ notice: (line) => void notices.push(line) });
-  await prepareHost({ root, target: { allMembers: 'out' }, environment: {} }, context);
+  await prepareHost({ root, target: { allMembers: 'out' } }, context);
   assert.match(notices.join(), /k0s restore/);
 });

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { option } from '../../../src/base/text/shell.ts';
-import { type HostService, nextStepsOf } from '../../../src/commands/restore/next-steps.ts';
+import type { HostService } from '../../../src/commands/restore/request.ts';
+import { planNextSteps } from '../../../src/commands/restore/next-steps.ts';
 
-type Restored = Parameters<typeof nextStepsOf>[0];
+type Restored = Parameters<typeof planNextSteps>[0];
 
 const memberAt = (name: string, host = name): Restored['members'][number] => ({
   id: 1n,
@@ -26,8 +27,8 @@ const serviceOf = (name: string, over: Partial<HostService> = {}): HostService =
 });
 
 /** Returns the steps after a restore of the members a, b and c, on the host of b. */
-const stepsOf = (over: Partial<Restored> = {}): ReturnType<typeof nextStepsOf> =>
-  nextStepsOf({
+const stepsOf = (over: Partial<Restored> = {}): ReturnType<typeof planNextSteps> =>
+  planNextSteps({
     members: ['a', 'b', 'c'].map((name) => memberAt(name)),
     oldMembers: [],
     clusterId: 0x1234567890n,

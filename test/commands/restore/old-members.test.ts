@@ -5,11 +5,9 @@ import { test, type TestContext } from 'node:test';
 import type { ToolError } from '../../../src/errors.ts';
 import { encodeMember, type Member } from '../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../src/context.ts';
-import {
-  type RestoreOptions,
-  type RestoreReport,
-  restoreSnapshot,
-} from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import type { RestoreResult } from '../../../src/commands/restore/result.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { isBehind } from '../../../src/commands/restore/old-members.ts';
 import { filesIn } from '../../check/directories.ts';
 import { MEMBER } from '../../store/database-builder.ts';
@@ -30,20 +28,20 @@ async function grownMember(t: TestContext): Promise<string> {
   return join(folder, 'b.etcd');
 }
 
-function rehearse(t: TestContext, path: string, options: Partial<RestoreOptions>): Promise<RestoreReport> {
-  return restoreSnapshot(path, { target: { allMembers: scratch(t) }, isDryRun: true, ...options }, context);
+function rehearse(t: TestContext, path: string, options: Partial<RestoreRequest>): Promise<RestoreResult> {
+  return restoreSnapshot(path, { target: { allMembers: scratch(t) }, dryRun: true, ...options }, context);
 }
 
 test('refuses the members of a backup if the old directory has others, also without its database', async (t) => {
   const old = await grownMember(t);
   const expected = { code: 'restore.membership', hint: new RegExp(`--initial-cluster '?${GROWN}`) };
-  await assert.rejects(rehearse(t, BACKUP, { oldDataDirs: [old] }), expected);
+  await assert.rejects(rehearse(t, BACKUP, { oldDataDir: [old] }), expected);
   rmSync(databasePath(old));
-  await assert.rejects(rehearse(t, BACKUP, { oldDataDirs: [old] }), expected);
+  await assert.rejects(rehearse(t, BACKUP, { oldDataDir: [old] }), expected);
 });
 
 test('warns about old members that the given cluster lacks', async (t) => {
-  const options = { oldDataDirs: [await grownMember(t)], initialCluster: 'm3.6=http://h1:2380' };
+  const options = { oldDataDir: [await grownMember(t)], initialCluster: 'm3.6=http://h1:2380' };
   assert.match((await rehearse(t, BACKUP, options)).warnings.join(), /the old cluster also has b, which/);
 });
 
@@ -68,9 +66,9 @@ test('refuses rows that an earlier restore left in the backup, if the old direct
   rmSync(databasePath(withoutDatabase));
   const backup = join(scratch(t), 'backup.db');
   writeFileSync(backup, await member.commit());
-  const options = { isHashCheckSkipped: true };
+  const options = { skipHashCheck: true };
   for (const old of [lagging, withoutDatabase])
-    await assert.rejects(rehearse(t, backup, { ...options, oldDataDirs: [old] }), {
+    await assert.rejects(rehearse(t, backup, { ...options, oldDataDir: [old] }), {
       message: /has other members/,
     });
   assert.match((await rehearse(t, backup, options)).warnings.join(), /check the members/);
@@ -108,7 +106,7 @@ test('proposes the members of both the backup and a directory that knows nothing
   for (const segment of filesIn(walPath(withoutWal)).paths) rmSync(segment);
   for (const dataDir of [await recreated.directory(), withoutWal]) {
     await assert.rejects(
-      rehearse(t, backup, { isHashCheckSkipped: true, oldDataDirs: [dataDir] }),
+      rehearse(t, backup, { skipHashCheck: true, oldDataDir: [dataDir] }),
       (error: ToolError) => {
         const { command } = error.steps![0]!;
         return [MEMBER.peerUrls[0]!, 'http://h7:2380'].every((url) => command.includes(url));

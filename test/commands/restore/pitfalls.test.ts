@@ -5,11 +5,9 @@ import { test, type TestContext } from 'node:test';
 import { restoreText } from '../../../src/commands/restore/print.ts';
 import { role } from '../../../src/format/proto/authpb.ts';
 import { plainContext } from '../../../src/context.ts';
-import {
-  type RestoreOptions,
-  type RestoreReport,
-  restoreSnapshot,
-} from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import type { RestoreResult } from '../../../src/commands/restore/result.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { buildDatabase, type DatabaseSpec, memberRow, sealed, text } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unwrapped } from '../../support/text.ts';
@@ -17,8 +15,8 @@ import { unwrapped } from '../../support/text.ts';
 function restore(
   t: TestContext,
   spec: DatabaseSpec,
-  options: Partial<RestoreOptions> = {},
-): Promise<RestoreReport> {
+  options: Partial<RestoreRequest> = {},
+): Promise<RestoreResult> {
   const path = join(scratch(t), 'backup.db');
   writeFileSync(path, sealed(buildDatabase(spec)));
   const target = { ...options.target, dataDir: `${path}.etcd` };
@@ -44,12 +42,18 @@ test('default-peer-url: notes the default URL and the command that changes it', 
 
 test('restored-member-joins-running-cluster: warns only if the old member ids are reused', async (t) => {
   const { members } = await restore(t, {}, ONE_OF_THREE);
-  const old = { buckets: { members: members.map((member) => memberRow({ ...member, clientUrls: [] })) } };
+  const old = {
+    buckets: {
+      members: members.map(({ id, name, peerUrls }) =>
+        memberRow({ id: BigInt(`0x${id}`), name, peerUrls, isLearner: false, clientUrls: [] }),
+      ),
+    },
+  };
   assert.match(
     unwrapped(restoreText(await restore(t, old, ONE_OF_THREE), { isVerbose: false })),
     /warning .*member remove.*member add.*empty data directory/,
   );
-  assert.deepEqual((await restore(t, old, { ...ONE_OF_THREE, token: 'new' })).warnings, []);
+  assert.deepEqual((await restore(t, old, { ...ONE_OF_THREE, initialClusterToken: 'new' })).warnings, []);
   assert.deepEqual((await restore(t, old, ALONE)).warnings, []);
 });
 

@@ -11,11 +11,9 @@ import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { editBolt } from '../../../src/format/bolt/tx.ts';
 import { decodeSnapFile } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/context.ts';
-import {
-  type RestoreOptions,
-  type RestoreReport,
-  restoreSnapshot,
-} from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import type { RestoreResult } from '../../../src/commands/restore/result.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
 import { VERSIONS } from '../../../src/store/versions.ts';
 import { differingRows, readDatabaseRows } from '../../support/database-rows.ts';
@@ -31,11 +29,15 @@ const SEGMENT = '0000000000000000-0000000000000000.wal';
 /** Restores member `a` of the cluster that the fixtures were restored for. */
 function restoreA(
   dataDir: string,
-  over: Partial<RestoreOptions> = {},
+  over: Partial<RestoreRequest> = {},
   path = SNAPSHOT,
-): Promise<RestoreReport> {
+): Promise<RestoreResult> {
   const target = { name: 'a', dataDir, peerUrls: URL_A };
-  return restoreSnapshot(path, { target, initialCluster: CLUSTER, token: 'tokR', ...over }, plainContext());
+  return restoreSnapshot(
+    path,
+    { target, initialCluster: CLUSTER, initialClusterToken: 'tokR', ...over },
+    plainContext(),
+  );
 }
 
 const dbOf = (dataDir: string): string => join(dataDir, 'member/snap/db');
@@ -46,11 +48,11 @@ describe('compared with etcdutl', () => {
     test(`${each.archive}: the WAL is identical, and the raft snapshot differs only in order`, async (t) => {
       const dataDir = join(scratch(t), 'data');
       const isBumped = each.archive.includes('bump');
-      const options: Partial<RestoreOptions> = isBumped
+      const options: Partial<RestoreRequest> = isBumped
         ? {
             target: { name: 'solo', dataDir, peerUrls: 'http://127.0.0.1:41104' },
             initialCluster: 'solo=http://127.0.0.1:41104',
-            token: 'tokS',
+            initialClusterToken: 'tokS',
             bump: 1000,
           }
         : {};
@@ -74,7 +76,7 @@ describe('compared with etcdutl', () => {
       const solo = {
         target: { name: 'solo', dataDir, peerUrls: 'http://127.0.0.1:41104' },
         initialCluster: 'solo=http://127.0.0.1:41104',
-        token: 'tokS',
+        initialClusterToken: 'tokS',
         bump: 1000,
       };
       await restoreA(dataDir, isBumped ? solo : {});
@@ -114,7 +116,7 @@ describe('target versions', () => {
         const path = fixture(`snap/snap-${from}.db`);
         const before = readDatabaseRows(path);
         const report = await unchanged(path, () => restoreA(dataDir, { targetVersion: to }, path));
-        assert.equal(report.snapshotVersion, from);
+        assert.equal(report.from, from);
 
         const rows = readDatabaseRows(dbOf(dataDir));
         const has35 = to !== '3.4';
@@ -143,13 +145,9 @@ describe('target versions', () => {
     const dir = scratch(t);
     const old = unpacked('datadir/misc-alarm-downgrade-promote-3.6.tar.gz');
     const path = join(old, readdirSync(old)[0]!, 'member/snap/db');
-    const same = await restoreA(join(dir, 'same'), { isHashCheckSkipped: true }, path);
-    const higher = await restoreA(
-      join(dir, 'higher'),
-      { isHashCheckSkipped: true, targetVersion: '3.6' },
-      path,
-    );
-    assert.equal(same.targetVersion, '3.5');
+    const same = await restoreA(join(dir, 'same'), { skipHashCheck: true }, path);
+    const higher = await restoreA(join(dir, 'higher'), { skipHashCheck: true, targetVersion: '3.6' }, path);
+    assert.equal(same.to, '3.5');
     for (const report of [same, higher]) {
       const notes = report.notes.join('\n');
       assert.match(notes, /alarm NOSPACE of old member \w+ stays active/);
@@ -170,7 +168,7 @@ describe('target versions', () => {
       const row = Buffer.from('{"target-version":"3.4.0","enabled":true}');
       tx.ensureBucket(Buffer.from('cluster')).put(Buffer.from('downgrade'), row);
     });
-    const { notes } = await restoreA(join(dir, 'out'), { isHashCheckSkipped: true }, path);
+    const { notes } = await restoreA(join(dir, 'out'), { skipHashCheck: true }, path);
     assert.doesNotMatch(notes.join(), /downgrade/);
     assert.equal(readDatabaseRows(dbOf(join(dir, 'out'))).get('cluster/downgrade'), undefined);
   });
@@ -183,12 +181,8 @@ describe('target versions', () => {
       const row = Buffer.from('{"target-version":"3.5.0","enabled":true}');
       tx.ensureBucket(Buffer.from('cluster')).put(Buffer.from('downgrade'), row);
     });
-    const same = await restoreA(join(dir, 'same'), { isHashCheckSkipped: true }, path);
-    const lower = await restoreA(
-      join(dir, 'lower'),
-      { isHashCheckSkipped: true, targetVersion: '3.5' },
-      path,
-    );
+    const same = await restoreA(join(dir, 'same'), { skipHashCheck: true }, path);
+    const lower = await restoreA(join(dir, 'lower'), { skipHashCheck: true, targetVersion: '3.5' }, path);
     assert.match(same.notes.join('\n'), /downgrade that was enabled .* goes on/);
     assert.doesNotMatch(lower.notes.join('\n'), /downgrade/);
     assert.equal(readDatabaseRows(dbOf(join(dir, 'lower'))).get('cluster/downgrade'), undefined);
@@ -213,7 +207,7 @@ describe('layouts', () => {
         assert.match(verdict, /^GOOD/, JSON.stringify(findings));
       }
       assert.equal(packedReport!.hash, preservedReport!.hash);
-      assert.equal(quickReport!.hash, undefined);
+      assert.equal(quickReport!.hash, null);
       assert.ok(statSync(dbOf(join(dir, 'packed'))).size <= statSync(dbOf(join(dir, 'preserved'))).size);
     });
   }
@@ -248,7 +242,7 @@ for (const pageSize of [1024, 16_384, 65_536]) {
     await restoreA(expected);
     for (const layout of ['packed', 'preserved', 'quick'] as const) {
       const dataDir = join(dir, layout);
-      await restoreA(dataDir, { layout, isHashCheckSkipped: true }, path);
+      await restoreA(dataDir, { layout, skipHashCheck: true }, path);
       assert.deepEqual(differingRows(readDatabaseRows(dbOf(expected)), readDatabaseRows(dbOf(dataDir))), []);
       assert.equal(readFileSync(dbOf(dataDir)).readUInt32LE(24), pageSize);
     }
@@ -276,9 +270,9 @@ describe('members', () => {
 
   test('restores a learner as a learner, even if it is the local member', async (t) => {
     const dataDir = join(scratch(t), 'data');
-    const report = await restoreA(dataDir, { learners: ['a'] });
+    const report = await restoreA(dataDir, { learner: ['a'] });
     assert.deepEqual(
-      report.members.map(({ name, isLearner }) => [name, isLearner]),
+      report.members.map(({ name, learner }) => [name, learner]),
       [
         ['a', true],
         ['c', false],
@@ -292,7 +286,7 @@ describe('members', () => {
   });
 
   test('notes that there are more learners than etcd allows by default', async (t) => {
-    const report = await restoreA(join(scratch(t), 'data'), { learners: ['a', 'b'] });
+    const report = await restoreA(join(scratch(t), 'data'), { learner: ['a', 'b'] });
     assert.match(report.notes.join(), /--max-learners 2/);
   });
 
@@ -316,14 +310,14 @@ describe('members', () => {
 describe('a dry run', () => {
   test('reports the result and writes nothing', async (t) => {
     const dir = scratch(t);
-    const dry = await restoreA(join(dir, 'data'), { isDryRun: true });
+    const dry = await restoreA(join(dir, 'data'), { dryRun: true });
     assert.deepEqual(readdirSync(dir), []);
     const real = await restoreA(join(dir, 'data'));
-    const keys = ['databaseBytes', 'hash', 'recordCount', 'clusterId', 'members'] as const;
+    const keys = ['sizeBytes', 'hash', 'recordCount', 'clusterId', 'members'] as const;
     for (const key of keys) assert.deepEqual(dry[key], real[key], key);
-    assert.equal(statSync(dbOf(join(dir, 'data'))).size, dry.databaseBytes);
+    assert.equal(statSync(dbOf(join(dir, 'data'))).size, dry.sizeBytes);
     assert.equal(dry.space.length, 1);
-    assert.equal(dry.space[0]!.neededBytes, dry.databaseBytes + 64_000_000);
+    assert.equal(dry.space[0]!.neededBytes, dry.sizeBytes + 64_000_000);
   });
 
   test('fails where a real run would', async (t) => {
@@ -332,12 +326,10 @@ describe('a dry run', () => {
     const revision = Buffer.from(encodeRevision(19, 0));
     for (let at = bytes.indexOf(revision); at >= 0; at = bytes.indexOf(revision)) bytes[at + 7]! += 1;
     writeFileSync(join(dir, 'bad.db'), bytes);
-    for (const isHashCheckSkipped of [false, true]) {
-      await assert.rejects(
-        restoreA(join(dir, 'data'), { isDryRun: true, isHashCheckSkipped }, join(dir, 'bad.db')),
-      );
+    for (const skipHashCheck of [false, true]) {
+      await assert.rejects(restoreA(join(dir, 'data'), { dryRun: true, skipHashCheck }, join(dir, 'bad.db')));
     }
-    await assert.rejects(restoreA(dir, { isDryRun: true }), /not empty/);
+    await assert.rejects(restoreA(dir, { dryRun: true }), /not empty/);
   });
 });
 
@@ -351,10 +343,10 @@ test('a raw database needs --skip-hash-check, and its preallocated end is left o
   assert.ok(!existsSync(join(dir, 'data')));
   const report = await restoreA(
     join(dir, 'data'),
-    { isHashCheckSkipped: true, layout: 'preserved' },
+    { skipHashCheck: true, layout: 'preserved' },
     join(dir, 'raw.db'),
   );
-  assert.ok(report.sourceBytes > 16e6 && report.databaseBytes < 100_000);
+  assert.ok(report.sizeBeforeBytes > 16e6 && report.sizeBytes < 100_000);
   assert.equal(report.digest, 'absent');
 });
 

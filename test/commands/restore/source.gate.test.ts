@@ -18,7 +18,8 @@ import { BoltFile } from '../../../src/format/bolt/file.ts';
 import type { BoltTransaction } from '../../../src/format/bolt/transaction.ts';
 import { editBolt } from '../../../src/format/bolt/tx.ts';
 import { plainContext } from '../../../src/context.ts';
-import { type RestoreOptions, restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { encodeMark } from '../../../src/store/mvcc/marks.ts';
 import { newestRevision } from '../../../src/store/mvcc/newest-revision.ts';
 import { encodeRevision } from '../../../src/store/mvcc/record.ts';
@@ -30,7 +31,7 @@ const SNAPSHOT = fixture('snap/snap-3.6.db');
 /** Restores a file into its own directory, and asserts that nothing else is left there. */
 async function rejected(
   path: string,
-  over: Partial<RestoreOptions> = {},
+  over: Partial<RestoreRequest> = {},
   context = plainContext(),
 ): Promise<ToolError> {
   const dir = join(path, '..');
@@ -87,7 +88,7 @@ describe('the digest', () => {
     assert.equal((await rejected(path)).code, 'backup.digest');
     const target = { dataDir: join(path, '../data') };
     assert.equal(
-      (await restoreSnapshot(path, { target, isHashCheckSkipped: true }, plainContext())).digest,
+      (await restoreSnapshot(path, { target, skipHashCheck: true }, plainContext())).digest,
       'skipped',
     );
   });
@@ -108,7 +109,7 @@ describe('damage that the digest does not show', () => {
       return bytes;
     });
     for (const layout of ['packed', 'preserved'] as const) {
-      const error = await rejected(path, { isHashCheckSkipped: true, layout });
+      const error = await rejected(path, { skipHashCheck: true, layout });
       assert.ok(error instanceof CorruptError);
       assert.match(error.code, /^mvcc\./);
       assert.equal(
@@ -122,7 +123,7 @@ describe('damage that the digest does not show', () => {
     const path = copyWith(t, (bytes) => bytes.subarray(0, 24_576));
     const codes = new Set<string>();
     for (const layout of ['packed', 'preserved', 'quick'] as const) {
-      codes.add((await rejected(path, { isHashCheckSkipped: true, layout })).code);
+      codes.add((await rejected(path, { skipHashCheck: true, layout })).code);
     }
     for (const code of codes) assert.match(code, /^(bolt\.page\.bounds|backup\.size)$/);
   });
@@ -135,8 +136,8 @@ describe('damage that the digest does not show', () => {
       const path = await edited(t, (tx) => tx.ensureBucket(Buffer.from(bucket)).put(key, Buffer.from('{')));
       const options = {
         target: { dataDir: join(path, '../data') },
-        isHashCheckSkipped: true,
-        acceptsLoss: true,
+        skipHashCheck: true,
+        acceptLoss: true,
       };
       const { notes, warnings } = await restoreSnapshot(path, options, plainContext());
       assert.match(notes[0]!, /older meta page/);
@@ -154,7 +155,7 @@ describe('rejects an input that is not a backup', () => {
       assert.equal(error.upstream, `seek ${path}: invalid argument`);
     }
     const path = copyWith(t, () => Buffer.alloc(40_960, 7));
-    assert.equal((await rejected(path, { isHashCheckSkipped: true })).code, 'kind.unknown');
+    assert.equal((await rejected(path, { skipHashCheck: true })).code, 'kind.unknown');
   });
 
   test('a missing path, or a directory that is not a data directory', async (t) => {
@@ -167,14 +168,14 @@ describe('rejects an input that is not a backup', () => {
   test('a database of another program', async (t) => {
     const path = join(scratch(t), 'nested.db');
     copyFileSync(fixture('bbolt/nested.db'), path);
-    assert.equal((await rejected(path, { isHashCheckSkipped: true })).code, 'kind.unknown');
+    assert.equal((await rejected(path, { skipHashCheck: true })).code, 'kind.unknown');
   });
 
   test('a schema of a later etcd', async (t) => {
     const path = await edited(t, (tx) =>
       tx.ensureBucket(Buffer.from('meta')).put(Buffer.from('storageVersion'), Buffer.from('3.8.0')),
     );
-    assert.equal((await rejected(path, { isHashCheckSkipped: true })).code, 'schema.version');
+    assert.equal((await rejected(path, { skipHashCheck: true })).code, 'schema.version');
   });
 });
 

@@ -16,7 +16,8 @@ import { commit, type StagedDirectory, stageWithin } from '../../../src/base/fs/
 import { verify } from '../../../src/check/verify.ts';
 import { RefusedError, UsageError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { type RestoreOptions, restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import type { PageLayout } from '../../../src/commands/restore/database.ts';
 import { assertFree, assertSpace, spaceNeeds } from '../../../src/commands/restore/target.ts';
 import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
@@ -29,9 +30,9 @@ const SNAPSHOT = fixture('snap/snap-3.6.db');
 const CLUSTER = 'a=http://127.0.0.1:41101,b=http://127.0.0.1:41102';
 
 function restore(
-  target: RestoreOptions['target'],
+  target: RestoreRequest['target'],
   context = plainContext(),
-  over: Partial<RestoreOptions> = {},
+  over: Partial<RestoreRequest> = {},
 ): Promise<unknown> {
   const whole =
     'allMembers' in target ? target : { name: 'a', peerUrls: 'http://127.0.0.1:41101', ...target };
@@ -206,7 +207,7 @@ interface Scene {
   what: string;
   layout: PageLayout;
   /** Creates the initial state and returns the target. */
-  prepare: (dir: string) => RestoreOptions['target'];
+  prepare: (dir: string) => RestoreRequest['target'];
 }
 
 const SCENES: Scene[] = [

@@ -106,8 +106,8 @@ test('restores a directory with its WAL and leaves no temporary files', async (t
 test('a directory that cannot be restored leaves nothing behind', async (t) => {
   const { folder, dataDir } = given(t);
   const target = join(folder, 'new');
-  const restore = (isDryRun: boolean): Promise<unknown> =>
-    restoreSnapshot(dataDir, { target: { dataDir: target, name: 'unknown' }, isDryRun }, context);
+  const restore = (dryRun: boolean): Promise<unknown> =>
+    restoreSnapshot(dataDir, { target: { dataDir: target, name: 'unknown' }, dryRun }, context);
   await assert.rejects(restore(false), { code: 'restore.membership' });
   await assert.rejects(restore(true), { code: 'restore.membership' });
   assert.deepEqual(readdirSync(folder), ['data']);

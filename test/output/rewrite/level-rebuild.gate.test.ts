@@ -16,7 +16,7 @@ import { NEEDS_LEVELDB } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const context = plainContext({ disk: hastyDisk() });
-const OPTIONS = { timeout: 200, timeoutMs: 200 };
+const OPTIONS = { timeout: 200 };
 
 /** Creates a data directory whose LevelDB has obsolete rows. */
 async function member(
@@ -25,7 +25,7 @@ async function member(
 ): Promise<{ dataDir: string; database: string }> {
   const folder = scratch(t);
   const dataDir = join(folder, 'level');
-  await convert({ path: copyFixture(folder, version), output: dataDir, to: 'level' }, context);
+  await convert(copyFixture(folder, version), { output: dataDir, to: 'level' }, context);
   const database = join(dataDir, 'member', 'snap', 'db');
   const backend = await LevelBackend.open(hastyDisk(), database);
   for (let round = 0; round < 4; round++) {
@@ -68,11 +68,10 @@ test('defrag to a new directory does not change the input', NEEDS_LEVELDB, async
 test('migrate changes the storage version in both directions', NEEDS_LEVELDB, async (t) => {
   const { dataDir, database } = await member(t, '3.5');
   const before = contentOfLevel(database);
-  const options = { dataDir, ...OPTIONS };
-  const up = await migrate({ ...options, target: { major: 3, minor: 6 } }, context);
+  const up = await migrate(dataDir, { ...OPTIONS, targetVersion: '3.6' }, context);
   assert.deepEqual([up.from, up.to, up.steps], ['3.5', '3.6', ['3.6.0']]);
   assert.equal(contentOfLevel(database).get('meta')!.get('storageVersion'), '3.6.0');
-  await migrate({ ...options, target: { major: 3, minor: 5 } }, context);
+  await migrate(dataDir, { ...OPTIONS, targetVersion: '3.5' }, context);
   assert.deepEqual(contentOfLevel(database), before);
 });
 
@@ -88,7 +87,7 @@ test('does not rewrite a directory that a server has open', NEEDS_LEVELDB, async
   await backend.close();
   const withoutOurs = await LevelBackend.open(hastyDisk(), database);
   await assert.rejects(defrag(dataDir, { timeout: 1 }, context), { code: 'lock.held' });
-  await assert.rejects(convert({ path: dataDir, output: `${dataDir}.bolt`, to: 'bolt' }, context), {
+  await assert.rejects(convert(dataDir, { output: `${dataDir}.bolt`, to: 'bolt' }, context), {
     code: 'lock.held',
   });
   await withoutOurs.close();
@@ -99,8 +98,8 @@ test('reports a damaged LevelDB as damaged', NEEDS_LEVELDB, async (t) => {
   rmSync(join(database, 'CURRENT'));
   const damage = { name: 'CorruptError', code: 'level.current' };
   await assert.rejects(defrag(dataDir, OPTIONS, context), damage);
-  await assert.rejects(migrate({ dataDir, ...OPTIONS, target: { major: 3, minor: 5 } }, context), damage);
-  await assert.rejects(convert({ path: dataDir, output: `${dataDir}.bolt`, to: 'bolt' }, context), damage);
+  await assert.rejects(migrate(dataDir, { ...OPTIONS, targetVersion: '3.5' }, context), damage);
+  await assert.rejects(convert(dataDir, { output: `${dataDir}.bolt`, to: 'bolt' }, context), damage);
 });
 
 test(

@@ -75,7 +75,7 @@ async function restoredWith(
   bump = 0,
 ): Promise<[string, string]> {
   const [dataDir, next] = [join(scratch(t), 'restored'), join(scratch(t), 'backup.db')];
-  await restoreSnapshot(backup, { target: { dataDir }, bump, token: 'same' }, plainContext());
+  await restoreSnapshot(backup, { target: { dataDir }, bump, initialClusterToken: 'same' }, plainContext());
   const member = await SimulatedMember.open(t, 0n, readFileSync(databasePath(dataDir)));
   member.append(new Uint8Array());
   appendTo(dataDir, (writer) => {
@@ -162,7 +162,11 @@ test('does not continue the database of a restore that has never started', async
   writeFileSync(other, sealed(await member.commit()));
   const [dataDir] = await restoredWith(t, backup, puts(3));
   const unstarted = join(scratch(t), 'unstarted');
-  await restoreSnapshot(other, { target: { dataDir: unstarted }, bump: 0, token: 'same' }, plainContext());
+  await restoreSnapshot(
+    other,
+    { target: { dataDir: unstarted }, bump: 0, initialClusterToken: 'same' },
+    plainContext(),
+  );
   writeFileSync(databasePath(dataDir), readFileSync(databasePath(unstarted)));
   assert.equal((await recoverGraded([dataDir], {}, plainContext())).verdict, 'PARTIAL');
 });

@@ -17,10 +17,7 @@ import { databasePath } from '../../support/simulated-member.ts';
 const REPLACEMENTS: Record<string, (dataDir: string) => Promise<unknown>> = {
   defrag: (dataDir) => defrag(dataDir, { timeout: 1000 }, plainContext()),
   'migrate with a fix': (dataDir) =>
-    migrate(
-      { dataDir, target: { major: 3, minor: 5 }, fixClusterVersion: true, timeoutMs: 1000 },
-      plainContext(),
-    ),
+    migrate(dataDir, { targetVersion: '3.5', fixClusterVersion: true, timeout: 1000 }, plainContext()),
   async 'an online defragmentation'(dataDir) {
     const backend = await BoltBackend.open(realDisk(), databasePath(dataDir));
     await backend.defrag();

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/context.ts';
-import { type RestoreOptions, restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
+import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { saveSnapshot } from '../../../src/commands/save/save.ts';
 import { grant, put, remove, type Request } from '../apply/state-machine.ts';
 import { sealed } from '../database-builder.ts';
@@ -35,7 +36,7 @@ async function backupOf(t: TestContext, writes: readonly Request[]): Promise<str
 async function omittedBy(
   t: TestContext,
   backup: string,
-  options: Partial<RestoreOptions> = {},
+  options: Partial<RestoreRequest> = {},
 ): Promise<number> {
   const dataDir = join(scratch(t), 'data');
   const { omittedCount } = await restoreSnapshot(
@@ -72,7 +73,7 @@ test('keeps every record without a bump, for etcdutl, with the layout, and if li
 test('writes the same rows from a directory as from its backup, also after an earlier bump', async (t) => {
   const restore = async (path: string, bump: number): Promise<object> => {
     const dataDir = join(scratch(t), 'data');
-    const options = { target: { dataDir }, bump, token: 'same' };
+    const options = { target: { dataDir }, bump, initialClusterToken: 'same' };
     const { hash, recordCount, omittedCount } = await restoreSnapshot(path, options, plainContext());
     return { hash, recordCount, omittedCount };
   };

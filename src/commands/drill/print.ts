@@ -1,0 +1,27 @@
+/** The text of `drill`. */
+import { escapeControls } from '../../base/text/go-text.ts';
+import { plural } from '../../base/text/humanize.ts';
+import { labeledLine } from '../../ui/print/text.ts';
+import type { DrillResult } from './drill.ts';
+
+const seconds = (tookMs: number): string => `${(tookMs / 1000).toFixed(1)}s`;
+
+export function drillText(result: DrillResult): string {
+  const { path, server, revision, keyCount, keysSha256, alarms, notes, output, restoreMs, startMs } = result;
+  const limits = [
+    ...(result.lossy ? ['data is lost or uncertain'] : []),
+    ...new Set(alarms.map(({ alarm }) => `alarm ${alarm} is active`)),
+  ];
+  const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
+  return [
+    `${escapeControls(path)}: COMES UP${limits.length > 0 ? `, but ${limits.join(', and ')}` : ''}\n`,
+    labeledLine('server', server),
+    labeledLine(
+      'read',
+      `${plural(keyCount, 'key')} at revision ${revision}; hash ${keysSha256.slice(0, 16)} matches`,
+    ),
+    ...notes.map((note) => labeledLine('origin', note)),
+    labeledLine('recovery', `${seconds(result.recoveryMs)} (${times})`),
+    output === null ? '' : labeledLine('kept', `${output}, with authentication off`),
+  ].join('');
+}

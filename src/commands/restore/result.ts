@@ -1,0 +1,248 @@
+/** The result of a restore or of its dry run. */
+import { formatId } from '../../format/ids.ts';
+import { alarmName } from '../../format/proto/rpcpb.ts';
+import { type OriginJson, originJson, originOf } from '../../store/schema/origin.ts';
+import type { SchemaState } from '../../store/schema/state.ts';
+import { compareMinor, parseVersion, type Version } from '../../store/versions.ts';
+import type { Bump } from './bump.ts';
+import { isUnnamed } from './cluster.ts';
+import type { DatabaseResult, PageLayout } from './database.ts';
+import { endsDowngrade } from './edits.ts';
+import { neededFlags, type NextStep, planNextSteps, type PlannedMember } from './next-steps.ts';
+import type { OldMembers } from './old-members.ts';
+import {
+  choiceNotes,
+  type Choices,
+  choiceWarnings,
+  leftMemberWarnings,
+  peerUrlNotes,
+  startWarnings,
+} from './pitfalls.ts';
+import type { HostService } from './request.ts';
+import type { SpaceNeed } from './target.ts';
+
+/** The result of `restore`. */
+export interface RestoreResult {
+  /** The input, as it was given. */
+  path: string;
+  /** Whether nothing was written. */
+  dryRun: boolean;
+  /** The backup from which k3s or RKE2 creates the cluster. There are no members, no id and no token then. */
+  output: string | null;
+  /** Id of the new cluster. */
+  clusterId: string | null;
+  /** The token from which the ids are derived. */
+  token: string | null;
+  /** Members of the new cluster, in ascending order of id. */
+  members: RestoredMember[];
+  /** Members of the old cluster, which are dropped from the result. */
+  trimmedMembers: Array<{
+    /** Id in the old cluster. */
+    id: string;
+    /** Name, which is empty if the member never started. */
+    name: string;
+  }>;
+  /** Number of ids that the old cluster listed as removed members. The restore drops these ids. */
+  trimmedRemovedCount: number;
+  /** The etcd version of the input. */
+  from: Version;
+  /** The etcd version that the result is written for. */
+  to: Version;
+  /** Cluster version in the input, if one is stored. */
+  clusterVersionBefore: string | null;
+  /** Cluster version in the result, if one is stored. */
+  clusterVersion: string | null;
+  /** Revision of the input. */
+  revision: number;
+  /** The raise of the revision, if there is one. */
+  bump: RevisionBump | null;
+  /** How etcdkit has derived the input, if it has. The restored members do not keep this record. */
+  origin: OriginJson | null;
+  /** Size of the backup. After a recovery, it is that of the written database. */
+  sizeBeforeBytes: number;
+  /** Size of one member's database. */
+  sizeBytes: number;
+  /** Number of records in the result. It is unknown for the `quick` layout. */
+  recordCount: number | null;
+  /** CRC-32C over all buckets of the result. It is unknown for the `quick` layout. */
+  hash: number | null;
+  /** Number of records below the raised revision that were left out, because etcd would delete them at its start. */
+  omittedCount: number;
+  /** Outcome of the SHA-256 check, or `recovered` if the input was recovered. */
+  digest: 'good' | 'skipped' | 'absent' | 'recovered';
+  /** Verdict of the recovery, if the input needed one. `consistent`: the cluster had this state. `partial`: data is lost or uncertain. */
+  verdict: 'consistent' | 'partial' | null;
+  /** `packed`: rewritten without free space. `preserved`: copied page for page. `quick`: also without checks of the pages. */
+  layout: PageLayout;
+  /** Alarms that stay active in the new cluster. */
+  alarms: RestoredAlarm[];
+  /** Space needed on each file system. Only a dry run lists it. */
+  space: SpaceNeed[];
+  /** Remarks on the input and on the defaults that were applied. */
+  notes: string[];
+  /** Losses, and conditions under which etcd fails on the result. */
+  warnings: string[];
+  /** Steps that lead to a running cluster, on one host or several. Empty for a dry run. */
+  nextSteps: NextStep[];
+  /** Duration of the work. */
+  tookMs: number;
+}
+
+/** A member of a restored cluster. */
+interface RestoredMember {
+  /** Id of the member. */
+  id: string;
+  /** Name of the member. */
+  name: string;
+  /** URLs at which the other members reach it. */
+  peerUrls: string[];
+  /** Whether it does not vote. */
+  learner: boolean;
+  /** Its data directory, if this run restores it. */
+  dataDir: string | null;
+  /** Its WAL directory, if this run restores it. */
+  walDir: string | null;
+}
+
+/** An alarm in a restored cluster. */
+export interface RestoredAlarm {
+  /** The member of the old cluster that has raised it. */
+  memberId: string;
+  /** Name of the alarm, such as `NOSPACE`. */
+  alarm: string;
+}
+
+/** A raise of the revision. */
+interface RevisionBump {
+  /** Number of revisions that were added. */
+  amount: number;
+  /** Revision of the new cluster, which is marked compacted. */
+  newRevision: number;
+  /** The inputs that `auto` has considered besides the backup. */
+  old: Array<{
+    /** A file or directory of the old cluster. */
+    path: string;
+    /** The highest revision that it can have reached. */
+    revision: number;
+    /** Whether it can hide earlier bumps, so that `revision` is only a lower bound. */
+    lowerBound: boolean;
+  }>;
+}
+
+interface Facts extends Pick<
+  RestoreResult,
+  'path' | 'dryRun' | 'sizeBeforeBytes' | 'digest' | 'layout' | 'space' | 'tookMs'
+> {
+  clusterId: bigint;
+  token: string;
+  members: PlannedMember[];
+  targetVersion: Version;
+  /** The cluster version, if the restore sets it. */
+  clusterVersion: string | undefined;
+  bump: Bump | undefined;
+  choices: Choices;
+  oldMembers: readonly OldMembers[];
+  services: readonly HostService[] | undefined;
+  snapshot: { state: SchemaState; version: Version; revision: number };
+  result: DatabaseResult;
+}
+
+export function makeResult(facts: Facts): RestoreResult {
+  const { snapshot, result, choices, members, bump, dryRun } = facts;
+  const { state, revision } = snapshot;
+  const restored = { ...facts, ...choices, oldMembers: state.members, databaseBytes: result.sizeBytes };
+  return {
+    path: facts.path,
+    dryRun,
+    output: null,
+    clusterId: formatId(facts.clusterId),
+    token: facts.token,
+    members: members.map(memberJson),
+    trimmedMembers: state.members.map(({ id, name }) => ({ id: formatId(id), name })),
+    trimmedRemovedCount: state.removedMembers.length,
+    from: snapshot.version,
+    to: facts.targetVersion,
+    clusterVersionBefore: state.clusterVersion ?? null,
+    clusterVersion: facts.clusterVersion ?? state.clusterVersion ?? null,
+    revision,
+    bump: bump ? bumpJson(bump) : null,
+    origin: originJson(originOf(state, revision)),
+    sizeBeforeBytes: facts.sizeBeforeBytes,
+    sizeBytes: result.sizeBytes,
+    recordCount: result.recordCount ?? null,
+    hash: result.hash ?? null,
+    omittedCount: result.omittedCount ?? 0,
+    digest: facts.digest,
+    verdict: null,
+    layout: facts.layout,
+    alarms: state.alarms.map(({ memberId, alarm }) => ({
+      memberId: formatId(memberId),
+      alarm: alarmName(alarm),
+    })),
+    space: facts.space,
+    notes: [...choiceNotes(choices, facts), ...listNotes(facts)],
+    warnings: [
+      ...choiceWarnings(choices, bump),
+      ...leftMemberWarnings(members, facts.oldMembers),
+      ...startWarnings(facts, state),
+    ],
+    nextSteps: dryRun ? [] : planNextSteps(restored),
+    tookMs: facts.tookMs,
+  };
+}
+
+function memberJson({ id, name, peerUrls, isLearner, dataDir, walDir }: PlannedMember): RestoredMember {
+  return {
+    id: formatId(id),
+    name,
+    peerUrls,
+    learner: isLearner,
+    dataDir: dataDir ?? null,
+    walDir: walDir ?? null,
+  };
+}
+
+function bumpJson({ amount, newRevision, old }: Bump): RevisionBump {
+  const bounds = old.map(({ path, revision, isLowerBound }) => ({
+    path,
+    revision,
+    lowerBound: isLowerBound,
+  }));
+  return { amount, newRevision, old: bounds };
+}
+
+/**
+ * Returns whether the restored cluster has a downgrade in progress. A downgrade that has already reached its target
+ * version does not count, because it ends as soon as the servers connect.
+ */
+function isDowngrading({
+  snapshot: { state },
+  targetVersion,
+  clusterVersion = state.clusterVersion,
+}: Facts): boolean {
+  const { downgrade } = state;
+  const goal = downgrade?.isEnabled ? parseVersion(downgrade.targetVersion) : undefined;
+  const isKept = clusterVersion === state.clusterVersion && !endsDowngrade(state, targetVersion);
+  return isKept && goal !== undefined && compareMinor(goal, parseVersion(targetVersion)!) < 0;
+}
+
+function listNotes(facts: Facts): string[] {
+  const notes: string[] = [];
+  for (const { memberId, alarm } of facts.snapshot.state.alarms) {
+    notes.push(
+      `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; after the start, this prints the commands that clear it: etcdkit doctor`,
+    );
+  }
+  if (isDowngrading(facts))
+    notes.push(
+      'the downgrade that was enabled in the old cluster goes on; to stop it: etcdctl downgrade cancel',
+    );
+  for (const { flag, value, reason } of neededFlags({ ...facts, databaseBytes: facts.result.sizeBytes }))
+    notes.push(`etcd needs --${flag} ${value}: ${reason}`);
+  if (facts.digest === 'absent') notes.push('the input has no SHA-256, so a changed value can go unnoticed');
+  if (facts.digest === 'skipped') notes.push('the SHA-256 of the backup was not checked');
+  if (facts.layout === 'quick') notes.push('pages and records were not checked');
+  if (facts.members.some(isUnnamed))
+    notes.push('the backup wrongly lists voters as learners without a name; each takes the name of its host');
+  return [...notes, ...peerUrlNotes(facts)];
+}
