@@ -6,35 +6,21 @@
 import { homedir } from 'node:os';
 import { readCommandLine } from './argv.ts';
 import { listSubcommands } from './commands.ts';
-import { type CompletionRequest, flagCandidates, printWords } from '../ui/completion.ts';
-import { type Flags, flagText } from '../ui/flags.ts';
+import { completeFlag, type CompletionRequest, printWords, wordsToParse } from '../ui/completion.ts';
+import { flagText } from '../ui/flags.ts';
 import { writeOut } from '../ui/output.ts';
 import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
 
 /** Prints the candidates for the current word. `runProgram` runs the command line that lists keys. */
 export async function printCompletions(
-  { words, current }: CompletionRequest,
+  request: CompletionRequest,
   program: string,
   runProgram: (argv: readonly string[]) => Promise<unknown>,
 ): Promise<void> {
-  const hasFlagsEnded = words.includes('--');
-  const inlineFlag = hasFlagsEnded ? undefined : /^(--[^=]+)=/.exec(current)?.[1];
-  const { command, path, operands, pendingFlag } = await readCommandLine(
-    inlineFlag ? [...words, inlineFlag] : words,
-    program,
-  );
-  const flags: Flags = { ...GLOBAL_FLAGS, ...command?.flags };
+  const { current } = request;
+  const { command, path, operands, pendingFlag } = await readCommandLine(wordsToParse(request), program);
   const [file] = operands;
-
-  if (pendingFlag !== undefined) {
-    const values = flags[pendingFlag]?.words;
-    if (values === undefined) return writeOut('files\n');
-    return printWords(
-      values.map((value) => [inlineFlag ? `${inlineFlag}=${value}` : value]),
-      current,
-    );
-  }
-  if (current.startsWith('-') && !hasFlagsEnded) return printWords(flagCandidates(flags), current);
+  if (completeFlag(request, { ...GLOBAL_FLAGS, ...command?.flags }, pendingFlag)) return;
   if (command === undefined) return printWords(await listSubcommands(path[0], program), current);
   if (command.operands.areKeys && file !== undefined) {
     writeOut('keys\n');

@@ -48,12 +48,16 @@ export interface Operands {
   isNotInput?: boolean;
   /**
    * How etcdutl handles a wrong number of operands. With `own`, it prints its own message and exits with 128. With
-   * `cobra`, it prints `accepts 1 arg(s)` and exits with 1. With `ignore`, it runs the command anyway.
+   * `cobra`, it prints `accepts 1 arg(s)` and exits with 1. With `ignore`, it runs the command anyway. The commands of `ctl`
+   * have `problem` instead.
    */
-  upstream: 'own' | 'cobra' | 'ignore';
+  upstream?: 'own' | 'cobra' | 'ignore';
+  /** The message of etcdctl for a wrong number of operands, which exits with 128. Without it, `ctl` checks nothing. */
+  problem?: string;
 }
 
-export interface Command {
+/** A command that runs with `Call`, and ends with `Outcome`. Only `ctl` has types of its own for them. */
+export interface Command<Call = CommandCall, Outcome = ExitStatus> {
   /** Full name, such as `snapshot status`. */
   name: string;
   /** One line that starts with an imperative verb. */
@@ -79,7 +83,7 @@ export interface Command {
   /** Command lines without the program name, each with its purpose. */
   examples: readonly (readonly [line: string, purpose: string])[];
   /** Runs the command and returns its outcome, which defaults to `good`. Throws on failure. */
-  run(call: CommandCall): Promise<ExitStatus | void>;
+  run(call: Call): Promise<Outcome | void>;
 }
 
 const INPUT_FLAG: Flag = {
@@ -98,19 +102,20 @@ export const IGNORED_FLAGS: Flags = Object.fromEntries(
 );
 
 /**
- * Adds `--data-dir` to a command that takes an input, unless it defines that flag itself. The signature makes the
+ * Adds `--data-dir` to a command outside `ctl` that takes an input, unless it defines that flag itself. The signature makes the
  * compiler check that `run` reads only defined flags.
  */
-export function defineCommand<const F extends Flags>(
+export function defineCommand<const F extends Flags, Call = CommandCall, Outcome = ExitStatus>(
   command: Omit<Command, 'flags' | 'required' | 'run'> & {
     flags: F;
-    run: (call: CommandCall<NoInfer<F>>) => Promise<ExitStatus | void>;
+    run: (call: NoInfer<Call> & { flags: FlagValues<NoInfer<F>> }) => Promise<NoInfer<Outcome> | void>;
   },
-): Command {
-  const hasInput = command.operands.max > 0 && !command.operands.isNotInput;
+): Command<Call, Outcome> {
+  const { max, isNotInput, upstream } = command.operands;
+  const hasInput = max > 0 && !isNotInput && upstream !== undefined;
   const flags =
     hasInput && !('data-dir' in command.flags) ? { ...command.flags, 'data-dir': INPUT_FLAG } : command.flags;
   const required = Object.keys(command.flags).filter((name) => command.flags[name]!.isRequired);
   const ignored = command.ignoresConnection ? IGNORED_FLAGS : {};
-  return { ...command, flags: { ...flags, ...ignored }, required } as Command;
+  return { ...command, flags: { ...flags, ...ignored }, required } as Command<Call, Outcome>;
 }

@@ -6,12 +6,7 @@ import { bareParser } from './parser.ts';
 import { proseWidth, wrapped } from './print/text.ts';
 
 /** The parts of a command that its help shows. */
-export type DescribedCommand = Pick<
-  Command,
-  'name' | 'summary' | 'detail' | 'flags' | 'required' | 'examples'
-> & {
-  operands: { usage: string };
-};
+export type DescribedCommand = Omit<Command, 'run'>;
 
 export const helpParser = (): Argv => bareParser().wrap(proseWidth());
 

@@ -3,7 +3,8 @@ import { decodeString } from '../../base/text/go-text.ts';
 import type { UserLogin } from '../../client/login.ts';
 import { API } from '../../rpc/api.ts';
 import { writeOut } from '../../ui/output.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
 import { lines } from './lines.ts';
 import { change, showRole } from './role.ts';
@@ -36,7 +37,7 @@ async function newUser(call: PasswordCall, operand: string, given: string | unde
 }
 
 export const AUTH_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'auth enable',
     summary: 'Require clients to log in; the user root must exist',
     operands: { usage: '', min: 0, max: 0, problem: 'auth enable command does not accept any arguments' },
@@ -55,7 +56,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       writeOut('Authentication Enabled\n');
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'auth disable',
     summary: 'Allow all requests without a login',
     operands: { usage: '', min: 0, max: 0, problem: 'auth disable command does not accept any arguments' },
@@ -66,7 +67,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       writeOut('Authentication Disabled\n');
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'auth status',
     summary: 'Show whether authentication is enabled',
     operands: { usage: '', min: 0, max: 0, problem: 'auth status command does not accept any arguments' },
@@ -80,7 +81,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'user add',
     summary: 'Add a user',
     operands: {
@@ -104,7 +105,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       await change(call, 'UserAdd', { ...user, options: { noPassword } }, `User ${user.name} created`);
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'user delete',
     summary: 'Delete a user',
     operands: {
@@ -120,7 +121,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       return change(call, 'UserDelete', { name }, `User ${name} deleted`);
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'user get',
     summary: 'Show the roles of a user',
     operands: {
@@ -146,7 +147,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       }
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'user list',
     summary: 'List the users',
     operands: { usage: '', min: 0, max: 0, problem: 'user list command requires no arguments' },
@@ -157,7 +158,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       call.display.response(API.UserList.response, response, { simple: () => lines(response.users) });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'user passwd',
     summary: 'Change the password of a user',
     operands: {
@@ -178,7 +179,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       );
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'user grant-role',
     summary: 'Give a role to a user',
     operands: {
@@ -194,7 +195,7 @@ export const AUTH_COMMANDS: readonly CtlCommand[] = [
       return change(call, 'UserGrantRole', { user, role }, `Role ${role} is granted to user ${user}`);
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'user revoke-role',
     summary: 'Take a role from a user',
     operands: {

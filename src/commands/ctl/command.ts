@@ -45,30 +45,5 @@ export interface CtlCall<F extends Flags = typeof CTL_FLAGS> extends CtlArgument
   runEtcdkit(argv: readonly string[]): Promise<number>;
 }
 
-export interface CtlOperands {
-  /** Placeholder in the usage line, such as `<key>`. */
-  usage: string;
-  min: number;
-  max: number;
-  /** Message for a wrong number of operands, which exits with 128. Without it, the number is not checked. */
-  problem?: string;
-  /** Values that completion offers. */
-  words?: readonly string[];
-}
-
-/** The name and the examples omit the word `ctl`. */
-export interface CtlCommand extends Pick<Command, 'name' | 'summary' | 'detail' | 'flags' | 'examples'> {
-  operands: CtlOperands;
-  /** Runs the command and returns its exit code, which defaults to 0. Throws on failure. */
-  run(call: CtlCall): Promise<number | void>;
-}
-
-/** Returns `command` unchanged. The signature makes the compiler check that `run` reads only defined flags. */
-export function defineCtlCommand<const F extends Flags>(
-  command: Omit<CtlCommand, 'flags' | 'run'> & {
-    flags: F;
-    run: (call: CtlCall<NoInfer<F>>) => Promise<number | void>;
-  },
-): CtlCommand {
-  return command as unknown as CtlCommand;
-}
+/** The name and the examples omit the word `ctl`. The outcome is the exit code, which defaults to 0. */
+export type CtlCommand = Command<CtlCall, number>;

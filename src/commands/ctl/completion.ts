@@ -1,9 +1,10 @@
 /** The `completion` command of `ctl`. */
 import { completion, completionScript } from '../completion/command.ts';
 import { writeOut } from '../../ui/output.ts';
-import { defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCommand } from './command.ts';
 
-export const COMPLETION_COMMAND = defineCtlCommand({
+export const COMPLETION_COMMAND: CtlCommand = defineCommand({
   name: 'completion',
   summary: completion.summary,
   operands: completion.operands,

@@ -6,7 +6,8 @@ import type { Contender } from '../../client/concurrency.ts';
 import { type RangeResponse, rangeResponse } from '../../format/proto/kvpb.ts';
 import { RpcError } from '../../rpc/status.ts';
 import { writeError, writeBuffered } from '../../ui/output.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { assertUtf8 } from './exact-arguments.ts';
 import { CtlError } from './exit.ts';
@@ -111,7 +112,7 @@ async function observe(call: CtlCall, name: string): Promise<void> {
 }
 
 export const CONTEST_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'lock',
     summary: 'Hold a lock until Ctrl-C, or while a command runs',
     operands: {
@@ -136,7 +137,7 @@ export const CONTEST_COMMANDS: readonly CtlCommand[] = [
       );
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'elect',
     summary: 'Lead an election until Ctrl-C, or observe its leaders',
     operands: {

@@ -4,7 +4,8 @@ import { humanizeBytes } from '../../base/text/humanize.ts';
 import type { MemberDefrag, MemberSize } from '../../client/defrag-members.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { writeError, writeOut } from '../../ui/output.ts';
-import { type CtlCall, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { explicitTimeoutMs } from './maintenance.ts';
 import { runAsEtcdutl } from './offline.ts';
@@ -27,7 +28,7 @@ const FLAGS = {
 
 type DefragCall = CtlCall<typeof FLAGS>;
 
-export const DEFRAG_COMMAND = defineCtlCommand({
+export const DEFRAG_COMMAND: CtlCommand = defineCommand({
   name: 'defrag',
   summary: 'Defragment the database of each endpoint',
   detail:

@@ -1,7 +1,8 @@
 /** The `downgrade` commands of `ctl`. */
 import { DOWNGRADE_ACTION } from '../../format/proto/maintenance-service.ts';
 import { API } from '../../rpc/api.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
 
 const VERSION_OPERAND = { usage: '<version>', min: 1, max: 1 };
@@ -22,7 +23,7 @@ async function send(call: CtlCall, verb: keyof typeof DOWNGRADE_ACTION, version 
 }
 
 export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'downgrade validate',
     summary: 'Check that the cluster can be downgraded to a version',
     operands: VERSION_OPERAND,
@@ -30,7 +31,7 @@ export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
     examples: [['downgrade validate 3.5', 'check a cluster of 3.6']],
     run: (call) => send(call, 'validate', targetOf(call)),
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'downgrade enable',
     summary: 'Start a downgrade, after which the members can be replaced',
     operands: VERSION_OPERAND,
@@ -38,7 +39,7 @@ export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
     examples: [['downgrade enable 3.5', 'prepare a cluster of 3.6 for members of 3.5']],
     run: (call) => send(call, 'enable', targetOf(call)),
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'downgrade cancel',
     summary: 'Cancel the current downgrade',
     operands: { usage: '', min: 0, max: 0 },

@@ -8,7 +8,8 @@ import { API, type RequestOf, type ResponseOf, type UnaryMethod } from '../../rp
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { writeError, writeOut } from '../../ui/output.ts';
 import type { ReportValue } from '../../ui/report-entry.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { goStruct } from './go-json.ts';
@@ -194,7 +195,7 @@ function showHashes(display: Display, list: readonly Answer<'HashKV'>[]): void {
 }
 
 export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'endpoint health',
     summary: 'Check that each endpoint has a quorum and no alarms',
     operands: { usage: '', min: 0, max: 0 },
@@ -208,7 +209,7 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
       if (list.some(({ error }) => error)) throw new CtlError('failed', 'unhealthy cluster');
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'endpoint status',
     summary: 'Show the version, size and raft position of each endpoint',
     operands: { usage: '', min: 0, max: 0 },
@@ -220,7 +221,7 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
       return errors.length === 0 ? CTL_EXIT.good : CTL_EXIT.failed;
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'endpoint hashkv',
     summary: 'Show the hash of the key history of each endpoint',
     operands: { usage: '', min: 0, max: 0 },

@@ -1,7 +1,7 @@
 /** Help and shell completion of `ctl`. */
-import { type CompletionRequest, flagCandidates, printWords } from '../../ui/completion.ts';
+import { completeFlag, type CompletionRequest, printWords, wordsToParse } from '../../ui/completion.ts';
 import { describeCommand, describeFlags, exampleText, helpParser } from '../../ui/help.ts';
-import { type Flags, flagText } from '../../ui/flags.ts';
+import { flagText } from '../../ui/flags.ts';
 import { writeOut } from '../../ui/output.ts';
 import { CTL_FLAGS } from './global-flags.ts';
 import { commandsUnder, type CtlLine, findCtlCommand, wordsAfter } from './line.ts';
@@ -31,23 +31,12 @@ export async function ctlHelpText({ command, path }: CtlLine, program: string): 
   return `${await help.getHelp()}\n\n${footer}`;
 }
 
-/** Prints the candidates for the current word, in the format of `completion/candidates.ts`. */
-export function printCtlCompletions({ words, current }: CompletionRequest): void {
+/** Prints the candidates for the current word, in the format of `cli/completions.ts`. */
+export function printCtlCompletions(request: CompletionRequest): void {
+  const { words, current } = request;
   if (words.includes('--')) return writeOut('files\n');
-  const inlineFlag = /^(--[^=]+)=/.exec(current)?.[1];
-  const { command, path, pendingFlag } = findCtlCommand(
-    inlineFlag ? [...words, inlineFlag] : words,
-    CTL_COMMANDS,
-    '',
-  );
-  const flags: Flags = { ...CTL_FLAGS, ...command?.flags };
-  if (pendingFlag !== undefined) {
-    const values = flags[pendingFlag]?.words?.map((value): [string] => [
-      inlineFlag ? `${inlineFlag}=${value}` : value,
-    ]);
-    return values ? printWords(values, current) : writeOut('files\n');
-  }
-  if (current.startsWith('-')) return printWords(flagCandidates(flags), current);
+  const { command, path, pendingFlag } = findCtlCommand(wordsToParse(request), CTL_COMMANDS, '');
+  if (completeFlag(request, { ...CTL_FLAGS, ...command?.flags }, pendingFlag)) return;
   return printWords(
     command ? (command.operands.words ?? []).map((word) => [word]) : listCtlWords(path),
     current,

@@ -14,7 +14,8 @@ import {
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { writeError } from '../../ui/output.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import type { CtlArguments, CtlOperands } from './command.ts';
+import type { Operands } from '../../ui/command.ts';
+import type { CtlArguments } from './command.ts';
 import { CtlError } from './exit.ts';
 import type { CtlInput } from './stdin.ts';
 import { parseGoInt } from './words.ts';
@@ -100,7 +101,7 @@ export const DEL_SYNTAX = {
 } as const satisfies Syntax;
 
 interface Syntax {
-  operands: CtlOperands;
+  operands: Operands;
   flags: Flags;
 }
 

@@ -10,7 +10,8 @@ import {
 import { keyValue } from '../../format/proto/mvccpb.ts';
 import { writeOut, writeBuffered } from '../../ui/output.ts';
 import { ANSWER_PRINTERS } from '../kv/print-key-answer.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import { shownKeyOf, unsupportedFormat } from './display.ts';
 import { CtlError } from './exit.ts';
 import {
@@ -30,7 +31,7 @@ const GET_FLAGS = {
 } as const;
 
 export const KV_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'put',
     summary: 'Set the value of a key',
     detail:
@@ -47,7 +48,7 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
       call.display.response(putResponse, responsePut, operationViews(call.display, { responsePut }));
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'get',
     summary: 'Print a key or a range of keys',
     detail:
@@ -60,7 +61,7 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
     ],
     run: runGet,
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'del',
     summary: 'Delete a key or a range of keys',
     ...DEL_SYNTAX,
@@ -74,7 +75,7 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
       );
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'compaction',
     summary: 'Discard the history before a revision',
     operands: { usage: '<revision>', min: 1, max: 1, problem: 'compaction command needs 1 argument' },

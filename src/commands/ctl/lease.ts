@@ -6,7 +6,8 @@ import { API } from '../../rpc/api.ts';
 import { RpcError } from '../../rpc/status.ts';
 import { writeOut, writeBuffered } from '../../ui/output.ts';
 import type { ReportValue } from '../../ui/report-entry.ts';
-import { type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CtlError, ctlErrorText } from './exit.ts';
 import { goStruct } from './go-json.ts';
@@ -56,7 +57,7 @@ function showRenewal(display: Display, renewal: Renewal): void {
 }
 
 export const LEASE_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'lease grant',
     summary: 'Create a lease with a TTL in seconds',
     operands: { usage: '<ttl>', min: 1, max: 1, problem: 'lease grant command needs TTL argument' },
@@ -75,7 +76,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'lease revoke',
     summary: 'Revoke a lease and delete its keys',
     operands: { usage: '<lease>', min: 1, max: 1, problem: 'lease revoke command needs 1 argument' },
@@ -91,7 +92,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'lease timetolive',
     summary: 'Show the remaining time of a lease',
     operands: {
@@ -126,7 +127,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'lease list',
     summary: 'List the leases',
     operands: { usage: '', min: 0, max: 0 },
@@ -143,7 +144,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'lease keep-alive',
     summary: 'Renew a lease until it is revoked',
     operands: {

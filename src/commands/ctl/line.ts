@@ -2,7 +2,8 @@
 import { type Flags, flagValues } from '../../ui/flags.ts';
 import { type Branch, type ParsedFlags, parseFlags, selectCommand, unknownCommand } from '../../ui/parser.ts';
 import { similarNames } from '../../ui/suggest.ts';
-import type { CtlArguments, CtlCommand, CtlOperands } from './command.ts';
+import type { Operands } from '../../ui/command.ts';
+import type { CtlArguments, CtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
 import { CTL_FLAGS } from './global-flags.ts';
 
@@ -72,6 +73,6 @@ export function ctlArgumentsOf<F extends Flags>(
   };
 }
 
-export function checkCtlOperands({ min, max, problem }: CtlOperands, { length }: readonly string[]): void {
+export function checkCtlOperands({ min, max, problem }: Operands, { length }: readonly string[]): void {
   if (problem !== undefined && (length < min || length > max)) throw new CtlError('badArguments', problem);
 }

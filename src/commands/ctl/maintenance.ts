@@ -7,7 +7,8 @@ import { API, type ResponseOf } from '../../rpc/api.ts';
 import { TRAITS } from '../../store/versions.ts';
 import { writeOut } from '../../ui/output.ts';
 import { TOOLS_VERSION } from '../../ui/style.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import { clientOptions } from './connect.ts';
 import type { Display } from './display.ts';
 import { assertUtf8 } from './exact-arguments.ts';
@@ -62,7 +63,7 @@ async function saveBackup(call: CtlCall, output: string): Promise<void> {
 }
 
 export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'alarm list',
     summary: 'List the active alarms',
     operands: { usage: '', min: 0, max: 0, problem: 'alarm list command accepts no arguments' },
@@ -72,7 +73,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
       showAlarms(call.display, await call.request('Alarm', { action: ALARM_ACTION.get }));
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'alarm disarm',
     summary: 'Clear all alarms',
     operands: { usage: '', min: 0, max: 0, problem: 'alarm disarm command accepts no arguments' },
@@ -88,7 +89,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
       showAlarms(call.display, call.display.format === 'fields' ? { ...active, alarms } : { alarms });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'snapshot save',
     summary: 'Save a verified backup of one member',
     operands: { usage: '<file>', min: 1, max: 1, problem: 'snapshot save expects one argument <filename>' },
@@ -101,7 +102,7 @@ export const MAINTENANCE_COMMANDS: readonly CtlCommand[] = [
       await withOutputs([{ name, kind: 'stream', label: 'snapshot save' }], [], () => saveBackup(call, name));
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'version',
     summary: 'Print the version of etcdctl that these commands match',
     operands: { usage: '', min: 0, max: 0 },

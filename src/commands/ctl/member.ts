@@ -4,7 +4,8 @@ import { formatId } from '../../format/ids.ts';
 import type { MemberMessage } from '../../format/proto/cluster-service.ts';
 import { parseUrls } from '../../format/urls.ts';
 import { API, type ResponseOf } from '../../rpc/api.ts';
-import { type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CtlError } from './exit.ts';
 import { fieldLines, jsonLine, lines, listViews, quoted } from './lines.ts';
@@ -112,7 +113,7 @@ async function findLeader(client: Client): Promise<{ leader: Client; id: bigint 
 }
 
 export const MEMBER_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'member add',
     summary: 'Add a member, and print the settings for its first start',
     operands: { usage: '<name>', min: 1, max: Infinity, problem: 'member name not provided' },
@@ -132,7 +133,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
       });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'member remove',
     summary: 'Remove a member',
     operands: MEMBER,
@@ -144,7 +145,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
       showChange(display, await call.request('MemberRemove', { id }), id, 'removed from');
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'member update',
     summary: 'Change the peer URLs of a member',
     operands: MEMBER,
@@ -156,7 +157,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
       showChange(display, await call.request('MemberUpdate', { id, peerUrls }), id, 'updated in');
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'member promote',
     summary: 'Give a learner a vote',
     operands: MEMBER,
@@ -168,7 +169,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
       showChange(display, await call.request('MemberPromote', { id }), id, 'promoted in');
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'member list',
     summary: 'List the members',
     operands: { usage: '', min: 0, max: 0 },
@@ -188,7 +189,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
       showMembers(call.display, await call.request('MemberList', { linearizable: consistency === 'l' }));
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'move-leader',
     summary: 'Make another member the leader',
     operands: { usage: '<member>', min: 1, max: 1, problem: 'move-leader command needs 1 argument' },

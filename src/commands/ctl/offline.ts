@@ -1,7 +1,8 @@
 /** The commands of etcdctl 3.5 that work on files. As there, they run the commands of etcdutl. */
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import { assertUtf8 } from './exact-arguments.ts';
 
 /** The flags of etcdctl 3.5. They are passed on as text, and `snapshot restore` checks their values. */
@@ -39,7 +40,7 @@ export function runAsEtcdutl(
 }
 
 export const OFFLINE_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'snapshot status',
     summary: 'Print hash, revision, key count and size of a backup, as etcdctl 3.5 does',
     operands: { usage: '<file>', min: 1, max: 1 },
@@ -47,7 +48,7 @@ export const OFFLINE_COMMANDS: readonly CtlCommand[] = [
     examples: [['snapshot status backup.db -w table', 'summarize a backup']],
     run: (call) => runAsEtcdutl(call, 'snapshot status', { 'write-out': call.flags['write-out'] }),
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'snapshot restore',
     summary: 'Restore a backup to a data directory, as etcdctl 3.5 does',
     operands: { usage: '<file>', min: 1, max: 1 },

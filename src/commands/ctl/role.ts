@@ -6,7 +6,8 @@ import { type Permission, PERMISSION_TYPE } from '../../format/proto/authpb.ts';
 import { API, type RequestOf, type ResponseOf, type UnaryMethod } from '../../rpc/api.ts';
 import type { FlagValues } from '../../ui/flags.ts';
 import { EVERYTHING, rangeText, TYPE_NAMES } from '../auth/range-text.ts';
-import { type CtlCall, type CtlCommand, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlCall, CtlCommand } from './command.ts';
 import type { Display } from './display.ts';
 import { CtlError } from './exit.ts';
 import { fieldLines, lines, quoted } from './lines.ts';
@@ -74,7 +75,7 @@ function rangeOf(
 }
 
 export const ROLE_COMMANDS: readonly CtlCommand[] = [
-  defineCtlCommand({
+  defineCommand({
     name: 'role add',
     summary: 'Add a role',
     operands: {
@@ -90,7 +91,7 @@ export const ROLE_COMMANDS: readonly CtlCommand[] = [
       return change(call, 'RoleAdd', { name }, `Role ${name} created`);
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'role delete',
     summary: 'Delete a role',
     operands: {
@@ -106,7 +107,7 @@ export const ROLE_COMMANDS: readonly CtlCommand[] = [
       return change(call, 'RoleDelete', { role }, `Role ${role} deleted`);
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'role get',
     summary: 'Show the permissions of a role',
     operands: {
@@ -122,7 +123,7 @@ export const ROLE_COMMANDS: readonly CtlCommand[] = [
       showRole(call.display, role, await call.request('RoleGet', { role }));
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'role list',
     summary: 'List the roles',
     operands: { usage: '', min: 0, max: 0, problem: 'role list command requires no arguments' },
@@ -137,7 +138,7 @@ export const ROLE_COMMANDS: readonly CtlCommand[] = [
       });
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'role grant-permission',
     summary: 'Let a role read or write a key or a range',
     operands: {
@@ -160,7 +161,7 @@ export const ROLE_COMMANDS: readonly CtlCommand[] = [
       );
     },
   }),
-  defineCtlCommand({
+  defineCommand({
     name: 'role revoke-permission',
     summary: 'Take the permission for a key or a range from a role',
     operands: {

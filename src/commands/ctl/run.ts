@@ -16,6 +16,7 @@ import {
 } from '../../ui/host-flags.ts';
 import { endOutput, writeError, writeOut } from '../../ui/output.ts';
 import { styleOf } from '../../ui/style.ts';
+import {} from '../../ui/command.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
 import { openClient } from './connect.ts';
 import { Display } from './display.ts';

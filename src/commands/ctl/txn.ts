@@ -6,7 +6,8 @@ import { txnResponse } from '../../format/proto/kvpb.ts';
 import { type Compare, COMPARE_RESULT, COMPARE_TARGET, type RequestOp } from '../../format/proto/rpcpb.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { writeOut } from '../../ui/output.ts';
-import { type CtlArguments, type CtlOperands, defineCtlCommand } from './command.ts';
+import { defineCommand, type Operands } from '../../ui/command.ts';
+import type { CtlArguments, CtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
 import {
   DEL_SYNTAX,
@@ -40,7 +41,7 @@ const TARGETS = [
   { names: ['lease'], target: COMPARE_TARGET.lease, field: 'lease' },
 ];
 
-export const TXN_COMMAND = defineCtlCommand({
+export const TXN_COMMAND: CtlCommand = defineCommand({
   name: 'txn',
   summary: 'Run requests from stdin as one transaction',
   detail:
@@ -92,7 +93,7 @@ function parseComparison(line: string): MessageInit<Compare> {
 async function parseOperation(line: string, stdin: CtlInput): Promise<RequestOp> {
   const words = splitWords(line);
   if (words.length < 2) throw new CtlError('invalidInput', `invalid txn compare request: ${line}`);
-  const read = <F extends Flags>(syntax: { operands: CtlOperands; flags: F }): CtlArguments<F> => {
+  const read = <F extends Flags>(syntax: { operands: Operands; flags: F }): CtlArguments<F> => {
     const args = readCtlArguments(words, syntax.flags, 1);
     checkCtlOperands(syntax.operands, args.operands);
     return args;

@@ -12,7 +12,8 @@ import { flagText, type Flags } from '../../ui/flags.ts';
 import { writeError, writeBuffered, writeNotice } from '../../ui/output.ts';
 import { encodeJson } from '../../ui/print/json.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { type CtlArguments, type CtlCall, defineCtlCommand } from './command.ts';
+import { defineCommand } from '../../ui/command.ts';
+import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
 import { assertUtf8 } from './exact-arguments.ts';
 import { type Display, NO_HEADER } from './display.ts';
 import { CtlError } from './exit.ts';
@@ -44,7 +45,7 @@ interface Asked {
   command: readonly string[];
 }
 
-export const WATCH_COMMAND = defineCtlCommand({
+export const WATCH_COMMAND: CtlCommand = defineCommand({
   name: 'watch',
   summary: 'Print the changes of a key or a range of keys as they happen',
   detail:
