@@ -62,7 +62,7 @@ export async function clientOptions({ flags, stdin, connectTo }: ClientSource): 
     certFile: flags.cert,
     keyFile: flags.key,
     skipsVerify: flags['insecure-skip-tls-verify'],
-    user: await loginOf(flags, stdin),
+    user: await readLogin(flags, stdin),
     messageSizeMax: flags['max-recv-bytes'] > 0 ? flags['max-recv-bytes'] : undefined,
   };
 }
@@ -82,7 +82,7 @@ async function checkKeyPair({ cert, key }: Settings): Promise<void> {
 }
 
 /** Returns the credentials. As in clientv3, an empty name or password means no login. */
-async function loginOf({ user, password }: Settings, stdin: CtlInput): Promise<ClientOptions['user']> {
+async function readLogin({ user, password }: Settings, stdin: CtlInput): Promise<ClientOptions['user']> {
   if (!user) return undefined;
   if (password) return { name: user, password };
   const colon = user.indexOf(':');

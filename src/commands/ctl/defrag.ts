@@ -31,8 +31,11 @@ type DefragCall = CtlCall<typeof FLAGS>;
 export const DEFRAG_COMMAND: CtlCommand = defineCommand({
   name: 'defrag',
   summary: 'Defragment the database of each endpoint',
-  detail:
-    'Run it from one host, after a verified backup: it blocks each member, and can end one that has a damaged page. With --min-free or --dry-run, it prints the size and free share of each member. Before each member, it then checks that every voter reads through the quorum and that the alarm CORRUPT is not active; NOSPACE is no obstacle. It stops at the first failure, and exits with 0 if there is nothing to do.',
+  detail: [
+    'Run it from one host, after a verified backup: it blocks each member, and can end one that has a damaged page.',
+    'With --min-free or --dry-run, it prints the size and free share of each member. Before each member, it then checks that every voter reads through the quorum and that the alarm CORRUPT is not active; NOSPACE is no obstacle.',
+    'It stops at the first failure, and exits with 0 if there is nothing to do.',
+  ],
   operands: { usage: '', min: 0, max: 0 },
   flags: FLAGS,
   examples: [
@@ -91,13 +94,13 @@ function readPercentMin({ flags }: DefragCall): number {
 }
 
 /** Rounds down, so that the printed share is below the minimum exactly if the member is skipped. */
-function freePercentOf({ sizeBytes, freeBytes }: { sizeBytes: number; freeBytes: number }): number {
+function percentFree({ sizeBytes, freeBytes }: { sizeBytes: number; freeBytes: number }): number {
   return sizeBytes === 0 ? 0 : Math.floor((freeBytes * 100) / sizeBytes);
 }
 
 /** A learner is never due, because etcd rejects its defragmentation. */
 function isDue(size: MemberSize, percentMin: number): boolean {
-  return !('error' in size) && !size.member.isLearner && freePercentOf(size) >= percentMin;
+  return !('error' in size) && !size.member.isLearner && percentFree(size) >= percentMin;
 }
 
 function sizeLine(size: MemberSize, percentMin: number): string {
@@ -105,7 +108,7 @@ function sizeLine(size: MemberSize, percentMin: number): string {
   if ('error' in size) return `${name}: size unknown (${ctlErrorText(size.error)})\n`;
   const reason = size.member.isLearner ? 'a learner' : `below ${percentMin}%`;
   const skipped = isDue(size, percentMin) ? '' : `, skipped (${reason})`;
-  return `${name}: ${humanizeBytes(size.sizeBytes)}, ${freePercentOf(size)}% free${skipped}\n`;
+  return `${name}: ${humanizeBytes(size.sizeBytes)}, ${percentFree(size)}% free${skipped}\n`;
 }
 
 /** Prints each outcome as it arrives. Returns the exit code. */

@@ -25,7 +25,7 @@ export function unsupportedFormat(format: CtlFormat): CtlError {
   return new CtlError('badFeature', `${format} not supported as output format`);
 }
 
-export function shownKeyOf({ key, value, createRevision, modRevision, version, lease }: KeyValue): ShownKey {
+export function toShownKey({ key, value, createRevision, modRevision, version, lease }: KeyValue): ShownKey {
   const valueSize = value.length;
   return {
     key: latin1(key),
@@ -79,7 +79,7 @@ export class Display {
 
   /** Writes a key in the format `simple` or `fields`. `prefix` precedes the names of the fields. */
   key(kv: KeyValue, prefix = ''): void {
-    if (this.#format === 'fields') writeKeyFields(shownKeyOf(kv), this, prefix);
-    else writeSimpleKey(shownKeyOf(kv), this);
+    if (this.#format === 'fields') writeKeyFields(toShownKey(kv), this, prefix);
+    else writeSimpleKey(toShownKey(kv), this);
   }
 }

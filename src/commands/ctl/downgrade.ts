@@ -8,7 +8,7 @@ import { CtlError } from './exit.ts';
 const VERSION_OPERAND = { usage: '<version>', min: 1, max: 1 };
 
 /** Returns the only operand. etcdctl has a message for each way in which it can be wrong. */
-function targetOf({ operands: [version, ...others] }: CtlCall): string {
+function readTargetVersion({ operands: [version, ...others] }: CtlCall): string {
   if (version === undefined) throw new CtlError('badArguments', 'TARGET_VERSION not provided');
   if (others.length > 0) throw new CtlError('badArguments', 'too many arguments');
   if (version === '') throw new CtlError('badArguments', 'target version not provided');
@@ -29,7 +29,7 @@ export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
     operands: VERSION_OPERAND,
     flags: {},
     examples: [['downgrade validate 3.5', 'check a cluster of 3.6']],
-    run: (call) => send(call, 'validate', targetOf(call)),
+    run: (call) => send(call, 'validate', readTargetVersion(call)),
   }),
   defineCommand({
     name: 'downgrade enable',
@@ -37,7 +37,7 @@ export const DOWNGRADE_COMMANDS: readonly CtlCommand[] = [
     operands: VERSION_OPERAND,
     flags: {},
     examples: [['downgrade enable 3.5', 'prepare a cluster of 3.6 for members of 3.5']],
-    run: (call) => send(call, 'enable', targetOf(call)),
+    run: (call) => send(call, 'enable', readTargetVersion(call)),
   }),
   defineCommand({
     name: 'downgrade cancel',

@@ -27,7 +27,11 @@ interface Health {
   error: string;
 }
 
-async function endpointsOf(client: Client, { flags }: Call, linearizable = true): Promise<readonly string[]> {
+async function listEndpoints(
+  client: Client,
+  { flags }: Call,
+  linearizable = true,
+): Promise<readonly string[]> {
   if (!flags.cluster) return client.endpoints;
   try {
     const { members } = await client.call('MemberList', { linearizable });
@@ -49,7 +53,7 @@ async function askEach<M extends UnaryMethod>(
 ): Promise<{ answers: Answer<M>[]; errors: unknown[] }> {
   const client = await call.client({ defersLogin: call.flags.cluster });
   // The status must be available without a leader.
-  const endpoints = await endpointsOf(client, call, method !== 'Status');
+  const endpoints = await listEndpoints(client, call, method !== 'Status');
   const results = await Promise.allSettled(
     endpoints.map(async (endpoint) => ({ ...(await client.at(endpoint).call(method, request)), endpoint })),
   );
@@ -70,7 +74,7 @@ async function askEach<M extends UnaryMethod>(
 const jsonList = (items: readonly ReportValue[]): string => jsonLine(items.length === 0 ? null : items);
 
 /** Checks that the member can read through the quorum, and that there are no alarms. */
-async function healthOf(client: Client, endpoint: string, { flags }: Call): Promise<Health> {
+async function checkHealth(client: Client, endpoint: string, { flags }: Call): Promise<Health> {
   try {
     if (flags.user) await client.at(endpoint).connect({ timeoutMs: flags['dial-timeout'] || undefined });
   } catch (cause) {
@@ -133,7 +137,7 @@ function showHealth(display: Display, list: readonly Health[]): void {
 }
 
 function showStatus(display: Display, list: readonly Answer<'Status'>[]): void {
-  const fieldsOf = (status: Answer<'Status'>): string =>
+  const formatFields = (status: Answer<'Status'>): string =>
     fieldLines({
       Version: quoted(status.version),
       StorageVersion: quoted(status.storageVersion),
@@ -173,12 +177,12 @@ function showStatus(display: Display, list: readonly Answer<'Status'>[]): void {
       jsonList(
         list.map((status) => ({ Endpoint: status.endpoint, Status: goStruct(API.Status.response, status) })),
       ),
-    fields: () => list.map((status) => `${display.header(status.header)}${fieldsOf(status)}\n`).join(''),
+    fields: () => list.map((status) => `${display.header(status.header)}${formatFields(status)}\n`).join(''),
   });
 }
 
 function showHashes(display: Display, list: readonly Answer<'HashKV'>[]): void {
-  const fieldsOf = ({ header, endpoint, hash, hashRevision }: Answer<'HashKV'>): string =>
+  const formatFields = ({ header, endpoint, hash, hashRevision }: Answer<'HashKV'>): string =>
     `${display.header(header)}${fieldLines({ Endpoint: quoted(endpoint), Hash: hash, HashRevision: hashRevision })}\n`;
   display.show({
     ...listViews(list, {
@@ -188,9 +192,9 @@ function showHashes(display: Display, list: readonly Answer<'HashKV'>[]): void {
     }),
     json: () =>
       jsonList(
-        list.map((each) => ({ Endpoint: each.endpoint, HashKV: goStruct(API.HashKV.response, each) })),
+        list.map((answer) => ({ Endpoint: answer.endpoint, HashKV: goStruct(API.HashKV.response, answer) })),
       ),
-    fields: () => list.map(fieldsOf).join(''),
+    fields: () => list.map(formatFields).join(''),
   });
 }
 
@@ -203,8 +207,8 @@ export const ENDPOINT_COMMANDS: readonly CtlCommand[] = [
     examples: [['endpoint health --cluster', 'check all members']],
     async run(call) {
       const client = await call.client({ defersLogin: true });
-      const endpoints = await endpointsOf(client, call);
-      const list = await Promise.all(endpoints.map((endpoint) => healthOf(client, endpoint, call)));
+      const endpoints = await listEndpoints(client, call);
+      const list = await Promise.all(endpoints.map((endpoint) => checkHealth(client, endpoint, call)));
       showHealth(call.display, list);
       if (list.some(({ error }) => error)) throw new CtlError('failed', 'unhealthy cluster');
     },

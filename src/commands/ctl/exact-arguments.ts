@@ -31,7 +31,7 @@ export function exactVariables(environment: Variables): Variables {
   );
   const entries = names.length > 0 ? wordsIn(ENVIRONMENT) : [];
   const exact = names.flatMap((name) => {
-    const entry = entries.find((one) => one.toString() === `${name}=${environment[name]}`);
+    const entry = entries.find((bytes) => bytes.toString() === `${name}=${environment[name]}`);
     return entry ? [[name, decodeString(entry.subarray(name.length + 1))] as const] : [];
   });
   return { ...environment, ...Object.fromEntries(exact) };

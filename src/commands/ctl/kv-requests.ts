@@ -105,7 +105,7 @@ interface Syntax {
   flags: Flags;
 }
 
-export async function putRequestOf(
+export async function readPutRequest(
   { operands, flags }: CtlArguments<typeof PUT_SYNTAX.flags>,
   stdin: CtlInput,
 ): Promise<PutRequest> {
@@ -129,7 +129,7 @@ export async function putRequestOf(
   };
 }
 
-export function rangeRequestOf({ operands, flags }: CtlArguments<typeof GET_SYNTAX.flags>): RangeRequest {
+export function readRangeRequest({ operands, flags }: CtlArguments<typeof GET_SYNTAX.flags>): RangeRequest {
   const range = selectedRange(operands, flags);
   if (flags['keys-only'] && flags['count-only']) throw exclusiveFlags('keys-only', 'count-only');
   const { consistency, order = '', 'sort-by': target = '' } = flags;
@@ -169,7 +169,7 @@ function revisionBounds(field: string, min: number, max: number): [bigint, bigin
 }
 
 /** Returns the request. For a range end without `--range`, it first warns and waits, as etcdctl does. */
-export async function deleteRequestOf({
+export async function readDeleteRequest({
   operands,
   flags,
 }: CtlArguments<typeof DEL_SYNTAX.flags>): Promise<DeleteRangeRequest> {

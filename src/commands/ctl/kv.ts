@@ -12,15 +12,15 @@ import { writeOut, writeBuffered } from '../../ui/output.ts';
 import { ANSWER_PRINTERS } from '../kv/print-key-answer.ts';
 import { defineCommand } from '../../ui/command.ts';
 import type { CtlCall, CtlCommand } from './command.ts';
-import { shownKeyOf, unsupportedFormat } from './display.ts';
+import { toShownKey, unsupportedFormat } from './display.ts';
 import { CtlError } from './exit.ts';
 import {
   DEL_SYNTAX,
-  deleteRequestOf,
+  readDeleteRequest,
   GET_SYNTAX,
   PUT_SYNTAX,
-  putRequestOf,
-  rangeRequestOf,
+  readPutRequest,
+  readRangeRequest,
 } from './kv-requests.ts';
 import { operationViews } from './kv-views.ts';
 import { parseGoInt } from './words.ts';
@@ -44,7 +44,7 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
     async run(call) {
       // A password precedes the value in stdin.
       await call.client();
-      const responsePut = await call.request('Put', await putRequestOf(call, call.stdin));
+      const responsePut = await call.request('Put', await readPutRequest(call, call.stdin));
       call.display.response(putResponse, responsePut, operationViews(call.display, { responsePut }));
     },
   }),
@@ -67,7 +67,7 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
     ...DEL_SYNTAX,
     examples: [['del /app/ --prefix --prev-kv', 'delete all keys under /app/, and print them']],
     async run(call) {
-      const responseDeleteRange = await call.request('DeleteRange', await deleteRequestOf(call));
+      const responseDeleteRange = await call.request('DeleteRange', await readDeleteRequest(call));
       call.display.response(
         deleteRangeResponse,
         responseDeleteRange,
@@ -94,7 +94,7 @@ export const KV_COMMANDS: readonly CtlCommand[] = [
 
 async function runGet(call: CtlCall<typeof GET_FLAGS>): Promise<void> {
   const { flags, display } = call;
-  const request = rangeRequestOf(call);
+  const request = readRangeRequest(call);
   const { format, isHex } = display;
   const isValueOnly = flags['print-value-only'];
   if (request.countOnly && format !== 'fields')
@@ -117,7 +117,7 @@ async function runGet(call: CtlCall<typeof GET_FLAGS>): Promise<void> {
   let end: Pick<RangeResponse, 'more' | 'count'> = { more: false, count: 0 };
   for await (const { header, kvs, more, count } of pages) {
     if (header) sink.begin(header);
-    for (const bytes of kvs) if (!sink.add(shownKeyOf(keyValue.decode(bytes)))) return;
+    for (const bytes of kvs) if (!sink.add(toShownKey(keyValue.decode(bytes)))) return;
     end = { more, count };
   }
   sink.end(end);

@@ -17,16 +17,17 @@ import { parseGoInt } from './words.ts';
 const ID_DIGITS = 16;
 
 /** Formats an id like Go's `%016x`, in which a minus sign counts as a digit. */
-const hexOf = (id: bigint): string =>
+const formatLeaseId = (id: bigint): string =>
   id < 0n ? `-${(-id).toString(16).padStart(ID_DIGITS - 1, '0')}` : id.toString(16).padStart(ID_DIGITS, '0');
 
-const idField = ({ isHex }: Display, id: bigint): string => fieldLines({ ID: isHex ? hexOf(id) : id });
+const idField = ({ isHex }: Display, id: bigint): string =>
+  fieldLines({ ID: isHex ? formatLeaseId(id) : id });
 
 /** Formats a response as Go's client does, which puts the fields of the header at the top level. */
 const flatJson = (header: ResponseHeader | undefined, fields: Record<string, ReportValue>): string =>
   jsonLine({ ...(header && goStruct(responseHeader, header)), ...fields });
 
-function leaseOf([text = '']: readonly string[]): bigint {
+function readLeaseId([text = '']: readonly string[]): bigint {
   const id = parseGoInt(text, 16);
   if (typeof id === 'string')
     throw new CtlError('badArguments', `bad lease ID arg (${id}), expecting ID in Hex`);
@@ -50,7 +51,7 @@ function badConnection(error: unknown): never {
 function showRenewal(display: Display, renewal: Renewal): void {
   const { header, id, ttl } = renewal;
   display.response(API.LeaseKeepAlive.response, renewal, {
-    simple: () => `lease ${hexOf(id)} keepalived with TTL(${ttl})\n`,
+    simple: () => `lease ${formatLeaseId(id)} keepalived with TTL(${ttl})\n`,
     json: () => flatJson(header, { ID: id, TTL: ttl }),
     fields: () => display.header(header) + idField(display, id) + fieldLines({ TTL: ttl }),
   });
@@ -70,7 +71,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       const response = await call.request('LeaseGrant', { ttl: wanted }).catch(failedTo('grant'));
       const { header, id, ttl, error } = response;
       display.response(API.LeaseGrant.response, response, {
-        simple: () => `lease ${hexOf(id)} granted with TTL(${ttl}s)\n`,
+        simple: () => `lease ${formatLeaseId(id)} granted with TTL(${ttl}s)\n`,
         json: () => flatJson(header, { ID: id, TTL: ttl, Error: error }),
         fields: () => display.header(header) + idField(display, id) + fieldLines({ TTL: ttl }),
       });
@@ -84,10 +85,10 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
     examples: [['lease revoke 694d77aa9e38260f', 'delete the keys of a lease now']],
     async run(call) {
       const { operands, display } = call;
-      const id = leaseOf(operands);
+      const id = readLeaseId(operands);
       const response = await call.request('LeaseRevoke', { id }).catch(failedTo('revoke'));
       display.response(API.LeaseRevoke.response, response, {
-        simple: () => `lease ${hexOf(id)} revoked\n`,
+        simple: () => `lease ${formatLeaseId(id)} revoked\n`,
         fields: () => display.header(response.header),
       });
     },
@@ -105,7 +106,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
     examples: [['lease timetolive 694d77aa9e38260f --keys', 'show a lease with its keys']],
     async run(call) {
       const { operands, flags, display } = call;
-      const wanted = leaseOf(operands);
+      const wanted = readLeaseId(operands);
       const response = await call
         .request('LeaseTimeToLive', { id: wanted, keys: flags.keys })
         .catch(badConnection);
@@ -117,7 +118,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
           : `granted with TTL(${grantedTtl}s), remaining(${ttl}s)${attached}`;
       const encoded = keys.length === 0 ? null : keys.map((key) => Buffer.from(key).toString('base64'));
       display.response(API.LeaseTimeToLive.response, response, {
-        simple: () => lines(`lease ${hexOf(id)} ${state}`),
+        simple: () => lines(`lease ${formatLeaseId(id)} ${state}`),
         json: () => flatJson(header, { id, ttl, 'granted-ttl': grantedTtl, keys: encoded }),
         fields: () =>
           display.header(header) +
@@ -137,7 +138,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       const response = await call.request('LeaseLeases', {}).catch(badConnection);
       const ids = response.leases.map(({ id }) => id);
       call.display.response(API.LeaseLeases.response, response, {
-        simple: () => lines(`found ${ids.length} leases`, ids.map(hexOf)),
+        simple: () => lines(`found ${ids.length} leases`, ids.map(formatLeaseId)),
         json: () => flatJson(response.header, { leases: ids.map((id) => ({ id })) }),
         fields: () =>
           call.display.header(response.header) + ids.map((id) => idField(call.display, id)).join(''),
@@ -157,7 +158,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
     examples: [['lease keep-alive 694d77aa9e38260f', 'keep the keys of a lease until Ctrl-C']],
     async run(call) {
       const { operands, flags, display } = call;
-      const id = leaseOf(operands);
+      const id = readLeaseId(operands);
       const client = await call.client();
       if (flags.once) {
         const renewal = await client.call('LeaseKeepAlive', { id }).catch(badConnection);
@@ -172,7 +173,7 @@ export const LEASE_COMMANDS: readonly CtlCommand[] = [
       } catch (error) {
         badConnection(error);
       }
-      if (display.format === 'simple') writeOut(`lease ${hexOf(id)} expired or revoked.\n`);
+      if (display.format === 'simple') writeOut(`lease ${formatLeaseId(id)} expired or revoked.\n`);
     },
   }),
 ];

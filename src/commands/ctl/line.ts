@@ -55,11 +55,11 @@ export function readCtlArguments<F extends Flags>(
   accepted: F,
   wordCount: number,
 ): CtlArguments<F> {
-  return ctlArgumentsOf(parseFlags(argv, accepted, ['etcdkit ctl']), accepted, wordCount);
+  return toCtlArguments(parseFlags(argv, accepted, ['etcdkit ctl']), accepted, wordCount);
 }
 
 /** Like {@link readCtlArguments}, for a line that has been parsed. */
-export function ctlArgumentsOf<F extends Flags>(
+export function toCtlArguments<F extends Flags>(
   { words, dashAt, flags, given, problem }: ParsedFlags,
   accepted: F,
   wordCount: number,

@@ -35,14 +35,14 @@ export function listViews<T>(
   rows: readonly T[],
   columns: Readonly<Record<string, (row: T) => ReportValue>>,
 ): Views {
-  const entryOf = (row: T | undefined): ReportEntry =>
+  const rowEntry = (row: T | undefined): ReportEntry =>
     Object.entries(columns).map(([column, cell]) => ({ column, value: row === undefined ? '' : cell(row) }));
-  const entries = rows.map(entryOf);
+  const entries = rows.map(rowEntry);
   return {
     simple: () => printSimple({ entries }),
     table() {
       // The blank entry supplies the headings of an empty list.
-      const table = new TextTable([entryOf(undefined), ...entries], TOOLS_VERSION);
+      const table = new TextTable([rowEntry(undefined), ...entries], TOOLS_VERSION);
       return table.head() + entries.map((entry) => table.row(entry)).join('') + table.foot();
     },
   };

@@ -16,15 +16,15 @@ import { CtlError } from './exit.ts';
 import { fieldLines, lines } from './lines.ts';
 
 function showAlarms(display: Display, response: ResponseOf<'Alarm'>): void {
-  const nameOf = (alarm: number): string | number => ALARM_NAMES[alarm] ?? alarm;
+  const alarmName = (alarm: number): string | number => ALARM_NAMES[alarm] ?? alarm;
   // Protobuf's text format omits zero values.
-  const textOf = ({ memberId, alarm }: AlarmMember): string =>
-    `${memberId ? `memberID:${memberId} ` : ''}${alarm ? `alarm:${nameOf(alarm)} ` : ''}`;
-  const fieldsOf = ({ memberId, alarm }: AlarmMember): string =>
-    `${fieldLines({ MemberID: display.isHex ? formatId(memberId) : memberId, AlarmType: nameOf(alarm) })}\n`;
+  const formatAlarm = ({ memberId, alarm }: AlarmMember): string =>
+    `${memberId ? `memberID:${memberId} ` : ''}${alarm ? `alarm:${alarmName(alarm)} ` : ''}`;
+  const formatFields = ({ memberId, alarm }: AlarmMember): string =>
+    `${fieldLines({ MemberID: display.isHex ? formatId(memberId) : memberId, AlarmType: alarmName(alarm) })}\n`;
   display.response(API.Alarm.response, response, {
-    simple: () => lines(response.alarms.map(textOf)),
-    fields: () => display.header(response.header) + response.alarms.map(fieldsOf).join(''),
+    simple: () => lines(response.alarms.map(formatAlarm)),
+    fields: () => display.header(response.header) + response.alarms.map(formatFields).join(''),
   });
 }
 

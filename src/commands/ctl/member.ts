@@ -23,7 +23,7 @@ function parseMemberId([text = '']: readonly string[]): bigint {
   return id;
 }
 
-function peerUrlsOf(flag: string | undefined): string[] {
+function readPeerUrls(flag: string | undefined): string[] {
   if (!flag) throw new CtlError('badArguments', 'member peer urls not provided');
   const urls = flag.split(',');
   parseUrls(urls, (message) => new CtlError('failed', message));
@@ -63,7 +63,7 @@ function addedText(
 
 function showMembers(display: Display, response: ResponseOf<'MemberList'>): void {
   const { header, members } = response;
-  const fieldsOf = ({ id, name, peerUrls, clientUrls, isLearner }: MemberMessage): string =>
+  const formatFields = ({ id, name, peerUrls, clientUrls, isLearner }: MemberMessage): string =>
     fieldLines({ ID: display.isHex ? formatId(id) : id, Name: quoted(name) }) +
     peerUrls.map((url) => fieldLines({ PeerURL: quoted(url) })).join('') +
     clientUrls.map((url) => fieldLines({ ClientURL: quoted(url) })).join('') +
@@ -77,7 +77,7 @@ function showMembers(display: Display, response: ResponseOf<'MemberList'>): void
       'client addrs': ({ clientUrls }) => clientUrls.join(','),
       'is learner': ({ isLearner }) => isLearner,
     }),
-    fields: () => display.header(header) + members.map(fieldsOf).join(''),
+    fields: () => display.header(header) + members.map(formatFields).join(''),
     ...(display.isHex && { json: () => hexJson(response) }),
   });
 }
@@ -126,7 +126,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
         .filter((word) => /^http/i.test(word))
         .map((url) => `, did you mean --peer-urls=${url}`);
       if (operands.length > 1) throw new CtlError('badArguments', `too many arguments${guesses.join('')}`);
-      const peerUrls = peerUrlsOf(flags['peer-urls']);
+      const peerUrls = readPeerUrls(flags['peer-urls']);
       const response = await call.request('MemberAdd', { peerUrls, isLearner: flags.learner });
       display.response(API.MemberAdd.response, response, {
         simple: () => addedText(response, name, peerUrls),
@@ -153,7 +153,7 @@ export const MEMBER_COMMANDS: readonly CtlCommand[] = [
     examples: [['member update 8e9e05c52164694d --peer-urls https://10.0.0.5:2380', 'record a new address']],
     async run(call) {
       const { operands, flags, display } = call;
-      const [id, peerUrls] = [parseMemberId(operands), peerUrlsOf(flags['peer-urls'])];
+      const [id, peerUrls] = [parseMemberId(operands), readPeerUrls(flags['peer-urls'])];
       showChange(display, await call.request('MemberUpdate', { id, peerUrls }), id, 'updated in');
     },
   }),

@@ -39,8 +39,10 @@ export function showRole(display: Display, name: string, response: ResponseOf<'R
   const rangesWithout = (type: number): string[] =>
     name === 'root' && perm.length === 0
       ? [`\t${EVERYTHING}`]
-      : perm.filter(({ permType }) => permType !== type).map((each) => `\t${rangeText(each, decodeString)}`);
-  const fieldsOf = ({ permType, key, rangeEnd }: Permission): string =>
+      : perm
+          .filter(({ permType }) => permType !== type)
+          .map((permission) => `\t${rangeText(permission, decodeString)}`);
+  const formatFields = ({ permType, key, rangeEnd }: Permission): string =>
     fieldLines({
       PermType: ` ${TYPE_NAMES[permType] ?? permType}`,
       Key: quoted(key),
@@ -55,12 +57,12 @@ export function showRole(display: Display, name: string, response: ResponseOf<'R
         'KV Write:',
         rangesWithout(PERMISSION_TYPE.read),
       ),
-    fields: () => display.header(header) + perm.map(fieldsOf).join(''),
+    fields: () => display.header(header) + perm.map(formatFields).join(''),
   });
 }
 
 /** Returns the keys of a permission. The empty key stands for the lowest key, and its end operand is ignored. */
-function rangeOf(
+function readRange(
   [start, end]: readonly string[],
   flags: FlagValues<typeof RANGE_FLAGS>,
 ): Omit<Permission, 'permType'> {
@@ -156,7 +158,7 @@ export const ROLE_COMMANDS: readonly CtlCommand[] = [
       return change(
         call,
         'RoleGrantPermission',
-        { name, perm: { permType, ...rangeOf(keys, call.flags) } },
+        { name, perm: { permType, ...readRange(keys, call.flags) } },
         `Role ${name} updated`,
       );
     },
@@ -174,7 +176,7 @@ export const ROLE_COMMANDS: readonly CtlCommand[] = [
     examples: [['role revoke-permission reader /app/ --prefix', 'withdraw the access to /app/']],
     run(call) {
       const [role = '', ...keys] = call.operands;
-      const range = rangeOf(keys, call.flags);
+      const range = readRange(keys, call.flags);
       const end = decodeString(range.rangeEnd);
       const what =
         end === '' ? `key ${keys[0]}` : `range [${keys[0]}, ${end === '\0' ? '<open ended>' : `${end})`}`;

@@ -24,7 +24,7 @@ import { exactArguments, exactVariables } from './exact-arguments.ts';
 import { CTL_EXIT, CtlError, ctlErrorText } from './exit.ts';
 import { CTL_FLAGS, ctlVariable, OWN_CTL_FLAGS, variablesAsFlags } from './global-flags.ts';
 import { ctlHelpText, printCtlCompletions } from './help.ts';
-import { checkCtlOperands, ctlArgumentsOf, findCtlCommand, readCtlArguments } from './line.ts';
+import { checkCtlOperands, toCtlArguments, findCtlCommand, readCtlArguments } from './line.ts';
 import { CtlInput } from './stdin.ts';
 import { CTL_COMMANDS } from './table.ts';
 
@@ -65,7 +65,7 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
     }
     const accepted = { ...CTL_FLAGS, ...command.flags };
     const read = (words: readonly string[]): Arguments => readCtlArguments(words, accepted, line.path.length);
-    const own = ctlArgumentsOf(line, accepted, line.path.length);
+    const own = toCtlArguments(line, accepted, line.path.length);
     const { flags, given } = own;
     assertHostFlag(flags);
     const needsEndpoint = !given.has('endpoints');

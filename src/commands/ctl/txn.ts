@@ -11,11 +11,11 @@ import type { CtlArguments, CtlCommand } from './command.ts';
 import { CtlError } from './exit.ts';
 import {
   DEL_SYNTAX,
-  deleteRequestOf,
+  readDeleteRequest,
   GET_SYNTAX,
   PUT_SYNTAX,
-  putRequestOf,
-  rangeRequestOf,
+  readPutRequest,
+  readRangeRequest,
 } from './kv-requests.ts';
 import { operationViews } from './kv-views.ts';
 import { checkCtlOperands, readCtlArguments } from './line.ts';
@@ -44,8 +44,10 @@ const TARGETS = [
 export const TXN_COMMAND: CtlCommand = defineCommand({
   name: 'txn',
   summary: 'Run requests from stdin as one transaction',
-  detail:
-    'The input has three lists, and an empty line ends each: comparisons such as mod("key") > "0", the requests if all comparisons hold, and the requests otherwise. A comparison reads version, create, mod, value or lease. A request is a put, get or del command.',
+  detail: [
+    'The input has three lists, and an empty line ends each: comparisons such as mod("key") > "0", the requests if all comparisons hold, and the requests otherwise.',
+    'A comparison reads version, create, mod, value or lease. A request is a put, get or del command.',
+  ],
   operands: { usage: '', min: 0, max: 0, problem: 'txn command does not accept argument' },
   flags: { interactive: { kind: 'boolean', short: 'i', text: 'Prompt for each list' } },
   examples: [['txn -i', 'type a transaction']],
@@ -101,9 +103,9 @@ async function parseOperation(line: string, stdin: CtlInput): Promise<RequestOp>
   const isVerb = (verb: string): boolean => words[0] !== '' && verb.startsWith(words[0]!);
   let hint = 'start the line with put, get or del';
   try {
-    if (isVerb('put')) return { requestPut: await putRequestOf(read(PUT_SYNTAX), stdin) };
-    if (isVerb('get')) return { requestRange: rangeRequestOf(read(GET_SYNTAX)) };
-    if (isVerb('del')) return { requestDeleteRange: await deleteRequestOf(read(DEL_SYNTAX)) };
+    if (isVerb('put')) return { requestPut: await readPutRequest(read(PUT_SYNTAX), stdin) };
+    if (isVerb('get')) return { requestRange: readRangeRequest(read(GET_SYNTAX)) };
+    if (isVerb('del')) return { requestDeleteRange: await readDeleteRequest(read(DEL_SYNTAX)) };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     hint = error.message;

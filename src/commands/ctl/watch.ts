@@ -48,8 +48,11 @@ interface Asked {
 export const WATCH_COMMAND: CtlCommand = defineCommand({
   name: 'watch',
   summary: 'Print the changes of a key or a range of keys as they happen',
-  detail:
-    'After a lost connection, the watch resumes at its revision. A command after -- runs for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE set. ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END can replace the keys.',
+  detail: [
+    'After a lost connection, the watch resumes at its revision.',
+    'A command after -- runs for each event, with ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE set.',
+    'ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END can replace the keys.',
+  ],
   operands: { usage: '[key] [range-end] [-- command...]', min: 0, max: Infinity },
   flags: FLAGS,
   examples: [
@@ -139,7 +142,7 @@ async function follow(
   return true;
 }
 
-const typeOf = ({ type }: Event): string => (type === EVENT_TYPE.delete ? 'DELETE' : 'PUT');
+const eventType = ({ type }: Event): string => (type === EVENT_TYPE.delete ? 'DELETE' : 'PUT');
 
 function printResponse(
   display: Display,
@@ -149,7 +152,7 @@ function printResponse(
   const { header = NO_HEADER, compactRevision, canceled } = response;
   const writeEvents = (label: string): void => {
     for (const each of events ?? []) {
-      writeBuffered(`${label}${typeOf(each)}\n`);
+      writeBuffered(`${label}${eventType(each)}\n`);
       if (each.prevKv) display.key(each.prevKv, 'Prev');
       display.key(each.kv!);
     }
@@ -163,7 +166,7 @@ function printResponse(
     json: () =>
       `${encodeJson({
         Header: goStruct(responseHeader, header),
-        Events: events?.map((each) => goStruct(event, each)) ?? null,
+        Events: events?.map((change) => goStruct(event, change)) ?? null,
         CompactRevision: compactRevision,
         Canceled: canceled,
         Created: false,
@@ -181,7 +184,7 @@ async function runForEvent(
   const env = {
     ...environment,
     ETCD_WATCH_REVISION: String(revision),
-    ETCD_WATCH_EVENT_TYPE: `"${typeOf(change)}"`,
+    ETCD_WATCH_EVENT_TYPE: `"${eventType(change)}"`,
     ETCD_WATCH_KEY: quote(change.kv!.key),
     ETCD_WATCH_VALUE: quote(change.kv!.value),
   };

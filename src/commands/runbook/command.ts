@@ -20,10 +20,10 @@ function readPages(): Array<[file: string, markdown: string]> {
   return readdirSync(folder).map((file) => [file, readFileSync(new URL(file, folder), 'utf8')]);
 }
 
-const nameOf = (file: string): string => file.replace(/\.md$/, '');
+const runbookName = (file: string): string => file.replace(/\.md$/, '');
 
 /** Markdown by the name of the runbook. */
-const PAGES = new Map(readPages().map(([file, markdown]) => [nameOf(file), markdown]));
+const PAGES = new Map(readPages().map(([file, markdown]) => [runbookName(file), markdown]));
 
 export const runbook = defineCommand({
   name: 'runbook',
@@ -48,7 +48,7 @@ export const runbook = defineCommand({
 async function run({ operands: [name], flags }: CommandCall): Promise<void> {
   const isJson = flags['write-out'] === 'json';
   if (name === undefined) {
-    const rows = Array.from(PAGES, ([each, markdown]) => ({ name: each, title: titleOf(markdown) }));
+    const rows = Array.from(PAGES, ([each, markdown]) => ({ name: each, title: readTitle(markdown) }));
     const lines = rows.map((row) => wrapped(row.name.padEnd(NAME_WIDTH), row.title));
     return writeOut(isJson ? `${JSON.stringify(rows)}\n` : lines.join(''));
   }
@@ -58,10 +58,10 @@ async function run({ operands: [name], flags }: CommandCall): Promise<void> {
       hint: 'to list them: etcdkit runbook',
     });
   const text = markdown.replaceAll(BLOCK, (block) => (/^(?:#|```)/.test(block) ? block : proseLines(block)));
-  writeOut(isJson ? `${JSON.stringify({ name, title: titleOf(markdown), text })}\n` : text);
+  writeOut(isJson ? `${JSON.stringify({ name, title: readTitle(markdown), text })}\n` : text);
 }
 
-function titleOf(markdown: string): string {
+function readTitle(markdown: string): string {
   return /^# (.*)/.exec(markdown)![1]!;
 }
 
@@ -75,6 +75,6 @@ function proseLines(block: string): string {
 /** Replaces each link with its text. A link to another runbook also gets the command that prints it. */
 function withoutLinks(markdown: string): string {
   return markdown.replaceAll(LINK, (_, text: string, file: string) =>
-    PAGES.has(nameOf(file)) ? `${text} ("etcdkit runbook ${nameOf(file)}")` : text,
+    PAGES.has(runbookName(file)) ? `${text} ("etcdkit runbook ${runbookName(file)}")` : text,
   );
 }

@@ -143,7 +143,7 @@ function readChoice<const W extends string>(
 ): W | undefined {
   const text = settings.text(name);
   if (text === undefined) return undefined;
-  const word = words.find((each) => each === text);
+  const word = words.find((choice) => choice === text);
   if (word !== undefined) return word;
   throw new UsageError(
     'usage',
