@@ -12,8 +12,11 @@ export {
   type BundleCreateOptions,
   type BundleCreateResult,
 } from './commands/bundle/options.ts';
-export { checkV2store, type CheckV2storeResult } from './commands/check-v2store/options.ts';
-export { compare, type CompareResult } from './commands/compare/options.ts';
+export { checkV2store } from './commands/check-v2store/command.ts';
+export type { CheckV2storeOptions, CheckV2storeResult } from './commands/check-v2store/check-v2store.ts';
+export { compare } from './commands/compare/command.ts';
+export type { CompareOptions } from './commands/compare/compare.ts';
+export type { ComparedInput, CompareResult } from './commands/compare/result.ts';
 export { convert } from './commands/convert/command.ts';
 export type { ConvertOptions, ConvertResult } from './commands/convert/convert.ts';
 export { defrag } from './commands/defrag/command.ts';
@@ -22,10 +25,12 @@ export { diff, type ChangedKey, type DiffOptions } from './commands/diff/options
 export { doctor, type DoctorOptions, type DoctorResult } from './commands/doctor/options.ts';
 export { drill } from './commands/drill/command.ts';
 export type { DrillOptions, DrillResult } from './commands/drill/drill.ts';
-export { du, type DuOptions, type DuResult } from './commands/du/options.ts';
+export { du } from './commands/du/command.ts';
+export type { DuOptions, DuResult } from './commands/du/du.ts';
 export { edit } from './commands/edit/command.ts';
 export type { EditOptions, EditResult } from './commands/edit/edit.ts';
-export { hashkv, type HashkvOptions, type HashkvResult } from './commands/hashkv/options.ts';
+export { hashkv } from './commands/hashkv/command.ts';
+export type { HashkvOptions, HashkvResult } from './commands/hashkv/hashkv.ts';
 export { k8sDeleted, type K8sDeletedOptions } from './commands/k8s/deleted-options.ts';
 export { k8sExtract, type K8sExtractOptions, type K8sExtractResult } from './commands/k8s/extract-options.ts';
 export { k8sGet, type K8sGetOptions, type KubeObject } from './commands/k8s/get-options.ts';
@@ -36,20 +41,21 @@ export { migrate } from './commands/migrate/command.ts';
 export type { MigrateOptions, MigrateResult } from './commands/migrate/migrate.ts';
 export { recover } from './commands/recover/command.ts';
 export type { RecoverOptions, RecoverResult } from './commands/recover/recover.ts';
-export { report, type ReportOptions, type ReportResult } from './commands/report/options.ts';
+export { report } from './commands/report/command.ts';
+export type { ReportOptions, ReportResult } from './commands/report/report.ts';
 export { restore } from './commands/restore/command.ts';
 export type { RestoreOptions } from './commands/restore/request.ts';
 export type { RestoreResult } from './commands/restore/result.ts';
 export { save, type SaveOptions, type SaveResult } from './commands/save/options.ts';
-export { status, type StatusResult } from './commands/status/options.ts';
-export {
-  upgradeCheck,
-  type UpgradeCheckOptions,
-  type UpgradeCheckResult,
-} from './commands/upgrade-check/options.ts';
-export { verify, type VerifyOptions, type VerifyResult } from './commands/verify/options.ts';
+export { status } from './commands/status/command.ts';
+export type { StatusOptions, StatusResult } from './commands/status/status.ts';
+export { upgradeCheck } from './commands/upgrade-check/command.ts';
+export type { UpgradeCheckOptions, UpgradeCheckResult } from './commands/upgrade-check/upgrade-check.ts';
+export { verify } from './commands/verify/command.ts';
+export type { InputVerdict, VerifiedInput, VerifyResult } from './commands/verify/result.ts';
+export type { VerifyOptions } from './commands/verify/verify-series.ts';
 
-export type { Facts, Layer, Verdict } from './check/report.ts';
+export type { Layer } from './check/report.ts';
 export type { ConfStateJson } from './ui/raft-json.ts';
 export type { CauseId } from './host/doctor/causes.ts';
 export type { Log } from './context.ts';

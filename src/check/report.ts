@@ -208,7 +208,7 @@ export function isWalOnly({
   isQuick,
 }: {
   layers?: readonly Layer[] | undefined;
-  isQuick?: boolean;
+  isQuick?: boolean | undefined;
 }): boolean {
   return !isQuick && layers?.length === 1 && layers[0] === 'WAL';
 }

@@ -13,10 +13,10 @@ import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type VerifyReport } from './report.ts';
 import { newerVersionFinding } from './schema.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
-import type { VerifyOptions } from './verify.ts';
+import type { CheckOptions } from './verify.ts';
 import { checkWal } from './wal.ts';
 
-type LogOptions = Omit<VerifyOptions, 'layers' | 'isQuick'>;
+type LogOptions = Omit<CheckOptions, 'layers' | 'isQuick'>;
 
 /**
  * Verifies the WAL at `path`. Findings are reported only after confirming that the WAL did not change during the check.

@@ -43,11 +43,11 @@ import type { StartOutcome } from './start.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
 
-export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
+export interface CheckOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
   /** Layers to check; all of them by default. */
   layers?: readonly Layer[] | undefined;
   /** Whether to check only the file layer and the meta pages. */
-  isQuick?: boolean;
+  isQuick?: boolean | undefined;
   /** Whether a CORRUPT alarm and a zeroed object are damage. Otherwise they are notes, so that such data can be rescued. */
   isStrict?: boolean | undefined;
   /** Whether the input is known to be a backup. It is then damaged if it has no SHA-256. */
@@ -73,9 +73,9 @@ export interface VerifyOptions extends RecogniseOptions, Pick<DatabaseWalkOption
 }
 
 /** Checks one path. Damage is returned in the report. Throws only on interruption or an internal error. */
-export async function verify(path: string, options: VerifyOptions = {}): Promise<VerifyReport> {
+export async function verify(path: string, options: CheckOptions = {}): Promise<VerifyReport> {
   let isStreamed = false;
-  const onFinding: VerifyOptions['onFinding'] = (finding) => {
+  const onFinding: CheckOptions['onFinding'] = (finding) => {
     isStreamed = true;
     options.onFinding?.(finding);
   };
@@ -84,7 +84,7 @@ export async function verify(path: string, options: VerifyOptions = {}): Promise
   return report;
 }
 
-async function verifyInput(path: string, options: VerifyOptions): Promise<VerifyReport> {
+async function verifyInput(path: string, options: CheckOptions): Promise<VerifyReport> {
   let input: InputPaths;
   try {
     input = recognise(path, options);
@@ -97,7 +97,7 @@ async function verifyInput(path: string, options: VerifyOptions): Promise<Verify
 async function verifyUntilUnchanged(
   path: string,
   input: InputPaths,
-  options: VerifyOptions,
+  options: CheckOptions,
 ): Promise<VerifyReport> {
   const attempt = async (): Promise<VerifyReport | typeof CHANGED> => {
     // A concurrent writer causes false findings, so they are held back until the input is known to be unchanged.
@@ -118,7 +118,7 @@ async function verifyUntilUnchanged(
 async function withForeignFormat(
   error: ToolError,
   { database, memberDir }: InputPaths,
-  { signal, needsDigest }: VerifyOptions,
+  { signal, needsDigest }: CheckOptions,
 ): Promise<ToolError> {
   if (error.code !== 'bolt.meta.none' || error.affects || memberDir !== undefined) return error;
   const wasDatabase = await hasDatabaseRemains(database, new Pacer({ signal }));
@@ -130,7 +130,7 @@ async function withForeignFormat(
 interface Subject {
   path: string;
   input: InputPaths;
-  options: Omit<VerifyOptions, 'onFinding'>;
+  options: Omit<CheckOptions, 'onFinding'>;
   findings: Findings;
 }
 

@@ -90,13 +90,14 @@ async function runCommand(
   checkStreams(command, line.operands);
   if (command.operands.areKeys) checkKeys(line.operands.slice(1));
   checkRequired(command, line);
+  let context: ReturnType<CommandCall['context']> | undefined;
   const call: CommandCall = {
     operands: line.operands,
     flags,
     given: line.given,
     environment,
     style,
-    context: async () => ({ ...(await openContext(command, call)), fileCauses }),
+    context: () => (context ??= openContext(command, call).then((opened) => ({ ...opened, fileCauses }))),
   };
   const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;

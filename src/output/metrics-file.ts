@@ -12,7 +12,10 @@ const MODE = 0o644;
  * Throws `usage` unless the node exporter would read `path`, or if writing it would change an input. The suffix also
  * keeps a mistyped command from replacing a backup.
  */
-export function assertMetricsPath(path: string, inputs: readonly BackupList[]): void {
+export function assertMetricsPath(
+  path: string,
+  inputs: readonly Pick<BackupList, 'path' | 'isFolder'>[],
+): void {
   if (!path.endsWith('.prom')) {
     throw new UsageError(
       'usage',

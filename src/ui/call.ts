@@ -78,7 +78,9 @@ export async function callFromLibrary(
 ): Promise<unknown> {
   const inputCount = (await definition.load()).length - TRAILING_PARAMETER_COUNT;
   const inputs = Array.from({ length: inputCount }, (_, index) => parameters[index]);
-  if (!inputs.every(isText))
+  const { min, flags: standIns } = definition.operands;
+  const isOptional = min === 0 && standIns === undefined;
+  if (!inputs.every((input) => isText(input) || (isOptional && input === undefined)))
     throw new UsageError('usage', 'an input or a key is missing, or is not a string');
   const flags = selectOptionFlags(definition.flags);
   const { options, context } = readLibraryOptions(flags, parameters[inputCount] ?? {});

@@ -25,7 +25,7 @@ export interface CommandCall<F extends Flags = typeof GLOBAL_FLAGS> {
   given: ReadonlyMap<string, string>;
   environment: Readonly<Record<string, string | undefined>>;
   style: Style;
-  /** Creates the operation's context: logger, disk, abort signal and progress. */
+  /** Returns the operation's context: logger, disk, abort signal and progress. The first call creates it. */
   context(): Promise<Context>;
 }
 

@@ -76,7 +76,7 @@ interface Definition<F extends Flags, Op extends Operation> extends Omit<
   /** Imports the operation. */
   load(): Promise<Op>;
   /** Returns the arguments before the options. Defaults to the first operand, if the operation takes one. */
-  inputs?(call: CommandCall<NoInfer<F>>): ReadonlyArray<string | readonly string[]>;
+  inputs?(call: CommandCall<NoInfer<F>>): ReadonlyArray<string | readonly string[] | undefined>;
   /** Whether the operation passes findings to its option `onFinding` and continues. They decide the exit code. */
   skipsDamage?: boolean;
   /** The command that is suggested after damage. Defaults to `verify`. If it is empty, none is suggested. */

@@ -54,6 +54,16 @@ export function toEntry(document: object): ReportEntry {
   return fields.flatMap(([name, value]) => (value === undefined ? [] : { json: name, field: name, value }));
 }
 
+/** Returns the fields of an object as one row of `table`, or one group of `fields`. */
+export function toRow(document: object): ReportEntry {
+  return toEntry(document).map(({ field = '', value }) => ({
+    field,
+    column: field.replaceAll(/[A-Z]/g, ' $&').toLowerCase(),
+    value,
+    cell: value === null ? '' : plainText(value),
+  }));
+}
+
 /** Returns the value of a size in bytes, and its text for a table. */
 export const sizeItem = (bytes: number): { value: number; cell: string } => ({
   value: bytes,

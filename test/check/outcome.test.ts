@@ -7,7 +7,9 @@ import { Writer } from '../../src/base/bytes/writer.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
+import { checkedBackup } from '../../src/commands/verify/backup-summary.ts';
 import { verifyText } from '../../src/commands/verify/print-verify.ts';
+import { toVerifiedInput } from '../../src/commands/verify/result.ts';
 import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { ALARM_ACTION, ALARM_TYPE, txnRequest } from '../../src/format/proto/rpcpb.ts';
@@ -36,7 +38,8 @@ import { plant, unpackSparsely } from './directories.ts';
 const DATABASE = Buffer.from(buildDatabase({ records: [put(2, 'a')] }));
 
 const check = (path: string): Promise<VerifyReport> => verifySnapshot(path, {}, plainContext());
-const summaryOf = (report: VerifyReport): string => unwrapped(verifyText(report, { isVerbose: true }));
+const summaryOf = (report: VerifyReport): string =>
+  unwrapped(verifyText(toVerifiedInput(report, checkedBackup(report)), { isVerbose: true }));
 
 function fileOf(t: TestContext, bytes: Uint8Array): string {
   const path = join(scratch(t), 'input.db');

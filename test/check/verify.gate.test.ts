@@ -5,8 +5,10 @@ import { describe, test } from 'node:test';
 import { MemorySource } from '../../src/base/fs/source.ts';
 import { adviceText } from '../../src/check/advice.ts';
 import { LAYERS, type Layer, type VerifyReport } from '../../src/check/report.ts';
-import { verify, type VerifyOptions } from '../../src/check/verify.ts';
+import { verify, type CheckOptions } from '../../src/check/verify.ts';
+import { checkedBackup } from '../../src/commands/verify/backup-summary.ts';
 import { verifyText } from '../../src/commands/verify/print-verify.ts';
+import { toVerifiedInput } from '../../src/commands/verify/result.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import {
   buildDatabase,
@@ -193,7 +195,7 @@ describe('layers', () => {
     { layers: ['pages'] },
     { layers: ['WAL'] },
     { layers: ['history', 'WAL'] },
-  ] as VerifyOptions[]) {
+  ] as CheckOptions[]) {
     test(`accounts for all files of a directory: ${JSON.stringify(options)}`, async (t) => {
       const directory = scratch(t);
       plantMember(directory, {
@@ -403,5 +405,8 @@ test('lost-key-root: leaves the revision and the counts unknown', async (t) => {
   const report = await verify(fileOf(t, bytes.fill(0, start, start + bolt.live.pageSize)));
   const { revision, keys, records, members } = report.facts;
   assert.deepEqual([revision, keys, records, members], [undefined, undefined, undefined, 1]);
-  assert.match(verifyText(report, { isVerbose: false }), /revision unknown/);
+  assert.match(
+    verifyText(toVerifiedInput(report, checkedBackup(report)), { isVerbose: false }),
+    /revision unknown/,
+  );
 });

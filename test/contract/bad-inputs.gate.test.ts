@@ -106,6 +106,7 @@ function lineOf({ name, examples, flags }: Command): { argv: string[]; form: str
 interface JsonFailure {
   error?: { code: string; message: string };
   findings?: { code: string; message: string }[];
+  inputs?: JsonFailure[];
 }
 
 const commands = await loadCommands();
@@ -140,14 +141,14 @@ for (const command of commands) {
         const text = await run(t, fault, []);
         const json = await run(t, fault, ['--json']);
         assert.equal(json.exitCode, text.exitCode);
-        const { error, findings } = JSON.parse(json.raw.stdout.toString()) as JsonFailure;
+        const { error, findings, inputs } = JSON.parse(json.raw.stdout.toString()) as JsonFailure;
         if (!error && isDamage) {
           // The command shows the damage. It may also have read only intact pages, or have the WAL to repair it.
           const mustNotice = name === 'truncated' && line.form === 'backup';
           assert.ok((mustNotice ? [3] : [0, 3]).includes(text.exitCode), text.stderr);
           return;
         }
-        const problem = error ?? findings![0]!;
+        const problem = error ?? (findings ?? inputs![0]!.findings)![0]!;
         assert.equal(problem.code, fault.code);
         assert.match(problem.message, fault.message);
         assert.ok((text.stdout + text.stderr).includes(problem.message), text.stderr);

@@ -85,8 +85,8 @@ test('yields values that stay valid, and the same ones as keys and as events', a
 });
 
 test('does not report a missing file as damage', async (t) => {
-  const error: unknown = await verify(join(scratch(t), 'absent.db')).catch((thrown: unknown) => thrown);
-  assert.deepEqual([(error as CorruptError).code, error instanceof CorruptError], ['io.not-found', false]);
+  const { verdict, inputs } = await verify(join(scratch(t), 'absent.db'));
+  assert.deepEqual([verdict, inputs[0]!.findings[0]!.code], ['missing', 'io.not-found']);
 });
 
 test('a function returns what its command prints with --json', async (t) => {
@@ -127,7 +127,7 @@ test('a function returns what its command prints with --json', async (t) => {
   const settled = (json: string): unknown => {
     for (const path of [output, folder]) rmSync(path, { recursive: true, force: true });
     return JSON.parse(json, (name, value: unknown) =>
-      ['tookMs', 'diskFree', 'diskFreeBytes', 'takenAt'].includes(name) ? 0 : value,
+      ['tookMs', 'checkedAt', 'diskFree', 'diskFreeBytes', 'takenAt'].includes(name) ? 0 : value,
     );
   };
   for (const [argv, call] of calls) {

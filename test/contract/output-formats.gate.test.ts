@@ -4,6 +4,7 @@ import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { COMMAND_NAMES } from '../../src/cli/commands.ts';
+import { encodeJson } from '../../src/ui/print/json.ts';
 import { GLOBAL_FLAGS } from '../../src/ui/shared-flags.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
 import { runCommand } from '../support/command.ts';
@@ -109,7 +110,8 @@ test('every command has a case', () => {
   );
 });
 
-test('jsonl has the same report as json for verify', async () => {
+test('jsonl has one line for each input of verify', async () => {
   const { stdout } = await run(['verify', 'PATH', '-w', 'json'], dataDir);
-  assert.equal((await run(['verify', 'PATH', 'PATH', '-w', 'jsonl'], dataDir)).stdout, stdout.repeat(2));
+  const line = `${encodeJson(JSON.parse(stdout).inputs[0])}\n`;
+  assert.equal((await run(['verify', 'PATH', 'PATH', '-w', 'jsonl'], dataDir)).stdout, line.repeat(2));
 });

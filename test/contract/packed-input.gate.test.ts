@@ -155,6 +155,8 @@ function textOf({ raw, stderr, exitCode }: CommandResult): unknown {
   const [output, errors] = [raw.stdout.toString('latin1'), stderr].map((text) =>
     text
       .replaceAll(TOLD, '')
+      // `verify` reports the time and the size of the file as it is stored.
+      .replaceAll(/"checkedAt":"[^"]*"|"modifiedAt":"[^"]*","sizeBytes":\d+/g, '')
       .replaceAll(/state-[23]/g, PLAIN)
       .replaceAll(/(took +|"(?:tookMs|diskFree\w*)":)[\d.]+/g, '$1'),
   );

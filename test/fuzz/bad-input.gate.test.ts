@@ -19,7 +19,7 @@ import { verify } from '../../src/check/verify.ts';
 import type { ErrorCode } from '../../src/errors.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
@@ -251,7 +251,7 @@ describe('bad input', () => {
       };
       const ends = {
         status: await endOf('status', () => snapshotStatus(path, CONTEXT).catch(explain)),
-        hashkv: await endOf('hashkv', () => hashKV(path, { revision: 0 }, CONTEXT).catch(explain)),
+        hashkv: await endOf('hashkv', () => hashkv(path, {}, CONTEXT).catch(explain)),
         defrag: await endOf('defrag', () => defrag(path, { timeout: 1, output }, CONTEXT).catch(explain)),
       };
       for (const [verb, { error }] of Object.entries(ends)) {

@@ -22,7 +22,7 @@ import { BulkWriter } from '../../src/format/bolt/bulk.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { encodeRevision } from '../../src/store/mvcc/record.ts';
@@ -115,7 +115,7 @@ async function endsWith(
   const context = plainContext({ disk: hastyDisk(), progress: () => change });
   const ends = {
     status: await endOf('status', () => snapshotStatus(path, context), LARGE_LIMIT_MS),
-    hashkv: await endOf('hashkv', () => hashKV(path, { revision: 0 }, context), LARGE_LIMIT_MS),
+    hashkv: await endOf('hashkv', () => hashkv(path, {}, context), LARGE_LIMIT_MS),
     defrag: await endOf('defrag', () => defrag(path, { timeout: 1, output }, context), LARGE_LIMIT_MS),
   };
   assert.ok(!existsSync(output), 'defrag left something behind');

@@ -18,7 +18,7 @@ import { type ShownPage, showPages } from '../../src/commands/db/page.ts';
 import { dbPages } from '../../src/commands/db/pages.ts';
 import { readDatabase } from '../../src/commands/db/reading.ts';
 import { surveyPages } from '../../src/commands/db/survey.ts';
-import { mapOf } from '../../src/commands/report/page-map.ts';
+import { mapPages } from '../../src/commands/report/page-map.ts';
 import { pagesSection } from '../../src/commands/report/pages-section.ts';
 import { damage, describeEdit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
@@ -47,7 +47,7 @@ const RUNS: Readonly<Record<string, Run>> = {
   explain: (path, onFinding, context) =>
     showPages(path, ['0', '1', '2', '3', '4'], { explain: true, onFinding, onItem: printPage }, context),
   map: async (path, report, context) =>
-    pagesSection(mapOf(await readDatabase(path, { report }, context, surveyPages))),
+    pagesSection(mapPages(await readDatabase(path, { report }, context, surveyPages))),
   rows: (path, onFinding, context) =>
     iterateBucket(path, 'key', { onFinding, decode: true, onItem: yes }, context),
   hash: (path, _report, context) => dbHash(path, {}, context),

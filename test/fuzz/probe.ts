@@ -8,7 +8,7 @@ import type { Layer, VerifyReport } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../src/commands/status/status.ts';
 import { hastyDisk } from '../support/faulty-disk.ts';
@@ -81,7 +81,7 @@ export async function probe(
     watchdog.step(`status: ${name}`);
     await endOf('status', () => snapshotStatus(path, CONTEXT));
     watchdog.step(`hashkv: ${name}`);
-    await endOf('hashkv', () => hashKV(path, { revision: 0 }, CONTEXT));
+    await endOf('hashkv', () => hashkv(path, {}, CONTEXT));
     watchdog.step(`defrag: ${name}`);
     const defragged = await endOf('defrag', () => defrag(path, { timeout: 1, output }, CONTEXT));
     isDefragmented = defragged.value !== undefined;

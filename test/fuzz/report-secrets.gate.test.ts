@@ -1,12 +1,12 @@
 /**
- * Checks that seeded damage brings no value into a report, and no key with `hidesKeys`. `ETCDKIT_SEED` repeats a run.
+ * Checks that seeded damage brings no value into a report, and no key with `hideKeys`. `ETCDKIT_SEED` repeats a run.
  */
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { plainContext } from '../../src/context.ts';
-import { writeHtmlReport } from '../../src/commands/report/report.ts';
+import { report } from '../../src/commands/report/report.ts';
 import { buildDatabase, put } from '../store/database-builder.ts';
 import { damage, describeEdit, flipBit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
@@ -34,12 +34,12 @@ test('damage brings no value and no hidden key into a report', async (t) => {
       PAGE_SIZE * random.pick(Array.from({ length: sound.length / PAGE_SIZE - 2 }, (_, i) => i + 2));
     const edit = flipBit(random, sound, { start, end: start + random.pick([HEAD_SIZE, PAGE_SIZE]) });
     writeFileSync(path, damage(sound, edit));
-    const hidesKeys = random.chance(0.5);
-    const { inputs } = await writeHtmlReport(path, { output, hidesKeys }, plainContext());
+    const hideKeys = random.chance(0.5);
+    const { inputs } = await report(path, { output, hideKeys }, plainContext());
     if (inputs[0]!.damageCount > 0) damagedCount++;
     const html = readFileSync(output, 'utf8');
     rmSync(output);
-    for (const word of hidesKeys ? ['VALUE', 'NAME'] : ['VALUE'])
+    for (const word of hideKeys ? ['VALUE', 'NAME'] : ['VALUE'])
       assert.ok(
         !patternOf(word).test(html),
         `round ${round}, ${describeEdit(edit)}: ${word} is in the report`,

@@ -10,7 +10,7 @@ import type { ArchiveLimits } from '../../src/format/archive/archive.ts';
 import { plainContext } from '../../src/context.ts';
 import { openInput, sharingInputs } from '../../src/input/input.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { verifySnapshot } from '../../src/commands/verify/verify.ts';
 import { readState } from '../../src/replay/state.ts';
@@ -33,7 +33,7 @@ function given(name: string, bytes: Uint8Array): string {
   return path;
 }
 
-const newest = { revision: 0 };
+const newest = { rev: 0 };
 
 describe('an input', () => {
   let variables: Disposable;
@@ -99,7 +99,7 @@ describe('an input', () => {
     const verdict = await verifySnapshot(path, {}, context);
     assert.equal(verdict.verdict, 'DAMAGED');
     assert.equal(verdict.findings[0]!.code, 'bundle.truncated');
-    await assert.rejects(hashKV(path, newest, context), { code: 'bundle.truncated' });
+    await assert.rejects(hashkv(path, newest, context), { code: 'bundle.truncated' });
     const target = { dataDir: join(folder, 'restored') };
     await assert.rejects(restoreSnapshot(path, { target }, context), { code: 'bundle.truncated' });
     assert.equal(existsSync(target.dataDir), false);
@@ -125,20 +125,20 @@ describe('an input', () => {
     const latest = tarEntry({ name: 'latest', type: '2', link: 'a.db' });
     const files = ['a.db', 'b.db'].map((name) => tarEntry({ name, content: backup }));
     const path = given('folder.tar', Buffer.concat([...files, latest, TAR_END]));
-    await assert.rejects(hashKV(path, newest, context), {
+    await assert.rejects(hashkv(path, newest, context), {
       code: 'kind.several',
       hint: `pass one of them: ${path}/a.db, ${path}/b.db`,
     });
-    const { hash } = await hashKV(join(path, 'b.db'), newest, context);
-    assert.equal(hash, (await hashKV(given('b.db', backup), newest, context)).hash);
-    await assert.rejects(hashKV(join(path, 'c.db'), newest, context), { code: 'io.not-found' });
+    const { hash } = await hashkv(join(path, 'b.db'), newest, context);
+    assert.equal(hash, (await hashkv(given('b.db', backup), newest, context)).hash);
+    await assert.rejects(hashkv(join(path, 'c.db'), newest, context), { code: 'io.not-found' });
     assert.equal((await verifySnapshot(path, {}, context)).verdict, 'UNCHECKED');
   });
 
   test('lists paths that select a database in a nested archive', async () => {
     const inner = tarOf({ 'a.db': backup, 'b.db': readFixture('snap/snap-3.5.db') });
     const path = given('outer.tar', tarOf({ 'x/inner.tar.gz': gzipSync(inner), notes: Buffer.from('a') }));
-    await assert.rejects(hashKV(path, newest, context), {
+    await assert.rejects(hashkv(path, newest, context), {
       hint: `pass one of them: ${path}/x/inner.tar/a.db, ${path}/x/inner.tar/b.db`,
     });
     for (const name of ['x/inner.tar/a.db', 'x/inner.tar.gz/a.db']) {
@@ -153,9 +153,9 @@ describe('an input', () => {
 
   test('rejects archives without readable files or with unsafe paths', async () => {
     const nothing = given('nothing.tar', tarOf({ a: Buffer.from('a'), b: Buffer.from('b') }));
-    await assert.rejects(hashKV(nothing, newest, context), { code: 'kind.unknown' });
+    await assert.rejects(hashkv(nothing, newest, context), { code: 'kind.unknown' });
     const hostile = given('hostile.tar', tarOf({ '../../out.db': backup }));
-    await assert.rejects(hashKV(hostile, newest, context), { code: 'bundle.entry' });
+    await assert.rejects(hashkv(hostile, newest, context), { code: 'bundle.entry' });
     assert.equal(existsSync(join(folder, 'out.db')), false);
   });
 

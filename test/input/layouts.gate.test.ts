@@ -179,7 +179,7 @@ test('takes a data directory for a member, although the database of a v2 backup 
 test('takes a data directory with a snapshot.db for a member', async (t) => {
   const folder = writeFiles(scratch(t), { 'snapshot.db': BACKUP });
   plantMember(folder);
-  assert.equal((await verifyAll([folder])).backups[0]!.kind, 'data directory');
+  assert.equal((await verifyAll([folder])).inputs[0]!.kind, 'data directory');
 });
 
 test('names a backup in a data directory as not checked', async (t) => {

@@ -11,7 +11,7 @@ import { plainContext } from '../../src/context.ts';
 import { openInput } from '../../src/input/input.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { checkUpgrade } from '../../src/commands/upgrade-check/upgrade-check.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { verifySnapshot, type VerifySnapshotOptions } from '../../src/commands/verify/verify.ts';
@@ -31,7 +31,7 @@ cpSync(plain, level, { recursive: true });
 rmSync(join(level, database));
 writeDatabase(join(level, database), levelOf(join(plain, database)));
 
-const newest = { revision: 0 };
+const newest = { rev: 0 };
 const verify = (path: string, options: VerifySnapshotOptions = {}): Promise<VerifyReport> =>
   verifySnapshot(path, options, context);
 const bytesOf = ({ bytes }: VerifyReport): string[] =>
@@ -57,26 +57,26 @@ test('verify accounts for every byte of a LevelDB and modifies none', async () =
 });
 
 test('reads a LevelDB directly, in a member directory and in an archive', async () => {
-  const expected = await hashKV(plain, newest, context);
+  const expected = await hashkv(plain, newest, context);
   const bare = join(level, database);
   const files = readdirSync(bare).map((name) => [`etcd/${database}/${name}`, readFileSync(join(bare, name))]);
   const packed = join(folder, 'level.tar.gz');
   writeFileSync(packed, gzipSync(tarOf(Object.fromEntries(files) as Record<string, Uint8Array>)));
   for (const path of [level, join(level, 'member'), bare, packed])
-    assert.deepEqual(await hashKV(path, newest, context), expected, path);
+    assert.deepEqual(await hashkv(path, newest, context), expected, path);
   assert.throws(() => inPlacePathOf(packed, 'defrag'), { code: 'kind.packed', message: /is an archive/ });
 });
 
 test('restores a LevelDB member with its WAL to an etcd data directory', async () => {
   const dataDir = join(folder, 'restored');
   await restoreSnapshot(level, { target: { dataDir } }, context);
-  assert.deepEqual(await hashKV(dataDir, newest, context), await hashKV(plain, newest, context));
+  assert.deepEqual(await hashkv(dataDir, newest, context), await hashkv(plain, newest, context));
 });
 
 test('restores a bare LevelDB without a SHA-256', async () => {
   const dataDir = join(folder, 'restored-bare');
   await restoreSnapshot(join(level, database), { target: { dataDir } }, context);
-  assert.equal((await hashKV(dataDir, newest, context)).hash, (await hashKV(plain, newest, context)).hash);
+  assert.equal((await hashkv(dataDir, newest, context)).hash, (await hashkv(plain, newest, context)).hash);
 });
 
 test('refuses to restore into the LevelDB that it reads', async () => {
@@ -95,7 +95,7 @@ test('bundles a LevelDB as a bbolt database', async () => {
   await createBundle({ ...options, paths: [level] }, context);
   assert.equal((await verify(file)).verdict, 'GOOD');
   assert.ok((await verify(file)).starts.some(({ obstacle }) => obstacle === undefined));
-  assert.deepEqual(await hashKV(file, newest, context), await hashKV(plain, newest, context));
+  assert.deepEqual(await hashkv(file, newest, context), await hashkv(plain, newest, context));
 });
 
 test('reports that no etcd version starts from a LevelDB', async () => {
@@ -130,7 +130,7 @@ test('reports a flipped bit for every layer selection and computes no hash', asy
       [table],
     );
   }
-  await assert.rejects(hashKV(damaged, newest, context), { code: 'level.block.checksum' });
+  await assert.rejects(hashkv(damaged, newest, context), { code: 'level.block.checksum' });
   // Only the manifest records data that was lost before bundling.
   const to = { file: join(folder, 'damaged.tar.gz') };
   const options = {

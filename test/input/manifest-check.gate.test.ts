@@ -8,7 +8,7 @@ import { realDisk } from '../../src/base/fs/disk.ts';
 import { ioError } from '../../src/base/fs/io-error.ts';
 import { adviceText } from '../../src/check/advice.ts';
 import { worstOutcome } from '../../src/check/outcome.ts';
-import type { Layer, VerifyReport } from '../../src/check/report.ts';
+import type { Layer } from '../../src/check/report.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
 import {
@@ -20,6 +20,7 @@ import {
 } from '../../src/input/manifest.ts';
 import { inPlacePathOf } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
+import type { VerifyResult } from '../../src/commands/verify/result.ts';
 import { verifySnapshot } from '../../src/commands/verify/verify.ts';
 import { BIN, runProgram } from '../cli/program.ts';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
@@ -330,7 +331,7 @@ test('applies the size limit to a stream that is not compressed', () => {
     const firstCodeOf = (sizeBytesMax: number): string | undefined => {
       const args = [BIN, 'verify', '-', '--json', `--max-size=${sizeBytesMax}`];
       const { stdout } = spawnSync(process.execPath, args, { input, encoding: 'utf8' });
-      return (JSON.parse(stdout) as VerifyReport).findings[0]?.code;
+      return (JSON.parse(stdout) as VerifyResult).inputs[0]!.findings[0]?.code;
     };
     assert.equal(firstCodeOf(input.length), undefined);
     assert.equal(firstCodeOf(input.length - 1), 'bundle.bomb');

@@ -9,7 +9,7 @@ import { verify } from '../../src/check/verify.ts';
 import { CorruptError } from '../../src/errors.ts';
 import { ALARM_ACTION, ALARM_TYPE, alarmRequest } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { saveSnapshot } from '../../src/commands/save/save.ts';
 import { copyMember } from '../support/member-copy.ts';
@@ -77,7 +77,7 @@ for (const [writer, replayers] of REPLAYS) {
           { dataDir, output: `${copy}.db`, targetVersion, acceptsLoss: true },
           context,
         );
-        const { hash } = await hashKV(output, { revision: 0 }, context);
+        const { hash } = await hashkv(output, {}, context);
         assert.deepEqual([revision, hash], [expected.header.revision, expected.hash], targetVersion);
         assert.deepEqual(
           (await verify(copy)).findings.filter(({ severity }) => severity !== 'note'),
@@ -159,7 +159,7 @@ test(
         counts[saved ? (damageCount === 0 ? 'good' : 'recovered') : 'refused']++;
         if (!saved) continue;
         if (damageCount === 0) assert.equal(saved.base, 'database');
-        const { hash } = await hashKV(saved.output, { revision: 0 }, context);
+        const { hash } = await hashkv(saved.output, {}, context);
         assert.equal(hash, (await hashKv(server, saved.revision)).hash);
       }
       await server.kill();

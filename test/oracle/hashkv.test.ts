@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV, type HashKVReport } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv, type HashkvResult } from '../../src/commands/hashkv/hashkv.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
@@ -36,9 +36,9 @@ const COMPACTED = 'mvcc: required revision has been compacted';
 const FUTURE = 'mvcc: required revision is a future revision';
 
 /** Returns our hash, or the upstream error message. */
-async function ourHash(path: string, revision: number): Promise<HashKVReport | string> {
+async function ourHash(path: string, revision: number): Promise<HashkvResult | string> {
   try {
-    return await hashKV(path, { revision }, plainContext());
+    return await hashkv(path, { rev: revision }, plainContext());
   } catch (error) {
     if (error instanceof ToolError && error.upstream !== undefined) return error.upstream;
     throw error;
@@ -46,7 +46,7 @@ async function ourHash(path: string, revision: number): Promise<HashKVReport | s
 }
 
 /** Returns the server's hash through its HTTP gateway, which is faster than etcdctl. 3.4 lacks this path. */
-async function serverHash(server: EtcdServer, revision: number): Promise<HashKVReport | string> {
+async function serverHash(server: EtcdServer, revision: number): Promise<HashkvResult | string> {
   if (server.version === '3.4') {
     const { hash, compactRevision, header } = await hashKv(server, revision);
     return { hash, hashRevision: revision === 0 ? header.revision : revision, compactRevision };
@@ -141,7 +141,10 @@ for (const version of VERSIONS) {
       const { revision } = await runLoad(server, load);
       const atRest = nextBackup();
       await compareMoment(server, atRest);
-      assert.equal((await hashKv(server)).hash, (await hashKV(atRest, { revision }, plainContext())).hash);
+      assert.equal(
+        (await hashKv(server)).hash,
+        (await hashkv(atRest, { rev: revision }, plainContext())).hash,
+      );
       await compareTombstones(server, nextBackup);
       await ask(server, ['del', '', '--prefix']);
       await compareMoment(server, nextBackup());
@@ -152,12 +155,12 @@ for (const version of VERSIONS) {
 }
 
 /** Returns etcdutl's hash. Uses a copy because etcdutl modifies its input. */
-async function etcdutlHash(database: string, revision: number): Promise<HashKVReport | string> {
+async function etcdutlHash(database: string, revision: number): Promise<HashkvResult | string> {
   const copy = `${database}.copy`;
   copyFileSync(database, copy);
   const result = await etcdutl('3.7', ['hashkv', copy, `--rev=${revision}`, '--write-out=json']);
   if (result.code !== 0) return /^Error: (.*)$/m.exec(result.stderr)?.[1] ?? result.stderr;
-  return JSON.parse(result.stdout) as HashKVReport;
+  return JSON.parse(result.stdout) as HashkvResult;
 }
 
 async function compareWithEtcdutl(database: string, revisions: readonly number[]): Promise<void> {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { fetchSnapshot } from '../../src/commands/save/fetch.ts';
 import { selfSigned } from '../support/authority.ts';
 import { differingRows, readDatabaseRows } from '../support/database-rows.ts';
@@ -29,7 +29,7 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
       assert.equal(report.revision, header.revision);
       assert.match(report.serverVersion ?? 'none', version === '3.5' ? /^none$/ : /^3\.[67]\.0$|^none$/);
       for (const path of [ours, theirs])
-        assert.equal((await hashKV(path, { revision: 0 }, plainContext())).hash, hash, path);
+        assert.equal((await hashkv(path, {}, plainContext())).hash, hash, path);
     });
     const differing = differingRows(readDatabaseRows(ours), readDatabaseRows(theirs));
     assert.deepEqual(

@@ -7,7 +7,7 @@ import { test, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { saveSnapshot, type SaveReport } from '../../src/commands/save/save.ts';
 import { type DatabaseRows, differingRows, readDatabaseRows } from '../support/database-rows.ts';
 import { treeOf } from '../support/member-copy.ts';
@@ -256,7 +256,7 @@ for (const version of TESTED) {
       assert.match(content.alarms, /NOSPACE/);
       for (const { output } of [report, longer]) {
         assert.deepEqual(difference(output, rows, GOES_ON), []);
-        const ours = await hashKV(output, { revision: report.revision }, plainContext());
+        const ours = await hashkv(output, { rev: report.revision }, plainContext());
         assert.deepEqual(ours, { hash, hashRevision: report.revision, compactRevision });
       }
       await acceptedByEtcdutl(version, report);
@@ -359,7 +359,7 @@ for (const version of TESTED) {
         await server.stop();
         assert.equal(header.revision, report.revision);
         assert.deepEqual(ofLoad(kvs.map(({ key }) => key.toString())), ofLoad(committed));
-        const ours = await hashKV(report.output, { revision: report.revision }, plainContext());
+        const ours = await hashkv(report.output, { rev: report.revision }, plainContext());
         assert.deepEqual(ours, { hash, hashRevision: report.revision, compactRevision });
         // --force-new-cluster changes the membership, and a backup without the tail has an origin record.
         const isExpected = new RegExp(

@@ -12,7 +12,7 @@ import { ENTRY_TYPE } from '../../src/format/proto/raftpb.ts';
 import { requestOf } from '../../src/format/proto/request.ts';
 import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { readDatabaseRows } from '../support/database-rows.ts';
 import { openAt, putKeys, takeSnapshot } from '../support/opened-member.ts';
 import { scratch } from '../support/scratch.ts';
@@ -102,7 +102,7 @@ for (const version of TAKEN_OVER.filter(isTestedInFull)) {
           await putKeys(member, `more${round}/`, PUTS);
           await member.release();
           await assertSound(dataDir);
-          const ours = await hashKV(dataDir, { revision: 0 }, plainContext());
+          const ours = await hashkv(dataDir, {}, plainContext());
 
           const again = await startAlone(version, start);
           t.after(() => again.kill());

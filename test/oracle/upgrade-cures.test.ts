@@ -95,7 +95,7 @@ describe('following a hint resolves the finding', { skip, concurrency: 3 }, () =
       await ask(server, ['put', 'a', String(i)]);
       const report = await verdictOn(dataDir, '3.7');
       assertReady(report);
-      assert.ok(report.isRunning);
+      assert.ok(report.running);
     }
   });
 

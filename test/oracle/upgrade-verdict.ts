@@ -4,19 +4,19 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Finding } from '../../src/errors.ts';
+import type { FindingJson } from '../../src/ui/report-entry.ts';
 import { plainContext } from '../../src/context.ts';
 import {
   checkUpgrade,
-  type UpgradeCheckOptions,
-  type UpgradeReport,
+  type TargetServer,
+  type UpgradeCheckResult,
 } from '../../src/commands/upgrade-check/upgrade-check.ts';
 import { ask, type EtcdServer, etcdctl, OracleError, type StartOptions, startEtcd } from './etcd.ts';
 
-export type Target = UpgradeCheckOptions['to'] & ('3.5' | '3.6' | '3.7');
+export type Target = TargetServer['to'] & ('3.5' | '3.6' | '3.7');
 
 /** etcd's log message for each finding code. */
-const REASONS: Partial<Record<Finding['code'], RegExp>> = {
+const REASONS: Record<string, RegExp> = {
   'upgrade.storage-version': /version \\"3\.\d\.0\\" is not supported/,
   'upgrade.cluster-version': /server version is lower than determined cluster version/,
   'upgrade.downgrade': /server version is not allowed to join when downgrade is enabled/,
@@ -33,24 +33,24 @@ const NEVER_MS = 5000;
 export function verdictOn(
   dataDir: string,
   to: Target,
-  over: Partial<UpgradeCheckOptions> = {},
-): Promise<UpgradeReport> {
+  over: Partial<TargetServer> = {},
+): Promise<UpgradeCheckResult> {
   return checkUpgrade(dataDir, { to, quotaBytes: 0, learnersMax: 1, ...over }, plainContext());
 }
 
-const ofSeverity = ({ findings }: UpgradeReport, severity: Finding['severity']): Finding[] =>
+const ofSeverity = ({ findings }: UpgradeCheckResult, severity: FindingJson['severity']): FindingJson[] =>
   findings.filter((finding) => finding.severity === severity);
 
-const messagesOf = (findings: readonly Finding[]): string =>
+const messagesOf = (findings: readonly FindingJson[]): string =>
   findings.map(({ message }) => message).join('\n');
 
-export function assertReady(report: UpgradeReport): void {
+export function assertReady(report: UpgradeCheckResult): void {
   const against = report.findings.filter(({ severity }) => severity !== 'note');
   assert.deepEqual(messagesOf(against), '');
 }
 
 /** Asserts that etcd's log matches one of the fatal findings. */
-export function assertReasonTold(report: UpgradeReport, error: unknown): void {
+export function assertReasonTold(report: UpgradeCheckResult, error: unknown): void {
   assert.ok(error instanceof OracleError);
   const fatal = ofSeverity(report, 'fatal');
   const isTold = fatal.some(({ code }) => REASONS[code]?.test(error.message));
@@ -61,7 +61,7 @@ export function assertReasonTold(report: UpgradeReport, error: unknown): void {
 export async function assertRight(
   dataDir: string,
   to: Target,
-  { start = {}, check = {} }: { start?: Partial<StartOptions>; check?: Partial<UpgradeCheckOptions> } = {},
+  { start = {}, check = {} }: { start?: Partial<StartOptions>; check?: Partial<TargetServer> } = {},
 ): Promise<string[]> {
   const report = await verdictOn(dataDir, to, check);
   const isFatal = ofSeverity(report, 'fatal').length > 0;
@@ -89,7 +89,7 @@ export async function assertRight(
 }
 
 /** Asserts that a running server shows the problem that a finding predicts. */
-async function assertSeen({ code, message }: Finding, server: EtcdServer): Promise<void> {
+async function assertSeen({ code, message }: FindingJson, server: EtcdServer): Promise<void> {
   if (code === 'upgrade.membership') {
     const { stdout } = await ask(server, ['member', 'list']);
     const gone = [...message.matchAll(/([0-9a-f]+) is no longer a member/g)].map((match) => match[1]!);

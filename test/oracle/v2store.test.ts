@@ -9,7 +9,7 @@ import { realDisk } from '../../src/base/fs/disk.ts';
 import { editBolt } from '../../src/format/bolt/tx.ts';
 import { plainContext } from '../../src/context.ts';
 import { migrate, type MigrateOptions, type MigrateResult } from '../../src/commands/migrate/migrate.ts';
-import { checkV2Store, type V2StoreReport } from '../../src/commands/check-v2store/check-v2store.ts';
+import { checkV2store, type CheckV2storeResult } from '../../src/commands/check-v2store/check-v2store.ts';
 import {
   ask,
   etcdutl,
@@ -37,7 +37,7 @@ function run(dataDir: string, to: string, over: Partial<MigrateOptions> = {}): P
 }
 
 /** Returns the last sentence that both programs print. */
-function sentenceOf({ storePaths, requestCount }: V2StoreReport): string {
+function sentenceOf({ storePaths, requestCount }: CheckV2storeResult): string {
   if (storePaths.length > 0 && requestCount > 0)
     return 'detected custom v2 content in both v2store and WAL records';
   if (storePaths.length > 0) return 'detected custom content in v2store';
@@ -49,7 +49,7 @@ function sentenceOf({ storePaths, requestCount }: V2StoreReport): string {
 async function assertSameVerdict(dataDir: string, expected: string): Promise<void> {
   const { stdout, stderr } = await etcdutl('3.5', ['check', 'v2store', `--data-dir=${dataDir}`]);
   assert.ok(`${stdout}${stderr}`.includes(expected), `${stdout}${stderr}`);
-  assert.equal(sentenceOf(await checkV2Store({ dataDir }, plainContext())), expected);
+  assert.equal(sentenceOf(await checkV2store(dataDir, {}, plainContext())), expected);
 }
 
 /** Creates a stopped 3.5 member. `puts` specifies whether each v2 key is written before or after the last .snap. */

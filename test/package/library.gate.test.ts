@@ -21,7 +21,7 @@ test('exports the functions that the commands call, and their errors', () => {
 test('the functions work without the CLI', async () => {
   const path = fixture('snap/snap-3.6.db');
   assert.equal((await library.status(path)).hash, 1623058499);
-  assert.equal((await library.verify(path)).verdict, 'GOOD');
+  assert.equal((await library.verify(path)).verdict, 'good');
   assert.equal((await library.hashkv(path, { rev: 13 })).hash, 2104891059);
   const refusal = library.hashkv(path, { rev: 1 });
   await assert.rejects(

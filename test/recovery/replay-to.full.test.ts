@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { realDisk } from '../../src/base/fs/disk.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { readState } from '../../src/replay/state.ts';
 import type { Until } from '../../src/replay/until.ts';
 import { grant } from '../store/apply/state-machine.ts';
@@ -46,7 +46,7 @@ async function assertRecovers(
 ): Promise<string> {
   const output = join(scratch(t), 'rescued.db');
   const { verdict, revision } = await recoverGraded(inputs, { until, output }, context);
-  const { hash, compactRevision } = await hashKV(output, { revision: 0 }, context);
+  const { hash, compactRevision } = await hashkv(output, {}, context);
   assert.deepEqual(
     { ...state, verdict, revision, compactRevision, hash },
     { ...state, verdict: 'CONSISTENT' },

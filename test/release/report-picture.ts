@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { plainContext } from '../../src/context.ts';
-import { writeHtmlReport } from '../../src/commands/report/report.ts';
+import { report } from '../../src/commands/report/report.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { projectRoot } from '../support/project.ts';
 import { launchChromium } from './browser.ts';
@@ -19,7 +19,7 @@ try {
   process.chdir(folder);
   const backup = readFileSync(kubernetesDatabase('k8s-small-after'));
   writeFileSync('backup.db', backup.fill(0, LEAF * PAGE_SIZE, (LEAF + 1) * PAGE_SIZE));
-  await writeHtmlReport('backup.db', { output: 'report.html' }, plainContext());
+  await report('backup.db', { output: 'report.html' }, plainContext());
   const page = await browser.newPage({ viewport: { width: 1170, height: 800 } });
   await page.goto(pathToFileURL('report.html').href);
   const { y } = (await page.locator('#busiest').boundingBox())!;

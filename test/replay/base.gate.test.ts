@@ -18,7 +18,7 @@ import { BoltFile } from '../../src/format/bolt/file.ts';
 import { formatSnapName, receivedName } from '../../src/format/snap/file.ts';
 import { listSegments, WalReader } from '../../src/format/wal/reader.ts';
 import { plainContext } from '../../src/context.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { type SaveReport, saveSnapshot } from '../../src/commands/save/save.ts';
@@ -78,12 +78,11 @@ test('zero-filled-database: rebuilds the state from a complete WAL', async (t) =
 for (const version of ['3.4', '3.5', '3.6', '3.7'] as const) {
   test(`rebuilds the deleted database of etcd ${version} with the same hash`, async (t) => {
     const dataDir = copyFixture(scratch(t), version);
-    const expected = await hashKV(databasePath(dataDir), { revision: 0 }, plainContext());
+    const expected = await hashkv(databasePath(dataDir), {}, plainContext());
     const { facts } = await verify(dataDir);
     rmSync(databasePath(dataDir));
     const { output } = await save(dataDir);
-    for (const path of [output, dataDir])
-      assert.deepEqual(await hashKV(path, { revision: 0 }, plainContext()), expected);
+    for (const path of [output, dataDir]) assert.deepEqual(await hashkv(path, {}, plainContext()), expected);
     assert.equal((await verify(output)).facts['storageVersion'], facts['storageVersion']);
   });
 }
@@ -177,7 +176,7 @@ test('copied-while-running: reports the damage and restores revision 9924', asyn
   const dataDir = join(scratch(t), 'restored');
   await restoreSnapshot(archive, { target: { dataDir } }, plainContext());
   // etcd 3.6 computes this hash when it starts from the WAL alone.
-  const { hash, hashRevision } = await hashKV(dataDir, { revision: 0 }, plainContext());
+  const { hash, hashRevision } = await hashkv(dataDir, {}, plainContext());
   assert.deepEqual([hash, hashRevision], [1191945329, 9924]);
 });
 

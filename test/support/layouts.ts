@@ -7,8 +7,9 @@ import { deflateSync, gzipSync } from 'node:zlib';
 import { startEncryption } from '../../src/format/archive/age.ts';
 import { plainContext } from '../../src/context.ts';
 import { listInputs, type ListOptions } from '../../src/input/backup-list.ts';
-import type { BackupSummary } from '../../src/commands/verify/backup-summary.ts';
-import { verifySeries } from '../../src/commands/verify/verify-series.ts';
+import { toExitStatus } from '../../src/commands/verify/command.ts';
+import { BACKUP_STATES, type BackupState } from '../../src/commands/verify/states.ts';
+import { type Series, verifySeries } from '../../src/commands/verify/verify-series.ts';
 import { verifySnapshot } from '../../src/commands/verify/verify.ts';
 import { tarOf, zipOf } from './archives.ts';
 import { readFixture, unpacked } from './fixtures.ts';
@@ -92,13 +93,23 @@ export function writeFiles(folder: string, files: Files): string {
   return folder;
 }
 
+interface CountedSeries extends Series {
+  outcome: ReturnType<typeof toExitStatus>;
+  counts: Record<BackupState, number>;
+}
+
 /** Verifies operands as the command does, with the test key. */
-export async function verifyAll(paths: readonly string[], options: ListOptions = {}): Promise<BackupSummary> {
+export async function verifyAll(paths: readonly string[], options: ListOptions = {}): Promise<CountedSeries> {
   const context = plainContext({ identities: [IDENTITY] });
   const lists = await listInputs(paths, options, context);
-  return await verifySeries(
+  const series = await verifySeries(
     lists,
     { ...options, verify: ({ path }) => verifySnapshot(path, {}, context) },
     context,
   );
+  const counts = BACKUP_STATES.map((state) => [
+    state,
+    series.backups.filter((backup) => backup.state === state).length,
+  ]);
+  return { ...series, outcome: toExitStatus(series.verdict), counts: Object.fromEntries(counts) };
 }

@@ -6,7 +6,7 @@ import type { EffectiveWal } from '../../src/datadir/effective-wal.ts';
 import type { MemberState } from '../../src/datadir/member-state.ts';
 import { type MigrationPaths, readMember } from '../../src/datadir/reader.ts';
 import { obstaclesTo } from '../../src/datadir/upgrade.ts';
-import { hashKV } from '../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { migrate, type MigrateOptions, type MigrateResult } from '../../src/commands/migrate/migrate.ts';
 import { parseTarget } from '../../src/commands/migrate/plan.ts';
 
@@ -39,7 +39,7 @@ export async function obstaclesIn(dataDir: string, to: string): Promise<string[]
 }
 
 export async function hashOf(dataDir: string): Promise<number> {
-  return (await hashKV(databaseOf(dataDir), { revision: 0 }, plainContext())).hash;
+  return (await hashkv(databaseOf(dataDir), {}, plainContext())).hash;
 }
 
 /** Returns a logger that records its messages. */

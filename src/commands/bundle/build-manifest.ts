@@ -39,7 +39,7 @@ import { type InputPaths, recognise } from '../../datadir/paths.ts';
 import { readSchemaLeniently } from '../../datadir/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { type SchemaState, schemaVersionOf } from '../../store/schema/state.ts';
-import { hashKV } from '../hashkv/hashkv.ts';
+import { hashkv } from '../hashkv/hashkv.ts';
 
 export interface ManifestOptions {
   path: string;
@@ -259,7 +259,7 @@ async function hashOf(
   context: Context,
 ): Promise<BundleHash | undefined> {
   try {
-    const { hash, hashRevision, compactRevision } = await hashKV(database, { revision: 0 }, context);
+    const { hash, hashRevision, compactRevision } = await hashkv(database, {}, context);
     return { hash, revision: hashRevision, compactRevision };
   } catch (error) {
     if (damage.length > 0 && isDataError(error)) return undefined;

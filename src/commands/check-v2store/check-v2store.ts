@@ -9,39 +9,43 @@ import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/da
 import { chooseSegments } from '../../format/wal/name.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { openInput } from '../../input/input.ts';
 import { assertStopped } from '../../datadir/assert-stopped.ts';
 import { memberDatabaseOf } from '../../datadir/paths.ts';
 import { readSegments } from '../../datadir/reader.ts';
 import { findV2Data } from '../../datadir/v2-data.ts';
+import type { RunOptions } from '../../ui/options.ts';
 
-export interface V2StoreOptions {
-  dataDir: string;
+/** The options of `checkV2store`. */
+export interface CheckV2storeOptions extends RunOptions {
   /** WAL directory, if it is outside the data directory. */
   walDir?: string | undefined;
 }
 
-/** The result of `check v2store`. */
-export interface V2StoreReport {
-  /** Name of the .snap file that was read, if any. */
-  snap: string | undefined;
+/** The result of `checkV2store`. */
+export interface CheckV2storeResult {
+  /** The input, as it was given. */
+  path: string;
+  /** `ready`: there is no v2 data. `not-ready`: v2 data prevents etcd 3.6 from starting. */
+  verdict: 'ready' | 'not-ready';
+  /** Name of the .snap file that was read. */
+  snap: string | null;
   /** The first few paths of v2 data in the .snap file. */
   storePaths: string[];
-  /** Number of requests in the WAL that 3.6 cannot read. */
+  /** Number of requests in the WAL that etcd 3.6 cannot read. */
   requestCount: number;
-  /** Description of the first request that etcd 3.6 cannot read. */
-  firstRequest: string | undefined;
+  /** Description of the first of those requests. */
+  firstRequest: string | null;
 }
 
 /** Reports the v2 data of a member. Throws if it is running, or if the WAL or the .snap file cannot be read. */
-export async function checkV2Store(options: V2StoreOptions, context: Context): Promise<V2StoreReport> {
-  using input = await openInput(options.dataDir, options, context);
+export async function checkV2store(
+  path: string,
+  options: CheckV2storeOptions,
+  context: Context,
+): Promise<CheckV2storeResult> {
+  using input = await openInput(path, options, context);
   input.assertSound();
-  return await input.withDisplayPaths(checkOpened(input));
-}
-
-async function checkOpened(input: OpenedInput): Promise<V2StoreReport> {
-  const { context } = input;
   const memberDir = join(input.path, MEMBER_DIRECTORY);
   const walDir = input.walDir ?? join(memberDir, WAL_DIRECTORY);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading the log') });
@@ -54,8 +58,14 @@ async function checkOpened(input: OpenedInput): Promise<V2StoreReport> {
   }
   assertStopped(memberDatabaseOf(memberDir));
   const wal = await readSegments(segments, pacer);
-  const { snap, ...report } = findV2Data(join(memberDir, SNAP_DIRECTORY), wal, context.log);
+  const {
+    snap,
+    storePaths,
+    requestCount,
+    firstRequest = null,
+  } = findV2Data(join(memberDir, SNAP_DIRECTORY), wal, context.log);
   // Check that the WAL reaches back to the snapshot. Without a snapshot, all entries in the WAL are examined.
   if (snap) chooseSegments(segments, snap.index, walDir);
-  return { snap: snap?.name, ...report };
+  const verdict = storePaths.length > 0 || requestCount > 0 ? 'not-ready' : 'ready';
+  return { path, verdict, snap: snap?.name ?? null, storePaths, requestCount, firstRequest };
 }

@@ -1,19 +1,18 @@
 /** The `check v2store` command. */
 import { ToolError } from '../../errors.ts';
-import { CHECK_V2STORE_FLAGS, v2storeEntry } from './options.ts';
-import type { V2StoreReport } from './check-v2store.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { writeOut } from '../../ui/output.ts';
-import { choosePrinter } from '../../ui/print/printer.ts';
+import { formatOf } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import type { CheckV2storeResult } from './check-v2store.ts';
 
 const FLAGS = {
-  'data-dir': { ...SHARED_FLAGS['data-dir'], isRequired: true },
-  ...CHECK_V2STORE_FLAGS,
+  'data-dir': { ...SHARED_FLAGS['data-dir'], isRequired: true, isCommandOnly: true },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
 } as const satisfies Flags;
 
-export const v2store = defineCommand({
+export const checkV2storeCommand = defineOperation({
   name: 'check v2store',
   summary: 'Check for v2 API data, which prevents etcd 3.6 from starting',
   detail:
@@ -24,30 +23,23 @@ export const v2store = defineCommand({
     ['check v2store /var/lib/etcd', 'check a stopped member before an upgrade from 3.5'],
     ['check v2store /var/lib/etcd --wal-dir /wal', 'check a member whose WAL is on a separate disk'],
   ],
-  run,
+  load: async () => (await import('./check-v2store.ts')).checkV2store,
+  inputs: ({ flags }) => [flags['data-dir']],
+  status: ({ verdict }) => (verdict === 'ready' ? 'good' : 'failed'),
+  async run(call, { perform, print }) {
+    const result = await perform();
+    // etcdutl prints its message regardless of the output format.
+    if (!call.style.compat && formatOf(call) !== 'simple') return print(result);
+    if (result.verdict !== 'ready') throw foundError(result);
+    if (!call.flags.quiet) writeOut('No custom content found in both v2store and WAL records.\n');
+    return 'good';
+  },
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<void> {
-  const print = choosePrinter(call);
-  const { flags } = call;
-  const options = { dataDir: flags['data-dir'], walDir: flags['wal-dir'] };
-  const { checkV2Store } = await import('./check-v2store.ts');
-  const report = await checkV2Store(options, await call.context());
-  const { storePaths, requestCount } = report;
-  if (storePaths.length > 0 || requestCount > 0) throw foundError(report, options.dataDir);
+/** Finds the data of the v2 API in a stopped member. Throws `RefusedError` if etcd runs on it, and `CorruptError`. */
+export const checkV2store = checkV2storeCommand.call;
 
-  // etcdutl prints the message below regardless of the output format.
-  if (call.style.compat || flags['write-out'] === 'simple') {
-    writeOut('No custom content found in both v2store and WAL records.\n');
-    return;
-  }
-  print({ entries: [v2storeEntry(report)] });
-}
-
-function foundError(
-  { snap, storePaths, requestCount, firstRequest }: V2StoreReport,
-  dataDir: string,
-): ToolError {
+function foundError({ path, snap, storePaths, requestCount, firstRequest }: CheckV2storeResult): ToolError {
   const isInStore = storePaths.length > 0;
   const isInLog = requestCount > 0;
   const text = isInStore
@@ -63,5 +55,5 @@ function foundError(
       `the log holds ${requestCount} such requests, the first is ${firstRequest}: a new .snap file puts them out of the way`,
     );
   }
-  return new ToolError('v2store.custom-content', text, { where: { file: dataDir }, hint: hints.join('\n') });
+  return new ToolError('v2store.custom-content', text, { where: { file: path }, hint: hints.join('\n') });
 }

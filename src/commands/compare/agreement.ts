@@ -67,11 +67,13 @@ async function groupByHash(
   const groups: HashGroup[] = [];
   for (const member of holders) {
     const options = { revision, compactRevision: isAsServed ? undefined : compactRevision };
-    const hash = await hashOf(member, options, open, context);
+    const hash = await hashMember(member, options, open, context);
     if (hash === undefined) continue;
-    const opponents = conflicts.flatMap((one) => (one.members.includes(member) ? one.members : []));
+    const opponents = conflicts.flatMap((conflict) =>
+      conflict.members.includes(member) ? conflict.members : [],
+    );
     const group = groups.find(
-      (one) => one.hash === hash && !one.members.some((other) => opponents.includes(other)),
+      (group) => group.hash === hash && !group.members.some((other) => opponents.includes(other)),
     );
     if (group) group.members.push(member);
     else groups.push({ hash, members: [member] });
@@ -94,7 +96,7 @@ function commonRevision(members: readonly ComparedMember[]): number {
 }
 
 /** Returns the member's hash, or undefined if its records are damaged. */
-async function hashOf(
+async function hashMember(
   member: ComparedMember,
   options: { revision: number; compactRevision: number | undefined },
   open: OpenMember,

@@ -2,66 +2,45 @@
 import { disposableList } from '../../base/closing.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
+import { isDirectoryKind } from '../../datadir/paths.ts';
+import { UsageError } from '../../errors.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertUnchanged, openDatabase } from '../../store/database.ts';
+import type { RunOptions } from '../../ui/options.ts';
 import { type Agreement, findAgreement } from './agreement.ts';
 import { type Conflict, findRelations } from './conflicts.ts';
 import { findDivergence, type Divergence } from './divergence.ts';
-import { type ComparedMember, examineMember, type OpenMember, comparedPathOf } from './member.ts';
+import { type ComparedMember, examineMember, type OpenMember, comparedPath } from './member.ts';
 import { judgeCompleteness, type RankedMember, rankMembers } from './ranking.ts';
 import type { RecordRange } from './records.ts';
+import { type CompareReport, type CompareResult, type MemberDivergence, toCompareResult } from './result.ts';
 
-/** The result of `compare`. */
-export interface CompareReport {
-  /** Members in argument order. */
-  members: ComparedMember[];
-  /** Members grouped by cluster. Data is compared only if there is a single cluster. */
-  clusters: ComparedMember[][];
-  /** Result of the hash comparison, or undefined if no two members have a revision in common. */
-  agreement: Agreement | undefined;
-  /**
-   * First divergence of each group of members whose data differs from the reference member. The reference is the
-   * best-ranked member that was hashed.
-   */
-  divergences: MemberDivergence[];
-  /** Pairs of undamaged members that cannot be of one history. */
-  conflicts: Conflict[];
-  /** Whether members differ, and are not known to come from one raft log. */
-  isForked: boolean;
-  /** The members of the first rank. Empty if members differ, and nothing shows which data is right. */
-  recommended: ComparedMember[];
-  /** Members from best to worst. Empty if there are several clusters. */
-  ranking: RankedMember[];
-  /** Whether the best-ranked member has every acknowledged write. Undefined if there is no WAL to decide this from. */
-  completeness: ReturnType<typeof judgeCompleteness>;
-}
-
-/** The point at which two members diverge. `divergence.ours` refers to `from`. */
-export interface MemberDivergence {
-  from: ComparedMember;
-  member: ComparedMember;
-  divergence: Divergence;
-}
+/** The options of `compare`. It has only those of every function. */
+export interface CompareOptions extends RunOptions {}
 
 /** Compares data directories, databases and backups. Throws if an input is missing or changes while it is read. */
+export async function compareInputs(
+  inputs: string | readonly string[],
+  _options: CompareOptions,
+  context: Context,
+): Promise<CompareResult> {
+  const report = await compareMembers([inputs].flat(), context);
+  if (report.members.length === 1 && !isDirectoryKind(report.members[0]!.kind))
+    throw new UsageError('usage.arguments', 'compare needs a second input');
+  return toCompareResult(report);
+}
+
+/** Examines each input, and relates it to the others. */
 export async function compareMembers(paths: readonly string[], context: Context): Promise<CompareReport> {
   context.expectPhases?.(2 * paths.length);
   // All inputs stay open, because each is read more than once.
   using inputs = disposableList<OpenedInput>();
-  try {
-    for (const path of paths) inputs.push(await openInput(path, {}, context));
-    return await compareOpened(inputs, context);
-  } catch (error) {
-    throw inputs.reduce((shown, input) => input.withDisplayPaths(shown), error);
-  }
-}
-
-async function compareOpened(inputs: readonly OpenedInput[], context: Context): Promise<CompareReport> {
+  for (const path of paths) inputs.push(await openInput(path, {}, context));
   const members: ComparedMember[] = [];
-  for (const input of inputs) members.push(await input.withDisplayPaths(examineMember(input)));
+  for (const input of inputs) members.push(await examineMember(input));
   const open: OpenMember = (member) =>
-    openDatabase(comparedPathOf(inputs[members.indexOf(member)]!, member.receivedIndex));
-  const clusters = clustersOf(members);
+    openDatabase(comparedPath(inputs[members.indexOf(member)]!, member.receivedIndex));
+  const clusters = groupByCluster(members);
   if (clusters.length > 1) {
     return {
       members,
@@ -84,7 +63,9 @@ async function compareOpened(inputs: readonly OpenedInput[], context: Context): 
   // The position in raft does not show which of two versions of the data is right.
   const unsuspected = ranking.flatMap(({ member, isSuspect }) => (isSuspect ? [] : member));
   const best = ranking.flatMap(({ member, rank }) => (rank === 1 ? member : []));
-  const isContested = best.some((one) => [...best, ...unsuspected].some((other) => differ([one, other])));
+  const isContested = best.some((member) =>
+    [...best, ...unsuspected].some((other) => differ([member, other])),
+  );
   const recommended = isForked || isContested ? [] : best;
   const divergences = agreement ? await findDivergences(agreement, ranking, open, context) : [];
   const versions = agreement?.groups.filter((group) =>
@@ -115,10 +96,11 @@ function haveOtherData(
   agreement: Agreement | undefined,
 ): boolean {
   const hashes = pair.flatMap(
-    (one) => agreement?.groups.find(({ members }) => members.includes(one))?.hash ?? [],
+    (member) => agreement?.groups.find(({ members }) => members.includes(member))?.hash ?? [],
   );
   return (
-    new Set(hashes).size > 1 || conflicts.some(({ members }) => members.every((one) => pair.includes(one)))
+    new Set(hashes).size > 1 ||
+    conflicts.some(({ members }) => members.every((member) => pair.includes(member)))
   );
 }
 
@@ -126,7 +108,7 @@ function haveOtherData(
  * Groups members by the cluster id in their WAL. A backup has no cluster id, so it is assigned to a cluster by the
  * member ids that it lists.
  */
-function clustersOf(members: readonly ComparedMember[]): ComparedMember[][] {
+function groupByCluster(members: readonly ComparedMember[]): ComparedMember[][] {
   const clusters: ComparedMember[][] = [];
   for (const member of members) {
     const own = clusters.find((cluster) => cluster.every((other) => isSameCluster(member, other)));
@@ -154,13 +136,13 @@ async function findDivergences(
   for (const { members } of groups) {
     if (!from || members.includes(from)) continue;
     const [member] = members as [ComparedMember];
-    const divergence = await divergenceOf(from, member, { revision, compactRevision }, open, context);
+    const divergence = await comparePair(from, member, { revision, compactRevision }, open, context);
     if (divergence) divergences.push({ from, member, divergence });
   }
   return divergences;
 }
 
-async function divergenceOf(
+async function comparePair(
   ours: ComparedMember,
   theirs: ComparedMember,
   range: RecordRange,

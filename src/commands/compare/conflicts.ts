@@ -170,8 +170,8 @@ async function haveOtherKeys(
   if (a.revision >= b.compactRevision || a.isRunning || b.isRunning) return false;
   using earlier = open(a);
   using later = open(b);
-  const stateOf = ({ source, path }: Database): PlacedState => placeState(new BoltView(source), path);
-  return (await findConflictingKeys(stateOf(earlier), stateOf(later), { pacer, disk })).size > 0;
+  const readState = ({ source, path }: Database): PlacedState => placeState(new BoltView(source), path);
+  return (await findConflictingKeys(readState(earlier), readState(later), { pacer, disk })).size > 0;
 }
 
 /** Returns whether the WAL holds every entry of the range, as it was applied. `--force-new-cluster` can replace entries. */

@@ -85,12 +85,12 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const isRead = totalBytes > 0;
   const snapNames = files.memberDir === undefined ? [] : listNames(join(files.memberDir, SNAP_DIRECTORY));
   const receivedIndex = damageCount === 0 ? report.receivedIndex : undefined;
-  const stored = isRead ? readStored(comparedPathOf(input, receivedIndex)) : undefined;
+  const stored = isRead ? readStored(comparedPath(input, receivedIndex)) : undefined;
   const { members = [], removedMembers = [] } = stored?.schema ?? {};
   const { consistentIndex, term = 0 } = stored?.schema ?? {};
   const [memberId, clusterId] = [parseId(facts.memberId ?? ''), parseId(facts.clusterId ?? '')];
   const lastRevision =
-    receivedIndex === undefined ? facts.revision : revisionOf(comparedPathOf(input, receivedIndex));
+    receivedIndex === undefined ? facts.revision : readRevision(comparedPath(input, receivedIndex));
   const applied = consistentIndex === undefined ? undefined : { term, index: consistentIndex };
   const compactRevision = stored?.compactRevision ?? -1;
   const pacer = new Pacer({ signal: input.context.signal });
@@ -122,7 +122,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
       .map((alarm) => parseId(alarm.memberId)!),
     schemaVersion: stored && facts.storageVersion !== undefined ? schemaVersionOf(stored.schema) : undefined,
     applied,
-    last: lastPositionOf(facts, damageCount === 0 ? committedOf(input, facts, applied) : []),
+    last: lastPosition(facts, damageCount === 0 ? listCommitted(input, facts, applied) : []),
     endLoss,
     snapIndex: Math.max(0, ...snapNames.map((name) => parseSnapName(name)?.index ?? 0)),
     receivedIndex,
@@ -133,19 +133,19 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
 }
 
 /** Returns the path of the database that etcd would serve. */
-export function comparedPathOf({ files }: OpenedInput, receivedIndex: number | undefined): string {
+export function comparedPath({ files }: OpenedInput, receivedIndex: number | undefined): string {
   return receivedIndex === undefined
     ? files.database
     : join(files.memberDir!, SNAP_DIRECTORY, receivedName(receivedIndex));
 }
 
-function revisionOf(path: string): number {
+function readRevision(path: string): number {
   using database = openDatabase(path);
   return newestRevision(database.bolt);
 }
 
 /** Returns the committed positions that a member holds outside its WAL: its raft snapshots and its database. */
-function committedOf(
+function listCommitted(
   { files: { memberDir } }: OpenedInput,
   { logCommit }: VerifyReport['facts'],
   applied: WalPosition | undefined,
@@ -160,7 +160,7 @@ function committedOf(
  * Returns the end of the raft log. A member that caught up by a raft snapshot lacks the entries that it covers, and its
  * last entries may be a longer tail of an earlier term, which was never committed.
  */
-function lastPositionOf(
+function lastPosition(
   { logLastIndex, logLastTerm = 0 }: VerifyReport['facts'],
   committed: readonly WalPosition[],
 ): WalPosition | undefined {

@@ -1,96 +1,110 @@
-/** Formats the report of `compare`: the member to keep, the comparison of the data, and each member. */
+/** Formats the result of `compare`: the member to keep, the comparison of the data, and each member. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { andMore } from '../../base/text/humanize.ts';
-import { rankedMembers } from './options.ts';
-import type { CompareReport, MemberDivergence } from './compare.ts';
-import type { Agreement } from './agreement.ts';
-import type { Conflict } from './conflicts.ts';
-import type { ComparedMember } from './member.ts';
-import { placeText } from './ranking.ts';
-import type { RecordChange } from './records.ts';
-import { keyText } from '../../ui/key-text.ts';
-import type { Report } from '../../ui/report-entry.ts';
 import { labeledLine as line, wrapped } from '../../ui/print/text.ts';
+import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
+import { placeText } from './ranking.ts';
+import type {
+  ComparedCompleteness,
+  ComparedConflict,
+  ComparedData,
+  ComparedDivergence,
+  ComparedInput,
+  ComparedRecord,
+  CompareResult,
+} from './result.ts';
 
 /** Maximum number of divergent keys in the text report. */
 const SHOWN_KEYS = 10;
 
-const listed = (members: readonly ComparedMember[], word = 'and'): string => {
-  const paths = members.map(({ path }) => path);
-  const last = paths.pop()!;
-  return paths.length === 0 ? last : `${paths.join(', ')} ${word} ${last}`;
-};
-const compactedText = (revision: number): string =>
-  revision < 0 ? 'never compacted' : `compacted at ${revision}`;
+function listed(paths: readonly string[], word = 'and'): string {
+  return paths.length === 1 ? paths[0]! : `${paths.slice(0, -1).join(', ')} ${word} ${paths.at(-1)}`;
+}
+
+function findInput({ inputs }: CompareResult, wanted: string): ComparedInput {
+  return inputs.find(({ path }) => path === wanted)!;
+}
+
+function sortByRank({ inputs }: CompareResult): ComparedInput[] {
+  return inputs.toSorted((a, b) => (a.rank ?? 0) - (b.rank ?? 0));
+}
 
 /** Returns the text report. */
-export function compareText(report: CompareReport): string {
-  const { members, clusters, agreement, divergences, ranking, completeness } = report;
-  const details = members.map(memberText).join('');
+export function compareText(result: CompareResult): string {
+  const { inputs, clusters, data, conflicts, divergences, completeness } = result;
+  const details = inputs.map(memberText).join('');
   if (clusters.length > 1) {
-    const groups = clusters.map((cluster) => `${listed(cluster)} (${clusterText(cluster[0]!)})`);
+    const groups = clusters.map((paths) => `${listed(paths)} (${clusterText(findInput(result, paths[0]!))})`);
     return wrapped('', `These are members of different clusters: ${groups.join('; ')}`, 2) + details;
   }
-  let text = wrapped('', recommendationText(report), 2);
-  for (const [i, { rank, member, reasons }] of ranking.entries()) {
-    text += line(String(rank), [member.path, reasons.join('; ')].filter((part) => part !== '').join(': '));
+  let text = wrapped('', recommendationText(result), 2);
+  for (const [i, { rank, path, reasons }] of sortByRank(result).entries()) {
+    text += line(String(rank), [path, reasons.join('; ')].filter((part) => part !== '').join(': '));
     if (i === 0 && completeness) text += line('', completenessText(completeness));
   }
-  if (agreement) text += agreementText(agreement);
-  else if (members.length > 1)
+  if (data) text += dataText(data);
+  else if (inputs.length > 1)
     text += 'The data was not compared: no two inputs are readable at the same revision\n';
-  return (
-    text + report.conflicts.map(conflictText).join('') + divergences.map(divergenceText).join('') + details
-  );
+  text += conflicts.map((conflict) => conflictText(conflict, result)).join('');
+  return text + divergences.map(divergenceText).join('') + details;
 }
 
 /** Returns the heading of the ranking. The runbooks take the member to keep from a line that begins with `Keep`. */
-function recommendationText({ isForked, recommended }: CompareReport): string {
+function recommendationText({ forked, recommended }: CompareResult): string {
   if (recommended.length > 0) return `Keep ${listed(recommended, 'or')}`;
-  return isForked
+  return forked
     ? 'Choose the member to keep: these may have different histories, as after a wipe or a restore'
     : 'Choose the member to keep: their data differs, and no majority shows which is right';
 }
 
-function completenessText({ isComplete, reason }: NonNullable<CompareReport['completeness']>): string {
-  const what = isComplete
+function completenessText({ complete, reason }: ComparedCompleteness): string {
+  const what = complete
     ? 'its WAL contains every acknowledged write'
     : 'its WAL may lack acknowledged writes';
   return `${what}: ${reason}`;
 }
 
-function memberText(member: ComparedMember): string {
-  const { path, kind, verdict, damage, damageCount, revision, compactRevision } = member;
-  const { memberId, name, applied, last, commit = 0, schemaVersion } = member;
-  let text = `${escapeControls(path)}: ${verdict === 'GOOD with notes' ? 'GOOD' : verdict}\n`;
+function memberText(input: ComparedInput): string {
+  const { path, kind, verdict, damage, damageCount, memberId, name, lastIndex, lastTerm } = input;
+  let text = `${escapeControls(path)}: ${verdict.toUpperCase()}\n`;
   if (damage) text += line('damage', damage.message + andMore(damageCount - 1, 'finding'));
-  if (!member.isRead) return text;
-  const whose =
-    memberId === undefined ? `none (a ${kind})` : `${memberId.toString(16)}${name && `, ${name}`}`;
-  text += line('member', `${whose}, of ${clusterText(member)}`);
-  if (revision > 0) {
-    const at = applied ? `, to ${placeText(applied)}` : '';
-    const schema = schemaVersion === undefined ? '' : `, schema of ${schemaVersion}`;
-    const compaction = damageCount > 0 && compactRevision < 0 ? '' : `, ${compactedText(compactRevision)}`;
-    text += line('database', `revision ${revision}${compaction}${at}${schema}`);
-  }
-  return last ? text + line('WAL', `to ${placeText(last)}, committed to ${commit}`) : text;
+  if (!input.readable) return text;
+  const member = memberId === null ? `none (a ${kind})` : `${memberId}${name === null ? '' : `, ${name}`}`;
+  text += line('member', `${member}, of ${clusterText(input)}`);
+  if (input.revision !== null) text += line('database', databaseText(input));
+  if (lastIndex === null) return text;
+  const last = placeText({ index: lastIndex, term: lastTerm ?? 0 });
+  return text + line('WAL', `to ${last}, committed to ${input.commitIndex ?? 0}`);
 }
 
-function clusterText({ clusterId, knownIds }: ComparedMember): string {
-  if (clusterId !== undefined) return `cluster ${clusterId.toString(16)}`;
-  return knownIds.length === 0
+function databaseText({
+  revision,
+  compactRevision,
+  consistentIndex,
+  term,
+  schemaVersion,
+}: ComparedInput): string {
+  const parts = [`revision ${revision}`];
+  if (compactRevision !== null)
+    parts.push(compactRevision < 0 ? 'never compacted' : `compacted at ${compactRevision}`);
+  if (consistentIndex !== null) parts.push(`to ${placeText({ index: consistentIndex, term: term ?? 0 })}`);
+  if (schemaVersion !== null) parts.push(`schema of ${schemaVersion}`);
+  return parts.join(', ');
+}
+
+function clusterText({ clusterId, knownMemberIds }: ComparedInput): string {
+  if (clusterId !== null) return `cluster ${clusterId}`;
+  return knownMemberIds.length === 0
     ? 'an unknown cluster'
-    : `the cluster with member ${knownIds.map((id) => id.toString(16)).join(', ')}`;
+    : `the cluster with member ${knownMemberIds.join(', ')}`;
 }
 
-function agreementText({ revision, compactRevision, isAsServed, groups, leftOut }: Agreement): string {
-  const [first, ...others] = groups;
-  let text = `Data at revision ${revision}${isAsServed ? '' : `, as if all were compacted at ${compactRevision}`}\n`;
-  if (first) text += line('same', `${listed(first.members)}: hash ${first.hash}`);
-  for (const { hash, members } of others) text += line('other', `${listed(members)}: hash ${hash}`);
-  if (leftOut.length > 0)
-    text += line('unknown', `${listed(leftOut)}: not compared, because this revision is missing`);
+function dataText({ revision, compactRevision, asServed, groups, notCompared }: ComparedData): string {
+  let text = `Data at revision ${revision}${asServed ? '' : `, as if all were compacted at ${compactRevision}`}\n`;
+  for (const [i, { hashKv, paths }] of groups.entries())
+    text += line(i === 0 ? 'same' : 'other', `${listed(paths)}: hash ${hashKv}`);
+  if (notCompared.length > 0)
+    text += line('unknown', `${listed(notCompared)}: not compared, because this revision is missing`);
   return text;
 }
 
@@ -100,63 +114,40 @@ const DIFFERENCES = {
   access: 'have different leases, users or roles',
 };
 
-function conflictText({ members, kind }: Conflict): string {
-  if (kind !== 'revisions') return line('differ', `${listed(members)} ${DIFFERENCES[kind]}`);
-  const positions = members.map(
-    ({ path, revision, applied }) => `${path} has revision ${revision} at entry ${applied!.index}`,
-  );
+function conflictText({ paths, kind }: ComparedConflict, result: CompareResult): string {
+  if (kind !== 'revisions') return line('differ', `${listed(paths)} ${DIFFERENCES[kind]}`);
+  const positions = paths.map((path) => {
+    const { revision, consistentIndex } = findInput(result, path);
+    return `${path} has revision ${revision ?? 0} at entry ${consistentIndex}`;
+  });
   return line('differ', positions.join(', but '));
 }
 
-function divergenceText({ from, member, divergence }: MemberDivergence): string {
-  const { revision, isCompacted, keys, hasMoreKeys, recordCount } = divergence;
-  const since = isCompacted
-    ? `at revision ${revision} or earlier, which is compacted`
-    : `at revision ${revision}`;
-  let text = wrapped(
-    '',
-    `${member.path} diverges from ${from.path} ${since}; ${recordCount === 1 ? 'one record differs' : `${recordCount} records differ`}`,
-    2,
-  );
-  for (const { key, ours, theirs } of keys.slice(0, SHOWN_KEYS)) {
-    text += `  ${keyText(key)}\n`;
-    text += `    ${escapeControls(from.path)}: ${changeText(ours)}\n    ${escapeControls(member.path)}: ${changeText(theirs)}\n`;
+function divergenceText(divergence: ComparedDivergence): string {
+  const { path, from, revision, compacted, keys, truncated, recordCount } = divergence;
+  const since = `at revision ${revision}${compacted ? ' or earlier, which is compacted' : ''}`;
+  const count = recordCount === 1 ? 'one record differs' : `${recordCount} records differ`;
+  let text = wrapped('', `${path} diverges from ${from} ${since}; ${count}`, 2);
+  for (const records of keys.slice(0, SHOWN_KEYS)) {
+    text += `  ${records.key}\n`;
+    text += `    ${escapeControls(from)}: ${recordText(records.from)}\n`;
+    text += `    ${escapeControls(path)}: ${recordText(records.here)}\n`;
   }
-  if (hasMoreKeys || keys.length > SHOWN_KEYS) text += '  and other keys\n';
+  if (truncated || keys.length > SHOWN_KEYS) text += '  and other keys\n';
   return text;
 }
 
-function changeText(change: RecordChange | undefined): string {
-  if (!change) return 'not written';
-  return change.isDeletion
+function recordText(record: ComparedRecord | null): string {
+  if (!record) return 'not written';
+  return record.deleted
     ? 'deleted'
-    : `version ${change.version}, ${change.valueSize} bytes, CRC-32C ${change.digest.toString(16)}`;
+    : `version ${record.version}, ${record.valueBytes} bytes, CRC-32C ${record.valueCrc.toString(16)}`;
 }
 
-/** Headings of the fields that a table shows. */
-const COLUMNS: Readonly<Record<string, string>> = {
-  rank: 'rank',
-  path: 'path',
-  verdict: 'verdict',
-  lastTerm: 'term',
-  lastIndex: 'last entry',
-  commit: 'commit',
-  consistentIndex: 'applied',
-  revision: 'revision',
-  compactRevision: 'compacted',
-  hashKv: 'hash',
-};
-
-/** Returns one entry per member for `table`, `fields` and `jsonl`, in ranking order. */
-export function comparisonEntries(report: CompareReport): Report {
-  const entries = rankedMembers(report).map(({ reasons: _reasons, ...member }) =>
-    Object.entries(member).map(([name, value]) => ({
-      json: name,
-      field: name,
-      value,
-      cell: String(value ?? ''),
-      ...(COLUMNS[name] && { column: COLUMNS[name] }),
-    })),
+/** Returns one row for each input for `table` and `fields`, best first. */
+export function comparisonRows(result: CompareResult): ReportEntry[] {
+  return sortByRank(result).map(
+    ({ rank, path, verdict, lastTerm, lastIndex, commitIndex, consistentIndex, revision, hashKv }) =>
+      toRow({ rank, path, verdict, lastTerm, lastIndex, commitIndex, consistentIndex, revision, hashKv }),
   );
-  return { isList: true, entries };
 }

@@ -52,7 +52,7 @@ function judge(
   const { damageCount, memberId, commit = 0, applied, revision } = member;
   const isAccused = members.some(({ corruptIds }) => memberId !== undefined && corruptIds.includes(memberId));
   const vote = voteOn(member, agreement);
-  const place = placeOf(member);
+  const place = latestPosition(member);
   const reasons: string[] = [];
   if (damageCount > 0) reasons.push('it is damaged');
   if (isAccused) reasons.push('etcd raised the alarm CORRUPT for it');
@@ -98,7 +98,8 @@ function voteOn(
 }
 
 /** Returns the member's last WAL entry, or its last applied entry if it has no WAL. */
-const placeOf = ({ last, applied }: ComparedMember): WalPosition => last ?? applied ?? { term: 0, index: 0 };
+const latestPosition = ({ last, applied }: ComparedMember): WalPosition =>
+  last ?? applied ?? { term: 0, index: 0 };
 
 /** Formats a position as `entry 33 of term 2`. The term is omitted if unknown, as in a backup of etcd 3.4. */
 export const placeText = ({ term, index }: WalPosition): string =>
@@ -107,11 +108,13 @@ export const placeText = ({ term, index }: WalPosition): string =>
 const comparePlaces = (a: WalPosition, b: WalPosition): number => a.term - b.term || a.index - b.index;
 
 function describePlace(member: ComparedMember, members: readonly ComparedMember[]): string {
-  const place = placeOf(member);
-  const furthest = members.map(placeOf).reduce((a, b) => (comparePlaces(b, a) > 0 ? b : a));
+  const place = latestPosition(member);
+  const furthest = members.map(latestPosition).reduce((a, b) => (comparePlaces(b, a) > 0 ? b : a));
   const what = member.last ? 'its WAL' : 'its database';
   const at = placeText(place);
-  const isTied = members.some((other) => other !== member && comparePlaces(placeOf(other), place) === 0);
+  const isTied = members.some(
+    (other) => other !== member && comparePlaces(latestPosition(other), place) === 0,
+  );
   if (comparePlaces(place, furthest) === 0)
     return isTied ? `${what} reaches ${at}` : `${what} goes furthest, to ${at}`;
   return `${what} ends at ${at}, but another member reaches ${placeText(furthest)}`;
@@ -137,11 +140,11 @@ export function judgeCompleteness(
     return { isComplete: false, reason };
   }
   // An entry that any input has applied or committed was in the WALs of a majority, whatever is left of them.
-  const informed = [best, ...others].find((member) => knownCommitOf(member) > last.index);
+  const informed = [best, ...others].find((member) => knownCommit(member) > last.index);
   if (informed)
     return {
       isComplete: false,
-      reason: `${informed.path} shows that entry ${knownCommitOf(informed)} is committed`,
+      reason: `${informed.path} shows that entry ${knownCommit(informed)} is committed`,
     };
   // A restore and `--force-new-cluster` keep the ids, so a member that only seems to lag may have its own writes.
   const stranger = uncompared.find((member) => member !== best && member.last && member.damageCount === 0);
@@ -163,7 +166,7 @@ export function judgeCompleteness(
     : (doubt ?? judged[0]);
 }
 
-const knownCommitOf = ({ applied, commit = 0, snapIndex = 0 }: ComparedMember): number =>
+const knownCommit = ({ applied, commit = 0, snapIndex = 0 }: ComparedMember): number =>
   Math.max(applied?.index ?? 0, commit, snapIndex);
 
 /**

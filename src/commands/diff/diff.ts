@@ -7,7 +7,7 @@ import type { Context } from '../../context.ts';
 import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { ValueReader } from '../kv/value-reader.ts';
-import { groupingOf, type GroupingOptions } from '../du/grouping.ts';
+import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
 import { firstDifference, type StoredValue } from '../kv/value-diff/stored.ts';
 import type { ValueChange } from '../kv/value-diff/values.ts';
 import {
@@ -79,7 +79,7 @@ export async function diffStates(
     const changeOf = comparison(before.state, after.state, { ...options, details });
     const pacer = new Pacer({ signal: context.signal });
     const groups = new GroupCounts();
-    const groupOf = groupingOf(options.grouping);
+    const groupOf = chooseGrouping(options.grouping);
     const same = untouchedCount;
     const counts = { before: same, after: same, ...noChanges(), same, rewritten: 0 };
     let count = 0;

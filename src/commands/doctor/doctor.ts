@@ -15,7 +15,7 @@ import { divergenceOf } from '../../datadir/divergence.ts';
 import { membershipDifferences } from '../../datadir/membership.ts';
 import { obstaclesAsIs } from '../../datadir/upgrade.ts';
 import { formatMinor, traitsOf } from '../../store/versions.ts';
-import { measureSpace } from '../du/du.ts';
+import { measureSpace } from '../du/measure.ts';
 import { readUpgradeInput } from '../upgrade-check/input.ts';
 
 const FACTS_BYTES_MAX = 4 << 20;

@@ -1,265 +1,182 @@
-/** `du`: shows the space usage of a database, accounts for every byte of the file, and forecasts its minimum size. */
-import { onDispose } from '../../base/closing.ts';
-import { Pacer } from '../../base/work/pacer.ts';
-import { accountOthers, accountUnread } from '../../check/unread-files.ts';
-import type { Finding, FindingSink } from '../../errors.ts';
-import type { BoltFile } from '../../format/bolt/file.ts';
+/** `du`: shows the space usage of a database by prefix or by key, and the size after a defragmentation. */
 import type { Context } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
-import { readOpenedState, type State } from '../../replay/state.ts';
-import type { Pair } from '../../store/backend/backend.ts';
-import { AtRevision } from '../../store/mvcc/at-revision.ts';
-import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
-import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
-import { PageSurvey } from '../db/survey.ts';
-import { followWalk, type LeadingWalk } from './follow.ts';
-import { type Forecast, SizeForecast } from './forecast.ts';
-import { type GroupingOptions, groupingOf } from './grouping.ts';
-import { PageMeasure, type RecordObserver } from './pages.ts';
-import { partsOf, type SpacePart } from './parts.ts';
-import {
-  addSums,
-  bytesOf,
-  emptySums,
-  LargestRows,
-  type OtherRows,
-  type SpaceRow,
-  type SpaceSums,
-  sumsOf,
-} from './rows.ts';
+import { throwDamage, UsageError } from '../../errors.ts';
+import { flagText } from '../../ui/flags.ts';
+import { keyText } from '../../ui/key-text.ts';
+import { type DamageOptions, optionName, type RunOptions } from '../../ui/options.ts';
+import { measureSpace, type SpaceReport } from './measure.ts';
+import type { SpacePart } from './parts.ts';
+import { sumBytes, type SpaceSums } from './rows.ts';
 
-/** Number of keys processed between two checks of whether it is time to yield to the event loop. */
-const KEYS_A_LOOK = 1024;
-
-export interface TopOptions {
-  by: 'size' | 'revisions' | 'churn';
-  /** Inclusive revision range for `churn`. Defaults to all revisions since the last compaction. */
-  from?: number | undefined;
-  to?: number | undefined;
+/** The options of `du`. */
+export interface DuOptions extends RunOptions, DamageOptions {
+  /** The grouping of the keys. `kind` and `namespace` apply to Kubernetes. Defaults to `prefix`. */
+  by?: 'prefix' | 'kind' | 'namespace' | 'revisions' | undefined;
+  /** Number of path segments in a prefix, or 0 for all. Defaults to 2. */
+  depth?: number | undefined;
+  /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
+  registryPrefix?: string | undefined;
+  /** Number of single keys to list instead of groups. */
+  top?: number | undefined;
+  /** The ranking of those keys: by size, retained revisions or write volume. Defaults to `size`. */
+  topBy?: 'size' | 'revisions' | 'churn' | undefined;
+  /** First revision whose writes count for `churn`. Defaults to the one after the last compaction. */
+  fromRev?: number | undefined;
+  /** Last revision whose writes count for `churn`. Defaults to the latest. */
+  toRev?: number | undefined;
+  /** Revision of the compaction to estimate. Defaults to 0, which is the latest. */
+  compactRev?: number | undefined;
 }
 
-export interface DuOptions {
-  grouping: GroupingOptions;
-  /** If set, rows are individual keys instead of groups. */
-  top?: TopOptions | undefined;
-  /** Maximum number of rows. The rest are summed in one row. */
-  rowsMax: number;
-  /** Compaction revision for the forecast. Defaults to the newest revision. */
-  compactRevision?: number | undefined;
-  /** Receives each finding once. */
-  report: FindingSink;
-}
-
-/** Callbacks that collect further figures during the same walk. */
-export interface SpaceObserver {
-  /** Runs a walk that `du` follows instead of reading the file itself, as long as the pages are intact. */
-  lead: LeadingWalk;
-  /** Called before the first record, and again if `du` starts over with its own walk. */
-  begin: (state: State) => void;
-  record: RecordObserver;
-  /** Receives each key once, after the last record. */
-  key: (entry: KeyEntry) => void;
-  /** Receives the classified pages, if the leading walk found them intact. */
-  pages: (survey: PageSurvey) => void;
-}
-
-/** The result of `du`. Sizes are in bytes. */
-export interface SpaceReport {
+/** The result of `du`. */
+export interface DuResult {
+  /** The input, as it was given. */
   path: string;
-  /** Undefined if damage has left no record. */
-  revision: number | undefined;
-  /** Compaction revision, or −1 if never compacted. Undefined if damage may hide a compaction. */
-  compactRevision: number | undefined;
-  /** Rows, largest first. */
-  rows: SpaceRow[];
-  others: OtherRows;
-  /** Sum of all rows. */
-  total: SpaceSums;
-  /** Revision range that the rows cover. Set only for `churn`. */
-  written: RevisionRange | undefined;
-  /** Breakdown of the file's bytes. */
-  parts: SpacePart[];
-  /** File size, equal to the sum of `parts`. */
+  /** Current revision, or null if damage has left no record. */
+  revision: number | null;
+  /** Revision of the last compaction, −1 if there is none, or null if damage may hide one. */
+  compactRevision: number | null;
+  /** Size of the database, which is the sum of `parts`. */
   sizeBytes: number;
-  /** Other files in the input directory. */
-  beside: SpacePart[];
-  /** Size forecast, or undefined if the file is damaged or is not an etcd database. */
-  forecast: Forecast | undefined;
-  /** Disk usage of the input if it is a LevelDB. In that case, the other sizes describe an equivalent bbolt file. */
-  levelBytes: number | undefined;
+  /** Size on disk of a LevelDB. The other sizes are then those of an equivalent bbolt file. */
+  levelBytes: number | null;
+  /** The account of all bytes of the database. */
+  parts: DuPart[];
+  /** The other files of a data directory. */
+  beside: DuPart[];
+  /** The revisions whose writes the rows count, for `churn`. */
+  written: DuRange | null;
+  /** Up to 10,000 groups, or the requested number of keys, largest first. */
+  rows: DuRow[];
+  /** Number of the remaining groups or keys. */
+  otherRowCount: number;
+  /** Their sum. */
+  others: DuSums;
+  /** The sum of all groups or keys. */
+  total: DuSums;
+  /** The estimate, or null for a LevelDB and for a file that `defrag` refuses. */
+  defrag: DuForecast | null;
 }
 
-/** An inclusive range of revisions. */
-interface RevisionRange {
-  from: number;
-  to: number;
+/** The space of a set of keys. */
+export interface DuSums {
+  /** Size of all their records. */
+  sizeBytes: number;
+  /** Size of the newest records of live keys. */
+  liveBytes: number;
+  /** Size of older records, including those of deleted keys. */
+  historyBytes: number;
+  /** Size of the tombstones. */
+  tombstoneBytes: number;
+  /** Number of live keys. */
+  keyCount: number;
+  /** Number of records, including tombstones. */
+  recordCount: number;
 }
+
+/** A group or a key. */
+export interface DuRow extends DuSums {
+  /** Its name as text, or in hex if it is binary. Empty for the keys without a prefix. */
+  name: string;
+}
+
+/** A part of a database or a directory. */
+export interface DuPart {
+  /** Its name, such as `branch pages`. */
+  name: string;
+  /** Its size. */
+  sizeBytes: number;
+  /** A broader name, such as `page overhead`. Null for the records that the rows list, and for other files. */
+  category: string | null;
+}
+
+/** A range of revisions. */
+export interface DuRange {
+  /** The first revision. */
+  fromRevision: number;
+  /** The last revision. */
+  toRevision: number;
+}
+
+/** The estimated sizes of a database. etcd's are larger, because it leaves room in its pages. */
+export interface DuForecast {
+  /** Size after a defragmentation by etcdkit. */
+  sizeBytes: number;
+  /** Size after one by etcd. */
+  etcdSizeBytes: number;
+  /** Revision of the assumed compaction. */
+  compactRevision: number;
+  /** Size after that compaction and a defragmentation by etcdkit. */
+  compactedBytes: number;
+  /** Size after that compaction and a defragmentation by etcd. */
+  etcdCompactedBytes: number;
+}
+
+const GROUPS_MAX = 10_000;
 
 /** Measures a backup, a database, or the database of a data directory. */
-export async function measureSpace(path: string, options: DuOptions, context: Context): Promise<SpaceReport> {
-  using input = await openInput(path, {}, context);
-  return await input.withDisplayPaths(measureOpened(input, options));
+export async function du(path: string, options: DuOptions, context: Context): Promise<DuResult> {
+  assertCompatible(options);
+  const { by = 'prefix', depth = 2, registryPrefix, top, topBy = 'size', fromRev, toRev } = options;
+  const measurement = {
+    grouping: { by, depth, registryPrefix },
+    top: top === undefined ? undefined : { by: topBy, from: fromRev, to: toRev },
+    rowsMax: top ?? GROUPS_MAX,
+    compactRevision: options.compactRev || undefined,
+    report: options.onFinding ?? throwDamage,
+  };
+  return toResult(await measureSpace(path, measurement, context));
 }
 
-/** Like `measureSpace`, for an input that is already open. */
-export async function measureOpened(
-  input: OpenedInput,
-  options: DuOptions,
-  observer?: SpaceObserver,
-): Promise<SpaceReport> {
-  const { files } = input;
-  const beside = files.memberDir ? [...accountUnread(files), ...accountOthers(files)] : [];
-  const report = await readOpenedState(input, { report: options.report, isWalIgnored: true }, (state) =>
-    measureState(state, options, input.context, observer),
-  );
+/** Throws `usage` for options that conflict or that require another option. */
+function assertCompatible(options: DuOptions): void {
+  const { by = 'prefix', top, topBy, fromRev, toRev } = options;
+  const refuse = (flags: readonly string[], why: string): void => {
+    const given = flags.find((flag) => Reflect.get(options, optionName(flag)) !== undefined);
+    if (given) throw new UsageError('usage', `${flagText(given)} ${why}`);
+  };
+  if (top === undefined) refuse(['top-by'], `needs ${flagText('top')}`);
+  else refuse(['by', 'depth', 'registry-prefix'], `cannot be combined with ${flagText('top')}`);
+  if (topBy !== 'churn') refuse(['from-rev', 'to-rev'], `needs ${flagText('top-by')} churn`);
+  if (by !== 'prefix') refuse(['depth'], `needs ${flagText('by')} prefix`);
+  else refuse(['registry-prefix'], `needs ${flagText('by')} kind or namespace`);
+  if (fromRev !== undefined && toRev !== undefined && fromRev > toRev)
+    refuse(['from-rev'], `${fromRev} is behind ${flagText('to-rev')} ${toRev}`);
+}
+
+function toResult(report: SpaceReport): DuResult {
+  const { written, others, levelBytes = null } = report;
+  const forecast = levelBytes === null ? report.forecast : undefined;
   return {
-    path: input.name,
-    ...report,
-    beside: beside.map(({ what, bytes }) => ({ what, bytes })),
-    levelBytes: input.level?.sizeBytes,
+    path: report.path,
+    revision: report.revision ?? null,
+    compactRevision: report.compactRevision ?? null,
+    sizeBytes: report.sizeBytes,
+    levelBytes,
+    parts: report.parts.map(toPart),
+    beside: report.beside.map(toPart),
+    written: written ? { fromRevision: written.from, toRevision: written.to } : null,
+    rows: report.rows.map((row) => ({ name: keyText(row.name), ...toSums(row) })),
+    otherRowCount: others.rowCount,
+    others: toSums(others),
+    total: toSums(report.total),
+    defrag: forecast
+      ? {
+          sizeBytes: forecast.defragmented.ours,
+          etcdSizeBytes: forecast.defragmented.etcds,
+          compactRevision: forecast.compactRevision,
+          compactedBytes: forecast.compacted.ours,
+          etcdCompactedBytes: forecast.compacted.etcds,
+        }
+      : null,
   };
 }
 
-type Measured = Omit<SpaceReport, 'path' | 'beside' | 'levelBytes'>;
-
-async function measureState(
-  state: State,
-  options: DuOptions,
-  context: Context,
-  observer: SpaceObserver | undefined,
-): Promise<Measured> {
-  const { database, revision, compactRevision } = state;
-  const { forecastAt, written } = revisionsOf(options, state);
-  const pageSize = database.bolt.live.pageSize;
-  let forecast!: SizeForecast;
-  let isDamaged = false;
-  const report = (finding: Finding): void => {
-    isDamaged = true;
-    state.report(finding);
-  };
-  const start = (bolt?: BoltFile): PageMeasure => {
-    observer?.begin(state);
-    forecast = new SizeForecast({ pageSize, compactRevision: forecastAt });
-    return new PageMeasure(database, { report, observe: forecast.observe, onRecord: observer?.record }, bolt);
-  };
-  const followed = observer && (await followWalk(observer.lead, start, context.disk));
-  const pages = followed?.pages ?? start();
-  const showProgress = context.progress?.('measuring');
-  const pacer = new Pacer({
-    signal: context.signal,
-    progress: showProgress && (() => showProgress(pages.bytesRead, database.bolt.sizeBytes)),
-  });
-  const read = (scan: () => Iterable<Pair>): Promise<KeyDirectory> =>
-    KeyDirectory.read({ scan }, { disk: context.disk, pacer, report });
-
-  const isNewest = forecastAt === revision;
-  const directory = followed?.directory ?? (await pages.records({ disk: context.disk, pacer }));
-  const all = await count(directory, options, pacer, (entry) => {
-    observer?.key(entry);
-    if (isNewest) forecast.keep(entry);
-  });
-  const bytes = followed ? pages.account() : await pages.finish(pacer);
-  if (followed) {
-    const { contentSize } = database;
-    observer.pages(new PageSurvey(pages.bolt, { isWhole: true, contentSize, damaged: new Set() }));
-  }
-  if (!isNewest && !isDamaged) {
-    const older = new AtRevision(state.rows, forecastAt);
-    const keys = await read(() => older.scan('key'));
-    await eachKey(keys.entries({ isSorted: false }), pacer, (entry) => forecast.keep(entry)).finally(() =>
-      keys.close(),
-    );
-  }
-  const records = written && {
-    from: encodeRevision(written.from, 0),
-    to: encodeRevision(written.to + 1, 0),
-  };
-  const shown = records
-    ? await count(await read(() => state.rows.scan('key', records)), options, pacer)
-    : all;
-  const isIntact = state.firstDamage() === undefined;
-  return {
-    revision: isIntact || all.total.recordCount > 0 ? revision : undefined,
-    compactRevision: isIntact || compactRevision >= 0 ? compactRevision : undefined,
-    ...shown.finish(),
-    total: shown.total,
-    written,
-    parts: partsOf(bytes, all.total, pages.isIncomplete),
-    sizeBytes: database.source.size,
-    forecast: isDamaged ? undefined : forecast.finish(),
-  };
+function toPart({ what, bytes, kind }: SpacePart): DuPart {
+  return { name: what, sizeBytes: bytes, category: kind ?? null };
 }
 
-/** Resolves the requested revisions. Throws `mvcc.compacted` or `mvcc.future` if one is unavailable. */
-function revisionsOf(
-  { top, compactRevision: asked }: DuOptions,
-  { revision, compactRevision }: State,
-): { forecastAt: number; written: RevisionRange | undefined } {
-  const held = { current: revision, compactRevision };
-  const forecastAt = asked ?? revision;
-  assertHeldRevision(forecastAt, { ...held, flag: '--compact-rev' });
-  if (top?.by !== 'churn') return { forecastAt, written: undefined };
-  const { from = Math.min(compactRevision + 1, revision), to = revision } = top;
-  assertHeldRevision(from, { ...held, flag: '--from-rev' });
-  assertHeldRevision(to, { ...held, flag: '--to-rev' });
-  return { forecastAt, written: { from, to } };
-}
-
-/** Accumulates the total and the per-row sums of keys. */
-class Tally {
-  readonly total = emptySums();
-  readonly #rows: LargestRows;
-  readonly #nameOf: (entry: KeyEntry) => string;
-
-  constructor({ grouping, top, rowsMax }: DuOptions) {
-    this.#nameOf = top ? ({ key }) => key : groupingOf(grouping);
-    const weigh = top?.by === 'revisions' ? ({ recordCount }: SpaceSums) => recordCount : bytesOf;
-    this.#rows = new LargestRows({ limit: rowsMax, weigh, isOnce: top !== undefined });
-  }
-
-  get isCrowded(): boolean {
-    return this.#rows.isCrowded;
-  }
-
-  add(entry: KeyEntry): void {
-    const sums = sumsOf(entry);
-    addSums(this.total, sums);
-    this.#rows.add(this.#nameOf(entry), sums);
-  }
-
-  finish(): ReturnType<LargestRows['finish']> {
-    return this.#rows.finish();
-  }
-}
-
-/** Sums the space usage of the keys in `directory` and closes the directory. Calls `see` once for each key. */
-async function count(
-  directory: KeyDirectory,
-  options: DuOptions,
-  pacer: Pacer,
-  see?: (entry: KeyEntry) => void,
-): Promise<Tally> {
-  const tally = new Tally(options);
-  using _ = onDispose(() => directory.close());
-  await eachKey(directory.entries({ isSorted: false }), pacer, (entry) => {
-    tally.add(entry);
-    see?.(entry);
-  });
-  if (options.top || !tally.isCrowded) return tally;
-  const sorted = new Tally(options);
-  await eachKey(directory.entries(), pacer, (entry) => sorted.add(entry));
-  return sorted;
-}
-
-async function eachKey(
-  entries: Iterable<KeyEntry>,
-  pacer: Pacer,
-  take: (entry: KeyEntry) => void,
-): Promise<void> {
-  let seen = 0;
-  for (const entry of entries) {
-    take(entry);
-    if (++seen % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
-  }
+function toSums(sums: SpaceSums): DuSums {
+  const { liveBytes, historyBytes, tombstoneBytes, keyCount, recordCount } = sums;
+  return { sizeBytes: sumBytes(sums), liveBytes, historyBytes, tombstoneBytes, keyCount, recordCount };
 }

@@ -51,7 +51,7 @@ export class SizeForecast {
 
   /** Receives every leaf of the file, grouped by bucket. */
   readonly observe = (bucket: Bucket, leaf: Page): void => {
-    const { trees } = this.#treesOf(bucket);
+    const { trees } = this.#findTrees(bucket);
     for (let i = 0; i < leaf.count; i++) {
       if (leaf.elementFlags(i) === ELEMENT_BUCKET) this.#isPossible = false;
       trees.ours.add(leaf.keySize(i), leaf.valueSize(i));
@@ -60,7 +60,7 @@ export class SizeForecast {
     if (bucket.label === 'key') this.#keepUntouched(leaf);
   };
 
-  #treesOf({ label, name }: Bucket): BucketTrees {
+  #findTrees({ label, name }: Bucket): BucketTrees {
     const last = this.#buckets.at(-1);
     if (last?.label === label) return last;
     const next = { label, nameSize: name.length, trees: this.#newTrees() };

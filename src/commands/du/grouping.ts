@@ -11,38 +11,38 @@ export interface GroupingOptions {
 }
 
 /** A function that returns the name of a key's group. */
-type GroupOf = (entry: KeyEntry, options: GroupingOptions) => string;
+type GroupNamer = (entry: KeyEntry, options: GroupingOptions) => string;
 
 /** Placeholder group names. Real names never contain parentheses. */
 export const CLUSTER_WIDE = '(cluster-wide)';
 export const NO_OBJECT = '(no Kubernetes object)';
 
-const GROUPINGS: Record<GroupingOptions['by'], GroupOf> = {
-  prefix: ({ key }, { depth }) => folderOf(key, depth || Infinity),
-  kind: ({ key }, { registryPrefix }) => kindGroupOf(parseRegistryKey(key, registryPrefix)),
-  namespace: ({ key }, { registryPrefix }) => namespaceGroupOf(parseRegistryKey(key, registryPrefix)),
-  revisions: ({ putCount, tombstoneCount }) => magnitudeOf(putCount + tombstoneCount),
+const GROUPINGS: Record<GroupingOptions['by'], GroupNamer> = {
+  prefix: ({ key }, { depth }) => leadingFolders(key, depth || Infinity),
+  kind: ({ key }, { registryPrefix }) => kindGroup(parseRegistryKey(key, registryPrefix)),
+  namespace: ({ key }, { registryPrefix }) => namespaceGroup(parseRegistryKey(key, registryPrefix)),
+  revisions: ({ putCount, tombstoneCount }) => describeMagnitude(putCount + tombstoneCount),
 };
 
 /** Returns a function that maps a key to its group name. */
-export function groupingOf(options: GroupingOptions): (entry: KeyEntry) => string {
-  const groupOf = GROUPINGS[options.by];
-  return (entry) => groupOf(entry, options);
+export function chooseGrouping(options: GroupingOptions): (entry: KeyEntry) => string {
+  const nameGroup = GROUPINGS[options.by];
+  return (entry) => nameGroup(entry, options);
 }
 
 /** Returns the name of an object's group by kind. A resource that is not built in is named as in its key. */
-export function kindGroupOf(object: RegistryKey | undefined): string {
+export function kindGroup(object: RegistryKey | undefined): string {
   if (!object) return NO_OBJECT;
   const { kind, resource, group } = object;
   return kind ?? (group ? `${resource}.${group}` : resource);
 }
 
-export function namespaceGroupOf(object: RegistryKey | undefined): string {
+export function namespaceGroup(object: RegistryKey | undefined): string {
   return object ? (object.namespace ?? CLUSTER_WIDE) : NO_OBJECT;
 }
 
 /** Returns the first `depth` directories of a key, with the trailing slash. A leading slash does not count. */
-function folderOf(key: string, depth: number): string {
+function leadingFolders(key: string, depth: number): string {
   let end = 0;
   for (let level = 0; level < depth;) {
     const slash = key.indexOf('/', end);
@@ -54,7 +54,7 @@ function folderOf(key: string, depth: number): string {
 }
 
 /** Returns the power-of-ten range of a count: `1`, `2-10`, `11-100` and so on. */
-function magnitudeOf(count: number): string {
+function describeMagnitude(count: number): string {
   if (count === 1) return '1';
   let last = 10;
   while (last < count) last *= 10;

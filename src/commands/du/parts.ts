@@ -1,6 +1,6 @@
 /** Breaks the size of a database file down into labelled parts. */
 import type { PageBytes } from './pages.ts';
-import { bytesOf, type SpaceSums } from './rows.ts';
+import { sumBytes, type SpaceSums } from './rows.ts';
 
 export interface SpacePart {
   what: string;
@@ -14,14 +14,14 @@ export interface SpacePart {
 const OVERHEAD = 'page overhead';
 
 /** Returns the non-empty parts. `total` holds the sums over all keys. */
-export function partsOf(bytes: PageBytes, total: SpaceSums, isIncomplete: boolean): SpacePart[] {
+export function listParts(bytes: PageBytes, total: SpaceSums, isIncomplete: boolean): SpacePart[] {
   const part = (what: string, size: number, kind = what): SpacePart => ({ what, bytes: size, kind });
   return [
     { what: 'live records', bytes: total.liveBytes },
     { what: 'history', bytes: total.historyBytes },
     { what: 'tombstones', bytes: total.tombstoneBytes },
     // These bytes belong to unreadable records and to the marker record that a revision bump writes.
-    part('other records', bytes.records - bytesOf(total)),
+    part('other records', bytes.records - sumBytes(total)),
     part('headers and elements', bytes.elements, OVERHEAD),
     part('unused ends of pages', bytes.unusedEnds, OVERHEAD),
     part('branch pages', bytes.branches, OVERHEAD),
@@ -36,5 +36,5 @@ export function partsOf(bytes: PageBytes, total: SpaceSums, isIncomplete: boolea
       use: isIncomplete ? 'unknown' : 'none',
     } as const,
     { ...part('preallocated', bytes.preallocated), use: 'none' } as const,
-  ].filter((one) => one.bytes !== 0);
+  ].filter((part) => part.bytes !== 0);
 }

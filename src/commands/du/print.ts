@@ -1,140 +1,122 @@
-/** Formats the report of `du`: rows that add up to the file size, and the size after a defragmentation. */
+/** Formats the result of `du`: rows that add up to the file size, and the size after a defragmentation. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, withCommas } from '../../base/text/humanize.ts';
-import { sumsValue } from './options.ts';
-import type { SpaceReport } from './du.ts';
-import type { SpacePart } from './parts.ts';
-import { bytesOf, type SpaceRow, type SpaceSums } from './rows.ts';
 import { type BarRow, printBars } from '../../ui/print/bars.ts';
-import { keyText } from '../../ui/key-text.ts';
-import type { ReportEntry, Item, Report } from '../../ui/report-entry.ts';
 import { labeledLine as line } from '../../ui/print/text.ts';
+import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
+import type { DuOptions, DuPart, DuResult, DuRow, DuSums } from './du.ts';
+import { addSums, sumBytes } from './rows.ts';
 
-const partsText = (parts: readonly SpacePart[]): string =>
-  parts.map(({ what, bytes }) => `${what} ${withCommas(bytes)}`).join(' + ');
+/** Number of groups in the text. */
+const SHOWN_GROUPS = 20;
+const HEADINGS = ['size', 'live', 'history', 'keys', 'revisions', 'tombstones'];
 
-interface SpaceTextOptions {
-  /** Heading of the name column. */
-  heading: string;
+interface SpaceTextOptions extends Pick<DuOptions, 'by' | 'top'> {
   /** Terminal width. If it is set, rows have bars. */
   width: number | undefined;
   /** Whether to print the account of all bytes. */
-  isVerbose: boolean;
+  verbose: boolean;
 }
 
-export function spaceText(report: SpaceReport, { heading, width, isVerbose }: SpaceTextOptions): string {
-  const { path, written, sizeBytes, beside } = report;
-  let text = `${escapeControls(path)}: ${humanizeBytes(sizeBytes)}${historyText(report)}\n`;
-  if (written) text += `Written in revisions ${written.from} to ${written.to}:\n`;
-  text += printBars(barRows(report, heading), width);
-  if (isVerbose) text += line('bytes', `${partsText(report.parts)} = ${withCommas(sizeBytes)}`);
-  if (isVerbose && beside.length > 0) text += line('beside', partsText(beside));
-  return text + forecastText(report);
+export function spaceText(
+  result: DuResult,
+  { by = 'prefix', top, width, verbose }: SpaceTextOptions,
+): string {
+  const { path, written, sizeBytes, parts, beside } = result;
+  let text = `${escapeControls(path)}: ${humanizeBytes(sizeBytes)}${historyText(result)}\n`;
+  if (written) text += `Written in revisions ${written.fromRevision} to ${written.toRevision}:\n`;
+  const heading = { cells: HEADINGS, name: top === undefined ? by : 'key', size: 0 };
+  text += printBars([heading, ...barRows(result, top ?? SHOWN_GROUPS)], width);
+  if (verbose) text += line('bytes', `${partsText(parts)} = ${withCommas(sizeBytes)}`);
+  if (verbose && beside.length > 0) text += line('beside', partsText(beside));
+  return text + forecastText(result);
 }
 
-function historyText({ revision, compactRevision }: SpaceReport): string {
-  const text = revision === undefined ? '' : `, revision ${revision}`;
-  if (compactRevision === undefined) return text;
+function partsText(parts: readonly DuPart[]): string {
+  return parts.map(({ name, sizeBytes }) => `${name} ${withCommas(sizeBytes)}`).join(' + ');
+}
+
+function historyText({ revision, compactRevision }: DuResult): string {
+  const text = revision === null ? '' : `, revision ${revision}`;
+  if (compactRevision === null) return text;
   return `${text}, ${compactRevision < 0 ? 'never compacted' : `compacted at ${compactRevision}`}`;
 }
 
-function forecastText({ forecast, levelBytes }: SpaceReport): string {
-  if (levelBytes !== undefined)
+function forecastText({ defrag, levelBytes }: DuResult): string {
+  if (levelBytes !== null)
     return line(
       'level',
       `has ${humanizeBytes(levelBytes)} on disk after compression; the sizes shown are those of an equivalent bbolt file`,
     );
-  if (!forecast) return line('defrag', 'refuses this file');
-  const { defragmented, compacted, compactRevision } = forecast;
-  const sizes = ({ ours, etcds }: typeof compacted): string =>
+  if (!defrag) return line('defrag', 'refuses this file');
+  const sizes = (ours: number, etcds: number): string =>
     `${humanizeBytes(ours)} (with etcd's defrag: ${humanizeBytes(etcds)})`;
+  const compacted = sizes(defrag.compactedBytes, defrag.etcdCompactedBytes);
   return (
-    line('defrag', `would leave ${sizes(defragmented)}`) +
-    line('', `after a compaction to revision ${compactRevision}: ${sizes(compacted)}`)
+    line('defrag', `would leave ${sizes(defrag.sizeBytes, defrag.etcdSizeBytes)}`) +
+    line('', `after a compaction to revision ${defrag.compactRevision}: ${compacted}`)
   );
 }
 
-const HEADINGS = ['size', 'live', 'history', 'keys', 'revisions', 'tombstones'];
-
-function barRows(report: SpaceReport, heading: string): BarRow[] {
-  const { rows, others, total } = report;
-  const shown = rows.map((row) => sumsRow(nameText(row), row));
-  if (others.rowCount > 0) shown.push(sumsRow(`(${withCommas(others.rowCount)} more)`, others));
-  shown.push(...overhead(report).map(overheadRow));
-  const size = shown.reduce((sum, row) => sum + row.size, 0);
-  const all = { ...sumsRow('(in all)', total), size: 0 };
-  return [
-    { cells: HEADINGS, name: heading, size: 0 },
-    ...shown,
-    { ...all, cells: [humanizeBytes(size), ...all.cells.slice(1)] },
+function barRows(result: DuResult, limit: number): BarRow[] {
+  const blanks = HEADINGS.slice(1).map(() => '');
+  const shown = [
+    ...labelRows(result, limit).map((row) => ({
+      cells: sumsCells(row),
+      name: row.name,
+      size: row.sizeBytes,
+    })),
+    ...sumOverhead(result).map(([name, size]) => ({ cells: [humanizeBytes(size), ...blanks], name, size })),
   ];
+  const sizeBytes = shown.reduce((sum, row) => sum + row.size, 0);
+  return [...shown, { cells: sumsCells({ ...result.total, sizeBytes }), name: '(in all)', size: 0 }];
 }
 
-/** Returns the label of a row. Keys without a slash have no prefix. */
-const nameText = ({ name }: SpaceRow): string => (name === '' ? '(no prefix)' : keyText(name));
+/** Returns the first rows with their labels, and one row for the sum of the rest. */
+function labelRows({ rows, others, otherRowCount }: DuResult, limit = Infinity): DuRow[] {
+  const shown = rows.slice(0, limit).map((row) => ({ ...row, name: row.name || '(no prefix)' }));
+  const restCount = otherRowCount + rows.length - shown.length;
+  if (restCount === 0) return shown;
+  const rest = { ...others };
+  for (const row of rows.slice(limit)) addSums(rest, row);
+  return [...shown, { name: `(${withCommas(restCount)} more)`, ...rest, sizeBytes: sumBytes(rest) }];
+}
 
-/**
- * Returns the space not used by keys, by kind. Returns an empty list if the report shows write volume, because such a
- * report does not break down the file size.
- */
-function overhead({ parts, written }: SpaceReport): Array<{ kind: string; bytes: number }> {
+/** Returns the space not used by keys, by category. There is none for the write volume, which is not a part of the file. */
+function sumOverhead({ parts, written }: DuResult): Array<[label: string, sizeBytes: number]> {
   const sums = new Map<string, number>();
-  for (const { kind, bytes } of written ? [] : parts)
-    if (kind !== undefined) sums.set(kind, (sums.get(kind) ?? 0) + bytes);
-  return Array.from(sums, ([kind, bytes]) => ({ kind, bytes }));
+  for (const { category, sizeBytes } of written ? [] : parts)
+    if (category !== null) sums.set(category, (sums.get(category) ?? 0) + sizeBytes);
+  return Array.from(sums, ([category, sizeBytes]) => [`(${category})`, sizeBytes]);
 }
 
-function sumsRow(name: string, sums: SpaceSums): BarRow {
-  const { liveBytes, historyBytes, keyCount, recordCount, tombstoneBytes } = sums;
-  const cells = [
-    humanizeBytes(bytesOf(sums)),
+function sumsCells({
+  sizeBytes,
+  liveBytes,
+  historyBytes,
+  keyCount,
+  recordCount,
+  tombstoneBytes,
+}: DuSums): string[] {
+  return [
+    humanizeBytes(sizeBytes),
     humanizeBytes(liveBytes),
     humanizeBytes(historyBytes),
     withCommas(keyCount),
     withCommas(recordCount),
     humanizeBytes(tombstoneBytes),
   ];
-  return { cells, name, size: bytesOf(sums) };
 }
 
-const overheadRow = ({ kind, bytes }: ReturnType<typeof overhead>[number]): BarRow => ({
-  cells: [humanizeBytes(bytes), ...HEADINGS.slice(1).map(() => '')],
-  name: `(${kind})`,
-  size: bytes,
-});
-
-/** Returns entries for `table`, `fields` and `jsonl`: one per row and one per remaining part of the file. */
-export function spaceRows(report: SpaceReport): Report {
-  const { rows, others } = report;
-  const entries = rows.map((row) => sumsEntry(nameText(row), row));
-  if (others.rowCount > 0) entries.push(sumsEntry(`(${others.rowCount} more)`, others));
-  entries.push(...overhead(report).map(({ kind, bytes }) => overheadEntry(`(${kind})`, bytes)));
-  return { entries };
+/** Returns the rows for `table` and `fields`, with one for each remaining part of the file. */
+export function spaceRows(result: DuResult): ReportEntry[] {
+  const blanks = {
+    liveBytes: null,
+    historyBytes: null,
+    tombstoneBytes: null,
+    keyCount: null,
+    recordCount: null,
+  };
+  const overhead = sumOverhead(result).map(([name, sizeBytes]) => ({ name, sizeBytes, ...blanks }));
+  return [...labelRows(result), ...overhead].map(toRow);
 }
-
-const NAMES = ['live', 'history', 'tombstones', 'keys', 'revisions'] as const;
-
-function sumsEntry(name: string, sums: SpaceSums): ReportEntry {
-  const values = sumsValue(sums);
-  const items = NAMES.map((column): Item => {
-    const value = values[column];
-    const isCount = column === 'keys' || column === 'revisions';
-    return {
-      json: column,
-      field: column,
-      column,
-      value,
-      cell: isCount ? String(value) : humanizeBytes(value),
-    };
-  });
-  return [...nameItems(name, values.size), ...items];
-}
-
-function overheadEntry(name: string, bytes: number): ReportEntry {
-  return [...nameItems(name, bytes), ...NAMES.map((column): Item => ({ column, value: 0, cell: '' }))];
-}
-
-const nameItems = (name: string, bytes: number): Item[] => [
-  { json: 'name', field: 'Name', column: 'name', value: name },
-  { json: 'size', field: 'Size', column: 'size', value: bytes, cell: humanizeBytes(bytes) },
-];

@@ -30,14 +30,14 @@ export class RowSample {
   }
 
   add(row: SizedRow): void {
-    this.#bytes += weightOf(row);
+    this.#bytes += weighRow(row);
     if (!this.#isTaken(row)) return;
-    this.#bytesTaken += weightOf(row);
+    this.#bytesTaken += weighRow(row);
     this.#rows.push(row);
     while (this.#rows.length > ROWS_MAX && this.#interval < INTERVAL_MAX) {
       this.#interval *= 2;
-      this.#rows = this.#rows.filter((one) => this.#isTaken(one));
-      this.#bytesTaken = this.#rows.reduce((sum, one) => sum + weightOf(one), 0);
+      this.#rows = this.#rows.filter((kept) => this.#isTaken(kept));
+      this.#bytesTaken = this.#rows.reduce((sum, kept) => sum + weighRow(kept), 0);
     }
   }
 
@@ -51,4 +51,4 @@ export class RowSample {
   }
 }
 
-const weightOf = ({ keySize, valueSize }: SizedRow): number => ELEMENT_SIZE + keySize + valueSize;
+const weighRow = ({ keySize, valueSize }: SizedRow): number => ELEMENT_SIZE + keySize + valueSize;

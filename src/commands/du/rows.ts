@@ -29,7 +29,7 @@ export const emptySums = (): SpaceSums => ({
   tombstoneBytes: 0,
 });
 
-export function sumsOf(entry: KeyEntry): SpaceSums {
+export function measureKey(entry: KeyEntry): SpaceSums {
   const { isDeleted, putCount, putBytes, newestBytes, tombstoneCount, tombstoneBytes } = entry;
   return {
     keyCount: isDeleted ? 0 : 1,
@@ -48,7 +48,7 @@ export function addSums(to: SpaceSums, sums: SpaceSums): void {
   to.tombstoneBytes += sums.tombstoneBytes;
 }
 
-export const bytesOf = ({ liveBytes, historyBytes, tombstoneBytes }: SpaceSums): number =>
+export const sumBytes = ({ liveBytes, historyBytes, tombstoneBytes }: SpaceSums): number =>
   liveBytes + historyBytes + tombstoneBytes;
 
 /** Totals of the rows that are not listed individually. */

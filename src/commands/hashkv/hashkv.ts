@@ -9,38 +9,42 @@ import { openInput, type OpenedInput } from '../../input/input.ts';
 import { openBase } from '../../replay/base.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { assertUnchanged, checkLostBuckets, openDatabase } from '../../store/database.ts';
-import { hashKv, type RevisionHash } from '../../store/mvcc/hash.ts';
+import { hashKv } from '../../store/mvcc/hash.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { readRows } from '../../store/schema/rows.ts';
+import type { RunOptions } from '../../ui/options.ts';
 
-/** The result of `hashkv`. */
-export type HashKVReport = RevisionHash;
+/** The options of `hashkv`. */
+export interface HashkvOptions extends RunOptions {
+  /** Revision to hash. Defaults to 0, which is the latest. */
+  rev?: number | undefined;
+}
 
-export interface HashKVOptions {
-  /** Revision to hash, or 0 for the newest. */
-  revision: number;
+/** The result of `hashkv`. Its names are those of etcdutl. */
+export interface HashkvResult {
+  /** CRC-32C over the keys and their history. */
+  hash: number;
+  /** Revision that was hashed. */
+  hashRevision: number;
+  /** Revision of the last compaction, or −1 if the store was never compacted. */
+  compactRevision: number;
 }
 
 /**
  * Returns the hash of a backup, database or directory at one revision. For a stopped member, the hash includes the
  * entries in its WAL.
  */
-export async function hashKV(path: string, options: HashKVOptions, context: Context): Promise<HashKVReport> {
+export async function hashkv(path: string, options: HashkvOptions, context: Context): Promise<HashkvResult> {
   using input = await openInput(path, {}, context);
-  return await input.withDisplayPaths(hashOpened(input, options));
-}
-
-/** Like `hashKV`, for an input that is already open. */
-export async function hashOpened(input: OpenedInput, options: HashKVOptions): Promise<HashKVReport> {
   input.assertSound();
   const { walDir } = input.files;
   if (walDir !== undefined && !isThere(walDir))
-    input.context.notice?.(`${input.name} has no WAL, so its last writes may be missing`);
+    context.notice?.(`${input.name} has no WAL, so its last writes may be missing`);
   const hasStoppedWal = walDir !== undefined && isThere(walDir) && !input.isLocked();
   return (hasStoppedWal ? hashMember : hashDatabase)(input, options);
 }
 
-async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Promise<HashKVReport> {
+async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {
   const { name: path, context } = input;
   // The replay module is imported here, because it is not needed to hash a single file.
   const { describeReplay, isUpToDate, replayMember } = await import('../../replay/member-replay.ts');
@@ -54,12 +58,12 @@ async function hashMember(input: OpenedInput, { revision }: HashKVOptions): Prom
   const leaves = state
     ? new GatheredLeaves(state.rows, { name: path, buckets: BUCKETS })
     : base.database.bolt;
-  const report = await hashKv(leaves, { revision, pacer });
+  const report = await hashKv(leaves, { revision: rev, pacer });
   base.assertUnchanged();
   return report;
 }
 
-async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise<HashKVReport> {
+async function hashDatabase(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {
   const { context } = input;
   using database = openDatabase(input.database);
   try {
@@ -69,7 +73,7 @@ async function hashDatabase(input: OpenedInput, options: HashKVOptions): Promise
     const checked = new BoltFile(database.source);
     if (checked.bucket('key')) checkLostBuckets(checked, throwDamage);
     readRows(checked, 'meta');
-    const report = await hashKv(database.bolt, { revision: options.revision, pacer });
+    const report = await hashKv(database.bolt, { revision: rev, pacer });
     assertUnchanged(database);
     return report;
   } catch (error) {

@@ -1,6 +1,6 @@
 /** Chooses the one fact about space that explains the state of a database, for the top of a report. */
 import { plural } from '../../base/text/humanize.ts';
-import { bytesOf } from '../du/rows.ts';
+import { sumBytes } from '../du/rows.ts';
 import type { SpaceFigures } from './figures.ts';
 import { type Content, type Markup, markup, sizeData } from './markup.ts';
 import type { Redaction } from './redaction.ts';
@@ -25,9 +25,9 @@ export function explainSpace(
   const sizeBytes = parts.reduce((sum, { bytes }) => sum + bytes, 0);
   const share = (bytes: number): Markup =>
     markup`${Math.round((100 * bytes) / sizeBytes)} % of the database, ${sizeData(bytes)}`;
-  const keyShare = largest ? bytesOf(largest) / sizeBytes : 0;
+  const keyShare = largest ? sumBytes(largest) / sizeBytes : 0;
   if (largest && keyShare >= KEY_SHARE_MIN[isFull ? 'full' : 'remarkable'])
-    return markup`One key takes ${share(bytesOf(largest))} in ${plural(largest.recordCount, 'revision')}: <code>${redaction.name('key', largest.name)}</code>. ${forecastText(space)}`;
+    return markup`One key takes ${share(sumBytes(largest))} in ${plural(largest.recordCount, 'revision')}: <code>${redaction.name('key', largest.name)}</code>. ${forecastText(space)}`;
   if (!isFull) return false;
   const freeBytes = parts.filter(({ use }) => use !== undefined).reduce((sum, { bytes }) => sum + bytes, 0);
   const uses: Array<[bytes: number, words: string]> = [
@@ -41,8 +41,8 @@ export function explainSpace(
   const [bytes, words] = uses.sort(([a], [b]) => b - a)[0]!;
   const prefix =
     rows[0] !== undefined &&
-    bytesOf(rows[0]) >= KEY_SHARE_MIN.full * bytesOf(total) &&
-    markup` The largest prefix is <code>${redaction.name('prefix', rows[0].name)}</code>, with ${sizeData(bytesOf(rows[0]))}.`;
+    sumBytes(rows[0]) >= KEY_SHARE_MIN.full * sumBytes(total) &&
+    markup` The largest prefix is <code>${redaction.name('prefix', rows[0].name)}</code>, with ${sizeData(sumBytes(rows[0]))}.`;
   const staysFull = (space.forecast?.compacted.etcds ?? 0) >= REMAINING_SHARE_MIN * sizeBytes;
   return markup`${words} ${share(bytes)}.${prefix} ${forecastText(space)}${staysFull && ' Only deleting keys, or a larger quota, makes room.'}`;
 }

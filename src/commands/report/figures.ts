@@ -9,9 +9,9 @@ import type { Context } from '../../context.ts';
 import { openInput, sharingInputs, type OpenedInput } from '../../input/input.ts';
 import { readOpenedDatabase } from '../db/reading.ts';
 import { surveyPages } from '../db/survey.ts';
-import { mapOf, type PageMap } from './page-map.ts';
+import { mapPages, type PageMap } from './page-map.ts';
 import type { DiffReport, KeyDifference } from '../diff/diff.ts';
-import { measureOpened, type SpaceReport } from '../du/du.ts';
+import { measureOpened, type SpaceReport } from '../du/measure.ts';
 import type { GroupingOptions } from '../du/grouping.ts';
 import { verifyOpened, verifySnapshot } from '../verify/verify.ts';
 import { unreadableReport, withRecoverCommand, withRepairAdvice } from '../verify/verdict.ts';
@@ -20,8 +20,6 @@ import { ROWS_SHOWN, type Usage, UsageTally } from './usage.ts';
 const CHANGES_SHOWN = 100;
 
 export interface FigureOptions {
-  /** A second input. The report then shows the differences from the first input to this one. */
-  other?: string | undefined;
   /** Number of path segments in a prefix, or 0 for all. Defaults to 2. */
   depth?: number | undefined;
   /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
@@ -53,8 +51,12 @@ export interface Figures {
 /** Discards the findings of the other walks. The report lists those of `verify`, which checks more. */
 const ignore = (): void => {};
 
-/** Reads the inputs. Throws if one of them is missing or cannot be accessed. */
-export async function gatherFigures(path: string, options: FigureOptions, outer: Context): Promise<Figures> {
+/** Reads the input, and its differences to `other`. Throws if one of them is missing or cannot be accessed. */
+export async function gatherFigures(
+  path: string,
+  options: FigureOptions & { other: string | undefined },
+  outer: Context,
+): Promise<Figures> {
   await using context = sharingInputs(outer);
   const { other, walDir, depth = 2, registryPrefix } = options;
   const grouping: GroupingOptions = { by: 'prefix', depth, registryPrefix };
@@ -65,7 +67,7 @@ export async function gatherFigures(path: string, options: FigureOptions, outer:
   if (verified.totalBytes === 0) assertAccessible(verified);
   const by = typeof figures.space === 'object' && figures.space.objects ? 'kind' : 'prefix';
   const diff = await attempt(compare({ path, other, walDir, grouping: { ...grouping, by } }, context));
-  const hashed = await attempt(digestOfPath(other, context));
+  const hashed = await attempt(hashPath(other, context));
   const digest = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' ? hashed : undefined;
   return { ...figures, other: { verified, digest, diff } };
 }
@@ -87,7 +89,7 @@ async function inspect(path: string, options: Inspection, context: Context): Pro
 }
 
 async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspection): Promise<Figures> {
-  const hashing = attempt(digestOf(input));
+  const hashing = attempt(hashInput(input));
   let verifying: Promise<VerifyReport> | undefined;
   const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
     (verifying ??= input.withDisplayPaths(verifyOpened(input, { follower })));
@@ -104,7 +106,7 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
   const survey =
     tally.survey ??
     (await attempt(readOpenedDatabase(input, { report: ignore, label: 'mapping' }, surveyPages)));
-  const pages = typeof survey === 'string' ? survey : mapOf(survey);
+  const pages = typeof survey === 'string' ? survey : mapPages(survey);
   const hashed = await hashing;
   const isStable = typeof hashed === 'object' && verified.verdict !== 'CHANGED WHILE READ' && !input.level;
   const digest = isStable ? hashed : undefined;
@@ -117,7 +119,7 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
 }
 
 /** Hashes the local file that was given, or else the database of the input. */
-async function digestOf(input: OpenedInput): Promise<NonNullable<Figures['digest']>> {
+async function hashInput(input: OpenedInput): Promise<NonNullable<Figures['digest']>> {
   const given = input.archivePath ?? (!input.isUnpacked && input.isFile ? input.path : undefined);
   const path = given ?? input.database;
   using source = openFile(path);
@@ -128,9 +130,9 @@ async function digestOf(input: OpenedInput): Promise<NonNullable<Figures['digest
   };
 }
 
-async function digestOfPath(path: string, context: Context): Promise<NonNullable<Figures['digest']>> {
+async function hashPath(path: string, context: Context): Promise<NonNullable<Figures['digest']>> {
   using input = await openInput(path, {}, context);
-  return await digestOf(input);
+  return await hashInput(input);
 }
 
 interface Comparison extends Inspection {

@@ -10,7 +10,7 @@ export interface PageMap {
   runs(): Iterable<SurveyedRun>;
 }
 
-export function mapOf(survey: PageSurvey): PageMap {
+export function mapPages(survey: PageSurvey): PageMap {
   const found = new Map<PageKind, number>();
   for (const { kind, count } of survey.runs()) found.set(kind, (found.get(kind) ?? 0) + count);
   const counts = new Map(PAGE_KINDS.flatMap((kind) => (found.has(kind) ? [[kind, found.get(kind)!]] : [])));
@@ -29,14 +29,14 @@ export interface Grid {
 export const ALARMING: readonly PageKind[] = ['damaged', 'missing', 'lost', 'unreached'];
 
 /** Returns a grid of at most `limit` cells. The number of pages per cell is a power of two. */
-export function gridOf(map: PageMap, limit: number): Grid {
+export function layOutGrid(map: PageMap, limit: number): Grid {
   let pagesPerCell = 1;
   while (Math.ceil(map.pageCount / pagesPerCell) > limit) pagesPerCell *= 2;
   const cells: Cell[] = [];
   let counts = new Map<PageKind, number>();
   let left = pagesPerCell;
   const close = (): void => {
-    cells.push(cellOf(counts));
+    cells.push(chooseCell(counts));
     counts = new Map();
     left = pagesPerCell;
   };
@@ -53,7 +53,7 @@ export function gridOf(map: PageMap, limit: number): Grid {
   return { pagesPerCell, cells };
 }
 
-function cellOf(counts: ReadonlyMap<PageKind, number>): Cell {
+function chooseCell(counts: ReadonlyMap<PageKind, number>): Cell {
   const alarm = ALARMING.find((kind) => counts.has(kind));
   if (alarm) return alarm;
   const free = counts.get('free') ?? 0;

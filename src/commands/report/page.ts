@@ -48,12 +48,12 @@ export function renderPage(
   if (other) sections.push(['differences', 'Differences', differences(verified, other, redaction)]);
   if (verified.findings.length > 0) sections.unshift(['findings', 'Findings', findings(verified, redaction)]);
   const isFull = verified.facts.alarms?.includes('NOSPACE') ?? false;
-  const firstFindingOf = (report: VerifyReport): Content => {
+  const firstFinding = (report: VerifyReport): Content => {
     const damage = report.findings.find(countsAsDamage);
     return damage !== undefined && markup`The first finding: ${redaction.finding(damage).message}.`;
   };
   const explanation =
-    firstFindingOf(verified) || (typeof space === 'object' && explainSpace(space, { isFull }, redaction));
+    firstFinding(verified) || (typeof space === 'object' && explainSpace(space, { isFull }, redaction));
   // A good second input is described in the section on the differences.
   const isRemarkable = other && other.verified.damageCount + verdictLimitsOf(other.verified).length > 0;
   const inputs = isRemarkable ? [verified, other.verified] : [verified];
@@ -61,14 +61,14 @@ export function renderPage(
   const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
     <meta http-equiv="Content-Security-Policy" content="${new Markup(policy)}">
     <meta name="viewport" content="width=device-width, initial-scale=1">
-    <title>${inputs.map((one) => `${describeVerifyVerdict(one)}: ${one.path}`).join('; ')}</title><style>${new Markup(STYLESHEET)}</style></head><body>
+    <title>${inputs.map((input) => `${describeVerifyVerdict(input)}: ${input.path}`).join('; ')}</title><style>${new Markup(STYLESHEET)}</style></head><body>
     <header><h1><small>etcdkit ${VERSION} report, <time>${date}</time></small> ${verified.path}</h1>
     <nav aria-label="Sections">${sections.map(([id, title]) => markup`<a href="#${id}">${title}</a>`)}</nav>
     ${digest && markup`<p class="note" id="digest">SHA-256 of the ${digest.subject}: <code>${digest.sha256}</code></p>`}</header>
-    <main>${inputs.map((one) => verdict(one, one === verified ? explanation : markup`The second input, ${one.path}. ${firstFindingOf(one) || 'Only a report on it alone shows its space.'}`))}${facts(verified)}
+    <main>${inputs.map((input) => verdict(input, input === verified ? explanation : markup`The second input, ${input.path}. ${firstFinding(input) || 'Only a report on it alone shows its space.'}`))}${facts(verified)}
     ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
-    </main><footer>This report holds no values.${redaction.hidesKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
+    </main><footer>This report holds no values.${redaction.hideKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
     ${isDirectoryKind(verified.kind) && ' Space, pages, writes and busiest keys describe the database without the WAL.'}
     </footer></body></html>`;
   return `${page.text}\n`;

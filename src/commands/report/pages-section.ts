@@ -1,7 +1,7 @@
 /** The section of a report with the map of the pages. */
 import { plural, withCommas } from '../../base/text/humanize.ts';
 import { collapsed, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
-import { ALARMING, type Cell, gridOf, type PageMap } from './page-map.ts';
+import { ALARMING, type Cell, layOutGrid, type PageMap } from './page-map.ts';
 
 const CELLS_MAX = 2048;
 /** Minimum ratio of the width of the map to its height. */
@@ -10,10 +10,10 @@ const RUNS_SHOWN = 20;
 
 export function pagesSection(map: PageMap): Markup {
   const { pageCount, pageSize, counts } = map;
-  const { cells, pagesPerCell } = gridOf(map, CELLS_MAX);
+  const { cells, pagesPerCell } = layOutGrid(map, CELLS_MAX);
   const columns = Math.max(24, 8 * Math.ceil(Math.sqrt(cells.length * ASPECT) / 8));
   const rows = Math.ceil(cells.length / columns);
-  const paths = [...pathsOf(cells, columns)].map(
+  const paths = [...drawPaths(cells, columns)].map(
     ([cell, path]) => markup`<path class="${cell}" d="${path}"/>`,
   );
   const lines = [
@@ -38,7 +38,7 @@ export function pagesSection(map: PageMap): Markup {
 }
 
 /** Returns one SVG path for each kind of cell. */
-function pathsOf(cells: readonly Cell[], columns: number): Map<Cell, string> {
+function drawPaths(cells: readonly Cell[], columns: number): Map<Cell, string> {
   const paths = new Map<Cell, string>();
   for (let start = 0; start < cells.length;) {
     const cell = cells[start]!;

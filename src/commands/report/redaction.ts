@@ -16,7 +16,7 @@ const shorten = (text: string, length: number): string =>
   text.length > length ? `${text.slice(0, length)}…` : text;
 
 export class Redaction {
-  readonly hidesKeys: boolean;
+  readonly hideKeys: boolean;
   readonly #numbers: Record<NameType, Map<string, number>> = {
     key: new Map(),
     prefix: new Map(),
@@ -24,15 +24,15 @@ export class Redaction {
     namespace: new Map(),
   };
 
-  constructor({ hidesKeys }: { hidesKeys: boolean }) {
-    this.hidesKeys = hidesKeys;
+  constructor({ hideKeys }: { hideKeys: boolean }) {
+    this.hideKeys = hideKeys;
   }
 
   /** Returns the label for `name`, a `latin1` string. A hidden name gets the same number throughout the report. */
   name(type: NameType, name: string): string {
     if (name === '') return `(no ${type})`;
     if (name === CLUSTER_WIDE || name === NO_OBJECT || (type === 'kind' && KINDS.has(name))) return name;
-    if (this.hidesKeys) {
+    if (this.hideKeys) {
       const numbers = this.#numbers[type];
       if (!numbers.has(name)) numbers.set(name, numbers.size + 1);
       return `${type} ${numbers.get(name)}`;
@@ -51,7 +51,7 @@ export class Redaction {
     const subject =
       key === undefined
         ? ''
-        : `: ${this.hidesKeys ? this.name('key', key) : `key "${this.name('key', key)}"`}`;
+        : `: ${this.hideKeys ? this.name('key', key) : `key "${this.name('key', key)}"`}`;
     return {
       message: describeCode(code) + subject,
       place: describeWhere(isKnown ? { ...position, bucket: bucket! } : position),

@@ -1,41 +1,70 @@
 /** `report`: writes the results of `verify`, `du` and `diff`, and a map of the pages, as one HTML file. */
 import { sh } from '../../base/text/shell.ts';
 import type { VerifyReport } from '../../check/report.ts';
+import { describeVerifyVerdict } from '../../check/verdict-text.ts';
 import type { Context } from '../../context.ts';
+import { UsageError } from '../../errors.ts';
 import { OutputFile } from '../../output/file.ts';
+import type { RunOptions } from '../../ui/options.ts';
+import { INPUT_VERDICTS, type InputVerdict } from '../verify/result.ts';
 import { type FigureOptions, gatherFigures } from './figures.ts';
 import { renderPage } from './page.ts';
 import { Redaction } from './redaction.ts';
 
-export interface HtmlReportOptions extends FigureOptions {
-  /** Path of the HTML file. If it exists, `restore.target-exists` is thrown. */
+/** The options of `report`. */
+export interface ReportOptions extends RunOptions, FigureOptions {
+  /** Path of the HTML file, which must not exist. */
   output: string;
-  /** Whether to replace the names of keys, prefixes, namespaces and custom resources with numbers. */
-  hidesKeys?: boolean | undefined;
+  /** Replaces the names of keys, prefixes, namespaces and custom resources with numbers. */
+  hideKeys?: boolean | undefined;
 }
 
-/** The result of `report`. Sizes are in bytes. */
-export interface HtmlReport {
+/** The result of `report`. */
+export interface ReportResult {
+  /** Path of the HTML file. */
   output: string;
-  /** Size of the HTML file. */
+  /** Size of the HTML. */
   sizeBytes: number;
-  /** Result of `snapshot verify` for each input. Unlike the file, these results can name keys. */
-  inputs: VerifyReport[];
+  /** The one or two inputs. */
+  inputs: ReportedInput[];
 }
 
-/** Writes the report. Damage is shown in the report. Throws if an input is missing or cannot be accessed. */
-export async function writeHtmlReport(
-  path: string,
-  options: HtmlReportOptions,
+/** An input of a report. */
+export interface ReportedInput {
+  /** The input, as it was given. */
+  path: string;
+  /** The verdict of `verify`. */
+  verdict: InputVerdict;
+  /** The verdict as it is printed, with its qualifiers. */
+  verdictText: string;
+  /** Number of findings that are more than a note. */
+  damageCount: number;
+}
+
+/** Writes the report, which also shows damage. Throws if an input is missing or cannot be accessed. */
+export async function report(
+  inputs: string | readonly string[],
+  options: ReportOptions,
   context: Context,
-): Promise<HtmlReport> {
-  const { output, other, walDir, hidesKeys = false } = options;
-  const paths = [path, other, walDir].filter((input) => input !== undefined);
-  const file = new OutputFile(output, { inputs: paths }, context);
-  const figures = await gatherFigures(path, options, context);
+): Promise<ReportResult> {
+  const { output, walDir, hideKeys = false } = options;
+  const paths = [inputs].flat();
+  if (paths.length > 2) throw new UsageError('usage.arguments', 'report takes one or two inputs');
+  const file = new OutputFile(output, { inputs: paths.concat(walDir ?? []) }, context);
+  const figures = await gatherFigures(paths[0]!, { ...options, other: paths[1] }, context);
   figures.verified.next.inputFlags = context.inputFlags ?? sh``;
-  const text = renderPage(figures, new Redaction({ hidesKeys }), Date.now());
+  const text = renderPage(figures, new Redaction({ hideKeys }), Date.now());
   await file.writeText(text);
-  const inputs = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];
-  return { output, sizeBytes: Buffer.byteLength(text), inputs };
+  const verified = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];
+  return { output, sizeBytes: Buffer.byteLength(text), inputs: verified.map(toInput) };
+}
+
+function toInput(verified: VerifyReport): ReportedInput {
+  const { path, verdict, damageCount } = verified;
+  return {
+    path,
+    verdict: INPUT_VERDICTS[verdict],
+    verdictText: describeVerifyVerdict(verified),
+    damageCount,
+  };
 }

@@ -1,6 +1,6 @@
 /** The sections of a report on space, writes and busiest keys. */
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
-import { bytesOf, type SpaceSums } from '../du/rows.ts';
+import { sumBytes, type SpaceSums } from '../du/rows.ts';
 import { forecastText } from './explanation.ts';
 import type { SpaceFigures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, type Markup, markup, sizeData } from './markup.ts';
@@ -13,7 +13,7 @@ const SUM_HEADINGS = ['size', 'live', 'history', 'keys', 'revisions'];
 function sumCells(sums: SpaceSums): Content[] {
   const { liveBytes, historyBytes, keyCount, recordCount } = sums;
   return [
-    [bytesOf(sums), liveBytes, historyBytes].map(sizeData),
+    [sumBytes(sums), liveBytes, historyBytes].map(sizeData),
     [keyCount, recordCount].map(countData),
   ].flat();
 }
@@ -44,7 +44,7 @@ function drawParts({ parts, total, sizeBytes }: SpaceFigures): Markup {
   const shares: Array<[type: string, label: string, bytes: number]> = [
     ['leaf', 'live records', total.liveBytes],
     ['overflow', 'history and tombstones', total.historyBytes + total.tombstoneBytes],
-    ['other', 'overhead and other', Math.max(0, sizeBytes - bytesOf(total) - free)],
+    ['other', 'overhead and other', Math.max(0, sizeBytes - sumBytes(total) - free)],
     ['free', unused.some(({ use }) => use === 'unknown') ? 'free or lost' : 'free', free],
   ];
   let x = 0;
@@ -66,7 +66,7 @@ function view(
   redaction: Redaction,
 ): Markup {
   const tiles = rows.map((row): Tile => {
-    const tile = { label: redaction.name(type, row.name), bytes: bytesOf(row) };
+    const tile = { label: redaction.name(type, row.name), bytes: sumBytes(row) };
     if (type !== 'kind' && type !== 'namespace') return tile;
     const inner = type === 'kind' ? 'namespace' : 'kind';
     const children = (objects?.pairs ?? [])
@@ -79,7 +79,7 @@ function view(
   const table = rows.map((row, i) => [tiles[i]!.label, ...sumCells(row)]);
   if (others.rowCount > 0) {
     const label = `(${withCommas(others.rowCount)} more)`;
-    tiles.push({ label, bytes: bytesOf(others), isRest: true });
+    tiles.push({ label, bytes: sumBytes(others), isRest: true });
     table.push([label, ...sumCells(others)]);
   }
   return markup`<div class="view" id="view-${type}"><h3>By ${type}</h3>
@@ -92,7 +92,7 @@ export function busiestSection({ busiest }: SpaceFigures, redaction: Redaction):
   const rows = busiest.map((row) => [
     redaction.name('key', row.name),
     countData(row.recordCount),
-    ...[bytesOf(row), row.liveBytes].map(sizeData),
+    ...[sumBytes(row), row.liveBytes].map(sizeData),
   ]);
   return markup`<p class="note">The keys with the most stored revisions.</p>
     ${htmlTable('busiest-keys', ['key', 'revisions', 'size', 'live'], rows)}`;
@@ -101,7 +101,7 @@ export function busiestSection({ busiest }: SpaceFigures, redaction: Redaction):
 const BYTES_BASE = 112;
 const DELETES_BASE = 172;
 
-const rangeOf = ({ from, to }: WriteBin): string => (from === to ? String(from) : `${from}–${to}`);
+const rangeText = ({ from, to }: WriteBin): string => (from === to ? String(from) : `${from}–${to}`);
 
 export function writesSection({ writes }: SpaceFigures): Markup {
   const [first, last] = [writes[0], writes.at(-1)];
@@ -114,7 +114,7 @@ export function writesSection({ writes }: SpaceFigures): Markup {
       const size = Math.max(1, (height * of(bin)) / most);
       return (
         of(bin) > 0 &&
-        markup`<rect class="${type}" x="${i * step}%" y="${base - size}" width="${step * 0.85}%" height="${size}"><title>revision ${rangeOf(bin)}: ${show(of(bin))}</title></rect>`
+        markup`<rect class="${type}" x="${i * step}%" y="${base - size}" width="${step * 0.85}%" height="${size}"><title>revision ${rangeText(bin)}: ${show(of(bin))}</title></rect>`
       );
     });
     return markup`<text y="${base - height - 6}">${type === 'leaf' ? 'Bytes written' : 'Deleted keys'}</text>
@@ -122,7 +122,7 @@ export function writesSection({ writes }: SpaceFigures): Markup {
       ${bars}<line class="axis" x2="100%" y1="${base}" y2="${base}"/>`;
   };
   const rows = writes.map((bin) => [
-    rangeOf(bin),
+    rangeText(bin),
     countData(bin.putCount),
     countData(bin.deleteCount),
     sizeData(bin.bytes),

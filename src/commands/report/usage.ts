@@ -4,18 +4,18 @@ import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { RecordView } from '../../store/mvcc/record.ts';
 import type { PageSurvey } from '../db/survey.ts';
-import type { SpaceObserver } from '../du/du.ts';
+import type { SpaceObserver } from '../du/measure.ts';
 import type { LeadingWalk } from '../du/follow.ts';
-import { kindGroupOf, namespaceGroupOf } from '../du/grouping.ts';
+import { kindGroup, namespaceGroup } from '../du/grouping.ts';
 import {
   addSums,
-  bytesOf,
+  sumBytes,
   emptySums,
   LargestRows,
   type OtherRows,
   type SpaceRow,
   type SpaceSums,
-  sumsOf,
+  measureKey,
 } from '../du/rows.ts';
 
 /** Number of rows in a table of groups. */
@@ -63,7 +63,7 @@ interface PairSums {
   sums: SpaceSums;
 }
 
-const bySize = (limit: number): LargestRows => new LargestRows({ limit, weigh: bytesOf, isOnce: false });
+const bySize = (limit: number): LargestRows => new LargestRows({ limit, weigh: sumBytes, isOnce: false });
 
 export class UsageTally implements SpaceObserver {
   readonly lead: LeadingWalk;
@@ -113,9 +113,9 @@ export class UsageTally implements SpaceObserver {
   };
 
   readonly key = (entry: KeyEntry): void => {
-    const sums = sumsOf(entry);
-    addSums(this.#pairOf(entry.key).sums, sums);
-    if (!this.#largest || bytesOf(sums) > bytesOf(this.#largest))
+    const sums = measureKey(entry);
+    addSums(this.#findPair(entry.key).sums, sums);
+    if (!this.#largest || sumBytes(sums) > sumBytes(this.#largest))
       this.#largest = { name: entry.key, ...sums };
     const busiest = this.#busiest;
     if (sums.recordCount <= (busiest[KEYS_SHOWN - 1]?.recordCount ?? 0)) return;
@@ -132,7 +132,7 @@ export class UsageTally implements SpaceObserver {
     return { objects: this.#objects(), largest: this.#largest, busiest: this.#busiest, writes: this.#bins };
   }
 
-  #pairOf(key: string): PairSums {
+  #findPair(key: string): PairSums {
     const isInRegistry =
       this.#root === undefined ? knownPrefixOf(key) !== undefined : key.startsWith(this.#root);
     const folder = isInRegistry ? key.slice(0, key.lastIndexOf('/') + 1) : '';
@@ -141,7 +141,7 @@ export class UsageTally implements SpaceObserver {
     if (this.#pending.size + this.#folders.size >= PENDING_MAX) this.#flush();
     const object = parseRegistryKey(key, this.#registryPrefix);
     if (object?.kind !== undefined) this.#isKubernetes = true;
-    const [kind, namespace] = [kindGroupOf(object), namespaceGroupOf(object)];
+    const [kind, namespace] = [kindGroup(object), namespaceGroup(object)];
     const name = `${kind}/${namespace}`;
     const pair = this.#pending.get(name) ?? { kind, namespace, sums: emptySums() };
     this.#pending.set(name, pair);
@@ -164,7 +164,7 @@ export class UsageTally implements SpaceObserver {
     if (!this.#isKubernetes || this.#kinds.isCrowded || this.#namespaces.isCrowded) return undefined;
     const pairs = (this.#pairs.isCrowded ? [] : this.#pairs.finish().rows).map((row) => {
       const [kind = '', namespace = ''] = row.name.split('/');
-      return { kind, namespace, bytes: bytesOf(row) };
+      return { kind, namespace, bytes: sumBytes(row) };
     });
     return { kinds: this.#kinds.finish(), namespaces: this.#namespaces.finish(), pairs };
   }

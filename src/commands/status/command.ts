@@ -1,13 +1,14 @@
 /** The `snapshot status` command. */
 import { humanizeBytes } from '../../base/text/humanize.ts';
+import { ToolError } from '../../errors.ts';
 import { DIGEST_MISMATCH } from '../../format/backup/trailer.ts';
-import type { StatusReport } from './status.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
-import type { Item, Report } from '../../ui/report-entry.ts';
+import type { ReportEntry } from '../../ui/report-entry.ts';
 import { ETCDUTL_TRAITS, type Style } from '../../ui/style.ts';
+import type { DatabaseSummary } from './status.ts';
 
-export const status = defineCommand({
+export const statusCommand = defineOperation({
   name: 'snapshot status',
   summary: 'Print hash, revision, key count, size and version of a backup or database',
   detail: 'Reads the file once, without locking or changing it. A SHA-256 mismatch is damage (exit code 3).',
@@ -19,42 +20,45 @@ export const status = defineCommand({
     ['snapshot status backup.db', 'summarize a backup'],
     ['snapshot status backup.db -w json', 'print JSON, with sizes in bytes'],
   ],
-  run,
+  load: async () => (await import('./status.ts')).status,
+  async run(call, { perform }) {
+    const { compat } = call.style;
+    const onSummary = (summary: DatabaseSummary): void => {
+      // The error about the SHA-256 takes the place of a JSON document.
+      const isReplaced = summary.digest === 'mismatch' && !compat && formatOf(call) === 'json';
+      if (!isReplaced && !call.flags.quiet)
+        choosePrinter(call)({ entries: [describeSummary(summary, call.style)], isLabeled: true });
+    };
+    await perform({ onSummary }).catch(async (error: unknown) => {
+      // etcdutl does not check the SHA-256.
+      if (!compat || !(error instanceof ToolError) || error.code !== 'backup.digest') throw error;
+      (await call.context()).log.warn({ path: call.operands[0] }, DIGEST_MISMATCH);
+    });
+  },
 });
 
-async function run(call: CommandCall): Promise<void> {
-  const print = choosePrinter(call);
-  const path = call.operands[0]!;
-  const context = await call.context();
-  const { assertSealed, snapshotStatus } = await import('./status.ts');
-  const report = await snapshotStatus(path, context);
-  const isChanged = report.digest === 'mismatch';
-  // etcdutl does not check the SHA-256. Otherwise the error takes the place of a JSON document.
-  if (!isChanged || call.style.compat || formatOf(call) !== 'json') print(describeStatus(report, call.style));
-  if (!call.style.compat) assertSealed(report, path);
-  else if (isChanged) context.log.warn({ path }, DIGEST_MISMATCH);
-}
-
 /**
- * Builds the report. In the format of etcdutl 3.5, the key count includes the records of all buckets, and the storage
- * version is omitted.
+ * Returns the hash, revision, key count and size of a backup or database. Throws `CorruptError` for unreadable pages or
+ * a wrong SHA-256, and `io.` errors.
  */
-function describeStatus(report: StatusReport, style: Style): Report {
+export const status = statusCommand.call;
+
+/** Returns the columns of etcdutl. That of 3.5 counts the records of all buckets as keys, and has no storage version. */
+function describeSummary(summary: DatabaseSummary, style: Style): ReportEntry {
+  const { hash, revision, totalSize, version } = summary;
   const { countsAllRecords } = ETCDUTL_TRAITS[style.shapes];
-  const keyCount = countsAllRecords ? report.totalRecords : report.totalKey;
-  const entry: Item[] = [
-    { json: 'hash', field: 'Hash', column: 'hash', value: report.hash, cell: report.hash.toString(16) },
-    { json: 'revision', field: 'Revision', column: 'revision', value: report.revision },
+  const keyCount = countsAllRecords ? summary.totalRecords : summary.totalKey;
+  return [
+    { json: 'hash', field: 'Hash', column: 'hash', value: hash, cell: hash.toString(16) },
+    { json: 'revision', field: 'Revision', column: 'revision', value: revision },
     { json: 'totalKey', field: 'Keys', column: 'total keys', value: keyCount },
     {
       json: 'totalSize',
       field: 'Size',
       column: 'total size',
-      value: report.totalSize,
-      cell: humanizeBytes(report.totalSize),
+      value: totalSize,
+      cell: humanizeBytes(totalSize),
     },
+    ...(countsAllRecords ? [] : [{ json: 'version', field: 'Version', column: 'version', value: version }]),
   ];
-  if (!countsAllRecords)
-    entry.push({ json: 'version', field: 'Version', column: 'version', value: report.version });
-  return { entries: [entry], isLabeled: true };
 }

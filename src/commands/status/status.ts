@@ -12,7 +12,7 @@ import { checkFreelist } from '../../format/bolt/freelist.ts';
 import { checkMetas } from '../../format/bolt/meta.ts';
 import type { Page } from '../../format/bolt/page.ts';
 import type { Context } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { openInput } from '../../input/input.ts';
 import { hashLeaf } from '../../store/database-hash.ts';
 import {
   assertUnchanged,
@@ -23,21 +23,32 @@ import {
 } from '../../store/database.ts';
 import { LiveKeys } from '../../store/mvcc/live-keys.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
+import type { RunOptions } from '../../ui/options.ts';
 
-/** The result of `status`. Sizes are in bytes. */
-export interface StatusReport {
+/** The options of `status`. */
+export interface StatusOptions extends RunOptions {
+  /** Receives the figures before a wrong SHA-256 is thrown. */
+  onSummary?: ((summary: DatabaseSummary) => void) | undefined;
+}
+
+/** The result of `status`. Its names are those of etcdutl. */
+export interface StatusResult {
   /** CRC-32C over every bucket's name, keys and values. */
   hash: number;
   /** Main revision of the last record, or 0 if there is none. */
   revision: number;
-  /** Live user keys (etcdutl 3.6 and later). */
+  /** Number of live keys. */
   totalKey: number;
-  /** Records in all buckets (what etcdutl 3.5 calls total keys). */
-  totalRecords: number;
-  /** High-water mark in bytes. */
+  /** Size of the database up to its high-water mark, in bytes. */
   totalSize: number;
   /** Storage version, such as `3.6.0`. Empty for a database written before etcd 3.6. */
   version: string;
+}
+
+/** The figures of a database, whatever its SHA-256. */
+export interface DatabaseSummary extends StatusResult {
+  /** Number of records in all buckets, which etcdutl 3.5 calls total keys. */
+  totalRecords: number;
   /** Whether the content matches the SHA-256 trailer. */
   digest: 'good' | 'mismatch' | 'absent';
 }
@@ -45,22 +56,21 @@ export interface StatusReport {
 /** Number of errors that etcdutl's form of the message lists. Further errors are only counted. */
 const SHOWN_ERRORS = 20;
 
-/** Summarises the database at `path`. Throws `CorruptError` if its pages or its archive are damaged. */
-export async function snapshotStatus(path: string, context: Context): Promise<StatusReport> {
+/** Summarizes a database. Throws `CorruptError` if its pages, its archive or its SHA-256 are damaged. */
+export async function status(path: string, options: StatusOptions, context: Context): Promise<StatusResult> {
+  const summary = await snapshotStatus(path, context);
+  options.onSummary?.(summary);
+  const { hash, revision, totalKey, totalSize, version, digest } = summary;
+  if (digest === 'mismatch')
+    throw new CorruptError('backup.digest', DIGEST_MISMATCH, { where: { file: path } });
+  return { hash, revision, totalKey, totalSize, version };
+}
+
+/** Like {@link status}, but reports a wrong SHA-256 in the summary. */
+export async function snapshotStatus(path: string, context: Context): Promise<DatabaseSummary> {
   using input = await openInput(path, {}, context);
   input.assertSound();
   input.noteWalIgnored();
-  return await input.withDisplayPaths(statusOf(input));
-}
-
-/** Throws `backup.digest` if the SHA-256 of the file at `path` did not match. */
-export function assertSealed({ digest }: StatusReport, path: string): void {
-  if (digest === 'mismatch')
-    throw new CorruptError('backup.digest', DIGEST_MISMATCH, { where: { file: path } });
-}
-
-async function statusOf(input: OpenedInput): Promise<StatusReport> {
-  const { path, context } = input;
   const errors: Finding[] = [];
   let errorCount = 0;
   const add = (finding: Finding): void => {
@@ -70,22 +80,22 @@ async function statusOf(input: OpenedInput): Promise<StatusReport> {
   using database = openDatabase(input.database, add);
   using digest = startDigest(database);
   checkMetas(database.source, database.bolt.metas, add);
-  const report = await summarise(database, context);
+  const report = await summarize(database, context);
   if (errorCount === 0) checkLostBuckets(database.bolt, add);
   assertUnchanged(database);
   if (errorCount > 0) throw integrityError(errors, errorCount);
-  checkSize(database, ({ message }) => context.log.warn({ path }, message));
+  checkSize(database, ({ message }) => context.log.warn({ path: input.name }, message));
   if (digest)
     report.digest = compareBytes(await digest.result, database.trailer!) === 0 ? 'good' : 'mismatch';
   return report;
 }
 
-async function summarise(database: Database, context: Context): Promise<StatusReport> {
+async function summarize(database: Database, context: Context): Promise<DatabaseSummary> {
   const { bolt } = database;
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
   const keys = new LiveKeys();
   const record = new RecordView();
-  const report: StatusReport = {
+  const report: DatabaseSummary = {
     hash: 0,
     revision: 0,
     totalKey: 0,

@@ -1,25 +1,44 @@
 /** The `upgrade check` command. */
-import { isReady, runUpgradeCheck, UPGRADE_CHECK_FLAGS, upgradeEntry } from './options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import { type Flags } from '../../ui/flags.ts';
-import { choosePrinter } from '../../ui/print/printer.ts';
-import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
-import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
+import type { Flags } from '../../ui/flags.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { upgradeText } from './print.ts';
 
 const FLAGS = {
-  ...UPGRADE_CHECK_FLAGS,
+  'target-version': {
+    kind: 'choice',
+    alias: 'to',
+    words: SUPPORTED_VERSIONS,
+    text: 'Check against this etcd version',
+    isRequired: true,
+  },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  'config-file': {
+    kind: 'text',
+    text: "Check this configuration file or static pod instead of the host's settings",
+  },
+  ...HOST_FLAGS,
+  'quota-backend-bytes': {
+    kind: 'integer',
+    text: 'Assume this quota; 0 is 2 GiB (default: from the settings, or 0)',
+  },
+  'max-learners': {
+    kind: 'integer',
+    text: 'Assume this learner limit (default: from the settings, or 1)',
+  },
   verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
-type UpgradeCall = CommandCall<typeof FLAGS>;
-
-export const check = defineCommand({
+export const upgradeCheckCommand = defineOperation({
   name: 'upgrade check',
   summary: 'Check whether another etcd version can start from these files',
-  detail:
-    "Applies to upgrades and downgrades. Checks the versions in the database, .snap files and WAL, v2 data and requests, membership, alarms and size. It also checks the flags and variables of this host's etcd if that uses the directory, or else the settings in --config-file. Without an argument, it checks the etcd of this host. Nothing is locked or changed, so the member may be running. Exits with 3 if the server would fail (FATAL) or would lose or misread data (LOSSY). Run it on every member of the cluster.",
+  detail: [
+    'Applies to upgrades and downgrades. Checks the versions in the database, .snap files and WAL, v2 data and requests, membership, alarms and size.',
+    "It also checks the flags and variables of this host's etcd if that uses the directory, or else the settings in --config-file. Without an argument, it checks the etcd of this host.",
+    'Nothing is locked or changed, so the member may be running. Run it on every member of the cluster.',
+    'Exits with 3 if the server would fail (FATAL) or would lose or misread data (LOSSY).',
+  ],
   operands: { usage: '[dir|file]', min: 0, max: 1, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -28,14 +47,14 @@ export const check = defineCommand({
     ['upgrade check /var/lib/etcd --to 3.7 --config-file /etc/etcd.yml', 'also check its settings'],
     ['upgrade check backup.db --to 3.6', 'check whether 3.6 can start from a restored backup'],
   ],
-  run,
+  load: async () => (await import('./upgrade-check.ts')).upgradeCheck,
+  inputs: ({ operands }) => [operands[0]],
+  text: (result, { flags }) => upgradeText(result, { isVerbose: flags.verbose }),
+  status: ({ verdict }) => (verdict === 'ready' ? 'good' : 'damage'),
 });
 
-async function run(call: UpgradeCall): Promise<ExitStatus> {
-  const print = choosePrinter(call);
-  const { flags } = call;
-  const report = await runUpgradeCheck(call.operands[0], call, await call.context());
-  if (flags['write-out'] === 'simple') writeVerdicts(call, upgradeText(report, { isVerbose: flags.verbose }));
-  else print({ entries: [upgradeEntry(report)] });
-  return isReady(report) ? 'good' : 'damage';
-}
+/**
+ * Checks whether another etcd version can start from the files. If the input is undefined, checks the etcd of this host.
+ * Throws `io.` errors and `kind.unknown`.
+ */
+export const upgradeCheck = upgradeCheckCommand.call;

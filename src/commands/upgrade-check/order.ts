@@ -68,8 +68,8 @@ export function judgeOrder(
   }
   const next = isUpgrade ? path[1]! : undefined;
   const patch = next && UPGRADE_RULES[next].patchBefore;
-  const patchOf = (text: string): number => Number(text.split('.')[2]);
-  if (patch !== undefined && release?.startsWith(`${from}.`) && patchOf(release) < patchOf(patch)) {
+  const readPatch = (text: string): number => Number(text.split('.')[2]);
+  if (patch !== undefined && release?.startsWith(`${from}.`) && readPatch(release) < readPatch(patch)) {
     findings.push({
       code: 'upgrade.patch',
       // The rule protects a cluster in which both versions run.

@@ -1,45 +1,39 @@
 /** Formats the report of `upgrade check`: obstacles, hints and a verdict. */
-import { humanizeBytes } from '../../base/text/humanize.ts';
-import { isReady } from './options.ts';
-import type { UpgradeReport } from './upgrade-check.ts';
+import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { findingLines } from '../../ui/print/findings.ts';
 import { headLine, labeledLine, stepLines, wrapped } from '../../ui/print/text.ts';
+import type { UpgradeCheckResult } from './upgrade-check.ts';
 
-export function upgradeText(report: UpgradeReport, { isVerbose }: { isVerbose: boolean }): string {
-  const { path, findings, checked, unseen } = report;
-  let text = headLine(path, verdictOf(report)) + labeledLine('input', contentOf(report));
-  for (const [at, { hint, ...finding }] of findings.entries()) {
+export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbose: boolean }): string {
+  const { path, to, findings, checked, notChecked } = result;
+  const verdict = result.verdict === 'ready' ? 'READY' : 'NOT READY';
+  let text = headLine(path, `${verdict} for etcd ${to}`) + labeledLine('input', describeInput(result));
+  for (const [at, finding] of findings.entries()) {
     // If consecutive findings have the same hint, the hint is printed only after the last of them.
-    const isShared = hint !== undefined && findings[at + 1]?.hint === hint;
-    text += findingLines(hint === undefined || isShared ? finding : { ...finding, hint }, path, {
-      hasCode: isVerbose,
-    });
+    const hint = findings[at + 1]?.hint === finding.hint ? null : finding.hint;
+    text += findingLines({ ...finding, hint }, path, { hasCode: isVerbose });
   }
   if (isVerbose) text += labeledLine('checked', checked.join(', '));
-  if (unseen.length > 0) text += wrapped('  not checked: ', unseen.join(', '));
-  return text + stepLines(nextStep(report));
+  if (notChecked.length > 0) text += wrapped('  not checked: ', notChecked.join(', '));
+  return text + stepLines(nextStep(result));
 }
 
-function contentOf({ kind, from, isRunning, facts }: UpgradeReport): string {
-  const parts = [`${kind} of ${from === undefined ? 'an unknown etcd' : `etcd ${from}`}`];
-  if (isRunning) parts[0] += ', running';
-  parts.push(`cluster version ${facts['clusterVersion'] ?? 'unknown'}`);
-  if (facts['members'] !== undefined)
-    parts.push(`${facts['members']} member${facts['members'] === 1 ? '' : 's'}`);
-  const quota = Number(facts['quota']);
-  parts.push(
-    `${humanizeBytes(Number(facts['size']))}${quota < 0 ? '' : ` of a quota of ${humanizeBytes(quota)}`}`,
-  );
-  return parts.join(', ');
+function describeInput(result: UpgradeCheckResult): string {
+  const { kind, from, running, clusterVersion, memberCount, sizeBytes, quotaBytes } = result;
+  return [
+    `${kind} of ${from === null ? 'an unknown etcd' : `etcd ${from}`}`,
+    running ? 'running' : [],
+    `cluster version ${clusterVersion ?? 'unknown'}`,
+    memberCount === null ? [] : plural(memberCount, 'member'),
+    humanizeBytes(sizeBytes) + (quotaBytes === null ? '' : ` of a quota of ${humanizeBytes(quotaBytes)}`),
+  ]
+    .flat()
+    .join(', ');
 }
 
-const verdictOf = (report: UpgradeReport): string =>
-  `${isReady(report) ? 'READY' : 'NOT READY'} for etcd ${report.to}`;
-
-function nextStep(report: UpgradeReport): string {
-  if (!isReady(report)) return 'follow the hints, then check again';
-  if (report.kind === 'backup' || report.kind === 'database')
-    return 'restore it, then start etcd on the result';
-  if (report.facts['members'] === 1) return 'save a backup, then start the new version on these files';
+function nextStep({ verdict, kind, memberCount }: UpgradeCheckResult): string {
+  if (verdict !== 'ready') return 'follow the hints, then check again';
+  if (kind === 'backup' || kind === 'database') return 'restore it, then start etcd on the result';
+  if (memberCount === 1) return 'save a backup, then start the new version on these files';
   return 'save a backup, check the other members too, then upgrade them one by one';
 }

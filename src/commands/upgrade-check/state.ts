@@ -68,8 +68,8 @@ function judgeReplayedJoins({ member, schema }: UpgradeInput, to: Version): Find
   );
   const joined = schema.members.filter(
     ({ id }) =>
-      (!schema.consistentIndex || known.every((one) => one.id !== id)) &&
-      later.some((event) => isAdditionOf(id, event)),
+      (!schema.consistentIndex || known.every((other) => other.id !== id)) &&
+      later.some((event) => addsMember(id, event)),
   );
   if (joined.length === 0) return [];
   return [
@@ -83,7 +83,7 @@ function judgeReplayedJoins({ member, schema }: UpgradeInput, to: Version): Find
   ];
 }
 
-const isAdditionOf = (id: bigint, event: ClusterEvent): boolean =>
+const addsMember = (id: bigint, event: ClusterEvent): boolean =>
   event.kind === 'change' &&
   event.change.nodeId === id &&
   (event.change.type === CONF_CHANGE_TYPE.addNode || event.change.type === CONF_CHANGE_TYPE.addLearnerNode);

@@ -9,7 +9,7 @@ import type { VerifyReport } from '../../check/report.ts';
 import { writerOf } from '../../check/start.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { openInput, type OpenedInput } from '../../input/input.ts';
+import { openInput } from '../../input/input.ts';
 import { ClusterLog } from '../../datadir/cluster-log.ts';
 import { unsupportedVersionOf } from '../../datadir/data-version.ts';
 import { divergenceOf } from '../../datadir/divergence.ts';
@@ -19,13 +19,34 @@ import type { InputKind } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../datadir/upgrade.ts';
 import { isProvisional, parseVersion, type Version, VERSIONS } from '../../store/versions.ts';
+import { describeLostFlags } from '../../host/settings/known-flags.ts';
+import { readUpgradeSubject } from '../../host/upgrade-subject.ts';
+import { flagText } from '../../ui/flags.ts';
+import { type HostOptions, readHostOptions } from '../../ui/host-flags.ts';
+import type { RunOptions } from '../../ui/options.ts';
+import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from './input.ts';
 import { judgeOlder, judgeOrder } from './order.ts';
 import { judgeState } from './state.ts';
 
-export interface UpgradeCheckOptions {
+/** The options of `upgradeCheck`. */
+export interface UpgradeCheckOptions extends RunOptions, HostOptions {
+  /** The etcd version that is to start. */
+  targetVersion: Version;
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
+  /** A configuration file or a static pod to check instead of the host's settings. */
+  configFile?: string | undefined;
+  /** Quota of the server. 0 is 2 GiB, and a negative value disables it. Defaults to that of the settings. */
+  quotaBackendBytes?: number | undefined;
+  /** Learner limit of the server. Defaults to that of the settings, or 1. */
+  maxLearners?: number | undefined;
+}
+
+/** The server that is to start, from the options and the settings of the host. */
+export interface TargetServer {
   to: Version;
   /** WAL directory, if it is outside the member directory. */
   walDir?: string | undefined;
@@ -37,38 +58,78 @@ export interface UpgradeCheckOptions {
   release?: string | undefined;
 }
 
-/** The result of `upgrade check`. */
-export interface UpgradeReport {
+/** The result of `upgradeCheck`. */
+export interface UpgradeCheckResult {
+  /** The input as it was given, or the data directory of this host's etcd. */
   path: string;
+  /** `ready`: the version can start and work as before. `not-ready`: a finding is more than a note. */
+  verdict: 'ready' | 'not-ready';
+  /** The kind of input. */
   kind: InputKind;
   /** Whether a running etcd has locked the database. */
-  isRunning: boolean;
-  /** Newest version that wrote to the files, or undefined if this build does not know it. */
-  from: Version | undefined;
+  running: boolean;
+  /** Newest version that wrote to the files, if this build knows it. */
+  from: Version | null;
+  /** The version that is to start. */
   to: Version;
-  /**
-   * Problems found. The severity `fatal` means that the server would exit or never serve requests. The severity `lossy`
-   * means that it would serve requests, but with lost data or a fault.
-   */
-  findings: Finding[];
-  /** Names of the checks that ran. `unseen` lists those that could not run. */
+  /** The obstacles. With a `fatal` one the server would never serve; with a `lossy` one it would lose or misread data. */
+  findings: FindingJson[];
+  /** Names of the checks that ran. */
   checked: string[];
-  unseen: string[];
-  facts: Record<string, string | number>;
+  /** Names of the checks that could not run. */
+  notChecked: string[];
+  /** Version that the members have agreed on. */
+  clusterVersion: string | null;
+  /** Version of the schema of the database. */
+  storageVersion: string | null;
+  /** Index of the last entry that the database has applied. */
+  consistentIndex: number | null;
+  /** Number of members. Only a data directory shows it. */
+  memberCount: number | null;
+  /** Size of the database, as a server compares it with its quota. */
+  sizeBytes: number;
+  /** The assumed quota, or null if it is disabled. */
+  quotaBytes: number | null;
 }
 
 const IN_DATABASE = ['storage version', 'cluster version', 'downgrade', 'alarms', 'size'];
 const DATA = 'integrity';
 const IN_FILES = ['start', 'v2 data', 'v2 requests', 'members'];
 
-/** Returns a report of the upgrade obstacles. Throws only if the input is unreadable. */
-export async function checkUpgrade(
-  path: string,
+/** Checks the files and the settings. Without a path, checks the etcd of this host. Throws only if the input is unreadable. */
+export async function upgradeCheck(
+  input: string | undefined,
   options: UpgradeCheckOptions,
   context: Context,
-): Promise<UpgradeReport> {
-  using input = await openInput(path, options, context);
-  return await input.withDisplayPaths(checkOpened(input, options));
+): Promise<UpgradeCheckResult> {
+  const { targetVersion: to, configFile } = options;
+  const question = { ...readHostOptions(options, context.environment), path: input, configFile, to };
+  const { path, walDir, source, release, config } = readUpgradeSubject(question);
+  if (source !== undefined) context.notice?.(`using the settings in ${source}`);
+  const server = {
+    to,
+    release,
+    walDir: options.walDir ?? walDir,
+    quotaBytes: options.quotaBackendBytes ?? config?.quotaBytes ?? 0,
+    learnersMax: options.maxLearners ?? config?.learnersMax ?? 1,
+  };
+  const result = await checkUpgrade(path, server, context);
+  if (config) {
+    const findings = [...result.findings, ...config.findings.map(findingJson)];
+    return {
+      ...result,
+      verdict: judgeFindings(findings),
+      findings,
+      checked: [...result.checked, 'settings'],
+    };
+  }
+  const lost = result.from && describeLostFlags(result.from, to);
+  const flags = lost ? `; on the command line, etcd ${to} rejects ${lost}` : '';
+  return { ...result, notChecked: [...result.notChecked, `settings (${flagText('config-file')}${flags})`] };
+}
+
+function judgeFindings(findings: readonly Pick<Finding, 'severity'>[]): UpgradeCheckResult['verdict'] {
+  return findings.some(countsAsDamage) ? 'not-ready' : 'ready';
 }
 
 const levelObstacle = (path: string): Finding => ({
@@ -79,11 +140,14 @@ const levelObstacle = (path: string): Finding => ({
   hint: sh`etcdkit convert ${argument(path)} --to bolt -o NEW`,
 });
 
-async function checkOpened(
-  opened: OpenedInput,
-  { to, walDir, quotaBytes: quota, learnersMax, release }: UpgradeCheckOptions,
-): Promise<UpgradeReport> {
-  const { name: path, context } = opened;
+/** Checks the files alone. */
+export async function checkUpgrade(
+  given: string,
+  { to, walDir, quotaBytes: quota, learnersMax, release }: TargetServer,
+  context: Context,
+): Promise<UpgradeCheckResult> {
+  using opened = await openInput(given, { walDir }, context);
+  const path = opened.name;
   const known = [...opened.damage, ...(opened.level ? [levelObstacle(path)] : [])];
   const damage: Finding[] = [];
   const report = (finding: Finding): void =>
@@ -127,27 +191,28 @@ async function checkOpened(
   const findings = [...faults, ...(isDamaged ? obstacles.map(withoutHint) : obstacles)];
   return {
     path,
+    verdict: judgeFindings(findings),
     kind: input.kind,
-    isRunning,
-    from,
+    running: isRunning,
+    from: from ?? null,
     to,
-    findings: findings.map((finding) => ({ ...finding, where: { file: path, ...finding.where } })),
+    findings: findings.map((finding) => findingJson({ ...finding, where: { file: path, ...finding.where } })),
     checked: [
       ...(isSchemaRead ? IN_DATABASE : []),
       ...(data.isChecked ? [DATA] : []),
       ...(whole ? IN_FILES : []),
     ],
-    unseen: [
+    notChecked: [
       ...(isSchemaRead ? [] : IN_DATABASE),
       ...(data.isChecked ? [] : [DATA]),
       ...(whole ? [] : IN_FILES),
     ],
-    facts: {
-      ...stored(read),
-      ...(memberCount === undefined ? {} : { members: memberCount }),
-      size: read.sizeBytes,
-      quota: quotaBytes,
-    },
+    clusterVersion: schema.clusterVersion ?? null,
+    storageVersion: schema.storageVersion ?? null,
+    consistentIndex: schema.consistentIndex ?? null,
+    memberCount: memberCount ?? null,
+    sizeBytes: read.sizeBytes,
+    quotaBytes: quotaBytes < 0 ? null : quotaBytes,
   };
 }
 
@@ -193,13 +258,4 @@ function judgeFiles({ schema, member }: UpgradeInput, situation: Situation, lear
     const cause = kind === 'learners' && isMembershipWrong ? 'membership' : kind;
     return { code: `upgrade.${kind}`, severity, where: {}, message, hint: adviceOn(cause, situation) };
   });
-}
-
-function stored({ schema }: UpgradeInput): Record<string, string | number> {
-  const { clusterVersion, storageVersion, consistentIndex } = schema;
-  return {
-    ...(clusterVersion === undefined ? {} : { clusterVersion }),
-    ...(storageVersion === undefined ? {} : { storageVersion }),
-    ...(consistentIndex === undefined ? {} : { consistentIndex }),
-  };
 }

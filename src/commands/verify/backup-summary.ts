@@ -1,10 +1,7 @@
 /** Judges a series of verified backups: their states, the age of the newest one, and whether its revision advanced. */
 import { basename } from 'node:path';
-import { adviceText } from '../../check/advice.ts';
-import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
-import type { Verdict, VerifyReport } from '../../check/report.ts';
-import type { ErrorCode } from '../../errors.ts';
-import { alarmName } from '../../format/proto/rpcpb.ts';
+import { worstOutcome } from '../../check/outcome.ts';
+import type { VerifyReport } from '../../check/report.ts';
 import {
   inOrderOfTime,
   CLOCK_SKEW_MS,
@@ -20,19 +17,11 @@ import {
 } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
-
-/**
- * States of a backup, worst first. `missing` is a path without a backup, `unchecked` a backup that could not be read,
- * and `foreign` a backup of another cluster.
- */
-export const BACKUP_STATES = ['damaged', 'missing', 'unchecked', 'foreign', 'good'] as const;
-export type BackupState = (typeof BACKUP_STATES)[number];
+import { BACKUP_STATES, type BackupState, timeText } from './states.ts';
 
 export interface CheckedBackup {
   path: string;
   state: BackupState;
-  kind: VerifyReport['kind'];
-  verdict: Verdict;
   /** Modification time in milliseconds since 1970. */
   modifiedMs: number | undefined;
   sizeBytes: number | undefined;
@@ -40,19 +29,14 @@ export interface CheckedBackup {
   identity: string | undefined;
   /** Revision of a good backup. Undefined if the layer `content` was not checked. */
   revision: number | undefined;
-  /** Names of the alarms that stay active after a restore. */
-  alarms?: string[];
-  /** Reason why the backup is not good. */
-  problem: { code?: ErrorCode; message: string } | undefined;
 }
 
 export interface BackupSummary {
-  /** Damage takes precedence over every other failure. */
-  outcome: 'good' | 'damage' | 'failed';
+  /** The worst state, or `too-old` if all backups are good but the newest is too old. */
+  verdict: BackupState | 'too-old';
   checkedMs: number;
   /** Sorted by state, then from newest to oldest. */
   backups: CheckedBackup[];
-  counts: Record<BackupState, number>;
   skipped: readonly SkippedFile[];
   /** The signs in the names that the newest backup is not the best one, as after a wipe or a restore. */
   doubts: readonly string[];
@@ -73,44 +57,32 @@ export interface BackupSummary {
 
 /** Reduces a report to the facts that a summary needs, and adds the time and size of the file. */
 export function checkedBackup(report: VerifyReport, listed?: ListedBackup): CheckedBackup {
-  const { path, kind, verdict, facts, findings, cluster } = report;
+  const { path, facts } = report;
   // A local file may have been replaced since it was listed.
   const stat = statInput(path);
   const { modifiedMs, sizeBytes } = stat
     ? { modifiedMs: Math.floor(stat.mtimeMs), sizeBytes: stat.size }
     : (listed ?? {});
-  const takenMs = latestTimeOf(path);
-  const state = stateOf(report, sizeBytes !== undefined);
-  const finding = findings.find(countsAsDamage);
-  const problem = finding
-    ? { code: finding.code, message: finding.message }
-    : {
-        message: cluster
-          ? `not of the cluster at ${cluster.endpoint}: ${cluster.reason}`
-          : adviceText(report.next),
-      };
+  const takenMs = latestTime(path);
+  const state = judgeBackup(report, sizeBytes !== undefined);
   return {
     path,
     state,
-    kind,
-    verdict,
     modifiedMs: modifiedMs && Math.min(modifiedMs, takenMs),
     sizeBytes,
     identity: stat ? `${stat.dev} ${stat.ino}` : path,
     revision: state === 'good' ? facts.revision : undefined,
-    alarms: [...new Set(report.alarms?.map(({ alarm }) => alarmName(alarm)))],
-    problem: state === 'good' ? undefined : problem,
   };
 }
 
 /** Returns the latest time that the name from a known writer allows. A copy or an upload gives the file a new time. */
-function latestTimeOf(path: string): number {
+function latestTime(path: string): number {
   const parsed = parseBackupName(basename(path)) ?? parseGardenerName(basename(path));
   const namedMs = isNamedAsBackup(path) ? timeInName(path, Infinity) + zoneErrorOf(path) : Infinity;
   return parsed?.timeMs ?? (namedMs || Infinity);
 }
 
-function stateOf(report: VerifyReport, exists: boolean): BackupState {
+function judgeBackup(report: VerifyReport, exists: boolean): BackupState {
   const outcome = worstOutcome([report]);
   if (outcome === 'damage') return 'damaged';
   if (report.cluster?.isSame === false) return 'foreign';
@@ -125,7 +97,7 @@ interface SummaryOptions {
   doubts?: readonly string[];
 }
 
-/** Summarizes the backups of one cluster. The outcome is never `good` without a good backup. */
+/** Summarizes the backups of one cluster. The verdict is never `good` without a good backup. */
 export function summarizeBackups(checked: readonly CheckedBackup[], options: SummaryOptions): BackupSummary {
   const { nowMs, maxAgeMs, skipped = [], doubts = [] } = options;
   // If two files have the same time, the later name counts as newer.
@@ -138,14 +110,13 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
     ({ identity, path }) => identity !== newestGood!.identity && !isOfSameRound(path, newestGood!.path),
   );
   const inState = (wanted: BackupState): CheckedBackup[] => byTime.filter(({ state }) => state === wanted);
-  const counts = Object.fromEntries(BACKUP_STATES.map((state) => [state, inState(state).length]));
+  const backups = BACKUP_STATES.flatMap(inState);
   const isTooOld = maxAgeMs !== undefined && nowMs - (newest?.modifiedMs ?? -Infinity) > maxAgeMs;
-  const isAllGood = checked.length > 0 && counts['good'] === checked.length;
+  const worst = backups[0]?.state ?? 'missing';
   return {
-    outcome: counts['damaged'] ? 'damage' : isAllGood && !isTooOld ? 'good' : 'failed',
+    verdict: worst === 'good' && isTooOld ? 'too-old' : worst,
     checkedMs: nowMs,
-    backups: BACKUP_STATES.flatMap(inState),
-    counts: counts as BackupSummary['counts'],
+    backups,
     skipped,
     doubts,
     newest,
@@ -171,4 +142,25 @@ function isOfSameRound(a: string, b: string): boolean {
   const hasRevisionInName = parseBackupName(basename(a)) ?? parseGardenerName(basename(a));
   const areClose = Math.abs(timeInName(a) - timeInName(b)) <= CLOCK_SKEW_MS;
   return !hasRevisionInName && areClose && nameWithoutTime(a) !== nameWithoutTime(b);
+}
+
+/** Returns the warnings, which do not change the verdict. */
+export function listWarnings(summary: BackupSummary): string[] {
+  const { postdated, hasAdvanced, newestGood, previousGood, newest, isOldByName, doubts } = summary;
+  const warnings = postdated.map(
+    ({ path, modifiedMs }) =>
+      `the time of ${path}, ${timeText(modifiedMs!)}, is in the future and is ignored`,
+  );
+  if (isOldByName)
+    warnings.push(
+      `by the date in its name, ${newest!.path} is too old; it may be a new copy of an old backup`,
+    );
+  if (hasAdvanced !== false || !newestGood || !previousGood) return [...warnings, ...doubts];
+  const hasFallen = newestGood.revision! < previousGood.revision!;
+  const change = hasFallen ? 'fell, as after a wipe or a restore' : 'did not advance';
+  return [
+    ...warnings,
+    `the revision ${change}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
+    ...(hasFallen ? [] : doubts),
+  ];
 }

@@ -84,7 +84,7 @@ async function findMemberMismatch(
   return await withClient(server, input.context.signal, async (client) => {
     const { header, members } = await client.call('MemberList', { linearizable: true });
     const reason =
-      mismatchOf(data, header?.clusterId, members) ??
+      describeMismatch(data, header?.clusterId, members) ??
       (hasMissedJoin(paths, data, members)
         ? 'it is the only member in its data, and has never seen the others join'
         : await findOtherEntries(client, data, header?.raftTerm ?? 0));
@@ -117,7 +117,7 @@ async function findOtherEntries(
   return evidence && `${evidence}, ${OWN_WRITES}`;
 }
 
-function mismatchOf(
+function describeMismatch(
   data: MemberSummary,
   clusterId: bigint | undefined,
   members: readonly MemberMessage[],
@@ -132,7 +132,8 @@ function mismatchOf(
   const own = members.find(({ id }) => id === data.memberId);
   if (!own) return `member ${formatId(data.memberId)} was removed from that cluster`;
   const removed = members.find(
-    ({ id }) => data.schema?.removedMembers.includes(id) && data.schema.members.every((one) => one.id !== id),
+    ({ id }) =>
+      data.schema?.removedMembers.includes(id) && data.schema.members.every((item) => item.id !== id),
   );
   if (removed) return `it has removed member ${formatId(removed.id)}, which that cluster still has`;
   const hasRun = data.schema?.members.some(({ id, clientUrls }) => id === own.id && clientUrls.length > 0);
@@ -148,7 +149,7 @@ function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promis
   const { signal, disk } = input.context;
   return readOpenedState(input, { report: () => {} }, async (state) => {
     using directory = await KeyDirectory.read(state.rows, { disk, pacer: new Pacer({ signal }) });
-    const sample = sampleOf(directory, state);
+    const sample = sampleKeys(directory, state);
     return await withClient(server, signal, async (client) => {
       const { revision } = await readKeys(client, [sample[0]?.key ?? Uint8Array.of(0)]);
       const keys = sample.map(({ key }) => key);
@@ -217,7 +218,7 @@ async function compareAtRevision(
 }
 
 /** Returns live keys that are spread evenly over the key space, and the one that was written last. */
-function sampleOf(directory: KeyDirectory, { rows }: State): KeyValue[] {
+function sampleKeys(directory: KeyDirectory, { rows }: State): KeyValue[] {
   let sample: Uint8Array[] = [];
   let [count, stride] = [0, 1];
   let last = { modRevision: 0, sub: 0 };
@@ -229,7 +230,7 @@ function sampleOf(directory: KeyDirectory, { rows }: State): KeyValue[] {
     stride *= 2;
   }
   const lastRevision = encodeRevision(last.modRevision, last.sub);
-  if (count > 0 && sample.every((one) => compareBytes(one, lastRevision) !== 0)) sample.push(lastRevision);
+  if (count > 0 && sample.every((item) => compareBytes(item, lastRevision) !== 0)) sample.push(lastRevision);
   return sample.map((revision) => keyValue.decode(new Uint8Array(rows.get('key', revision)!)));
 }
 
@@ -272,7 +273,7 @@ async function findLackingKey(
   const old = new Map(
     kvs
       .map((bytes) => keyValue.decode(bytes))
-      .filter((one) => one.createRevision <= revision)
+      .filter((item) => item.createRevision <= revision)
       .map(({ key }) => [latin1(key), key]),
   );
   for (const { key } of directory.live()) old.delete(key);

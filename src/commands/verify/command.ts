@@ -1,48 +1,66 @@
 /** The `snapshot verify` command. */
-import { isDirectory, isFile } from '../../base/fs/directory.ts';
-import { sh } from '../../base/text/shell.ts';
-import { ToolError } from '../../errors.ts';
+import { isFile } from '../../base/fs/directory.ts';
+import { LAYERS } from '../../check/report.ts';
 import { plainContext } from '../../context.ts';
-import { isOutsideLayout } from '../../input/layouts.ts';
+import { ToolError } from '../../errors.ts';
 import { locationOf } from '../../input/operand.ts';
-import { loadVerifier, readVerifyOptions, VERIFY_FLAGS } from './options.ts';
-import type { BackupSummary, CheckedBackup } from './backup-summary.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import { type Flags, flagText } from '../../ui/flags.ts';
+import type { CommandCall } from '../../ui/command.ts';
+import type { Flags } from '../../ui/flags.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
+import { encodeJson } from '../../ui/print/json.ts';
 import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metrics.ts';
-import { choosePrinter, type Format } from '../../ui/print/printer.ts';
+import type { Format } from '../../ui/print/printer.ts';
 import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
-import { verdictPrinter } from './print-verdicts.ts';
-import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import type { ReportValue } from '../../ui/report-entry.ts';
+import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { summaryGauges } from './print-metrics.ts';
-import {
-  backupCountLine,
-  backupEntry,
-  backupLines,
-  backupSummaryJson,
-  backupWarnings,
-  tooOldText,
-} from './print-summary.ts';
+import { backupCountLine, backupEntry, backupLines, noticeLines, worstFirst } from './print-summary.ts';
+import { verifyText } from './print-verify.ts';
+import type { VerifiedInput, VerifyResult } from './result.ts';
+import type { ListedOperand } from './verify-series.ts';
 
 const FLAGS = {
   summary: { kind: 'boolean', text: 'Print one line per backup, damaged ones first, and the totals' },
   'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h or 2d' },
   exclude: SHARED_FLAGS.exclude,
   newest: SHARED_FLAGS.newest,
-  ...METRICS_FLAGS,
+  'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
+  output: { ...METRICS_FLAGS.output, isCommandOnly: true },
   verbose: SHARED_FLAGS.verbose,
-  ...VERIFY_FLAGS,
+  quick: SHARED_FLAGS.quick,
+  layers: {
+    kind: 'list',
+    words: LAYERS,
+    text: 'Check only these layers, separated by commas (default: all)',
+  },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  'max-size': {
+    kind: 'integer',
+    min: 1,
+    text: 'Reject archives that unpack to more bytes (default: 256 GiB)',
+  },
+  'max-ratio': {
+    kind: 'integer',
+    min: 1,
+    text: 'Reject a higher compression ratio beyond the first GiB (default: 250)',
+  },
+  'max-entries': { kind: 'integer', min: 1, text: 'Reject archives with more entries (default: 20,000)' },
+  ...CONNECTION_FLAGS,
+  endpoints: { kind: 'list', text: 'Compare with the cluster of this running member, http://host:port' },
 } as const satisfies Flags;
 
 type VerifyCall = CommandCall<typeof FLAGS>;
 
-export const verify = defineCommand({
+export const verifyCommand = defineOperation({
   name: 'snapshot verify',
   summary: 'Verify backups, databases and data directories',
-  detail:
-    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it. An archive or a bundle is unpacked to TMPDIR first, and - reads standard input. Any other directory, and a prefix in S3, stands for the backups in it. Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
+  detail: [
+    'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it.',
+    'An archive or a bundle is unpacked to TMPDIR first, and - reads standard input. Any other directory, and a prefix in S3, stands for the backups in it.',
+    'Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. With --quiet, it prints only the inputs that are not good, and a backup that is too old.',
+    'Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
+  ],
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
   flags: FLAGS,
   isHashed: true,
@@ -56,108 +74,85 @@ export const verify = defineCommand({
     ['snapshot verify /wal', 'verify a WAL alone, such as one on a separate disk'],
     ['snapshot verify backup.db --endpoints 127.0.0.1:2379', 'show how far the backup is behind the cluster'],
   ],
-  run,
+  load: async () => (await import('./verify-series.ts')).verifyInputs,
+  inputs: ({ operands }) => [operands],
+  status: ({ verdict }) => toExitStatus(verdict),
+  entries: ({ inputs }, call) => worstFirst(inputs.filter((input) => isShown(call, input))).map(backupEntry),
+  async run(call, { perform, print }) {
+    const format = formatOrMetrics(call);
+    const { output } = call.flags;
+    const summary = call.flags.summary || format === 'prometheus';
+    const metrics = output === undefined ? undefined : await openMetricsFile(call, output);
+    const result = await perform({
+      summary,
+      onListed: metrics?.assertPath,
+      onInput: (input) => printInput(call, format, input),
+    });
+    const hasRows = result.inputs.some((input) => isShown(call, input));
+    if (format === 'json' || (hasRows && (format === 'table' || format === 'fields'))) print(result);
+    if (format === 'prometheus' && !metrics) writeReport(formatMetrics(call, result));
+    if (summary || result.folders.length > 0 || result.maxAgeMs !== null)
+      printTotals(call, result, { hasText: format === 'simple' || metrics !== undefined, summary });
+    metrics?.write(result);
+    return toExitStatus(result.verdict);
+  },
 });
 
-async function run(call: VerifyCall): Promise<ExitStatus> {
-  const { flags, operands } = call;
-  const options = readVerifyOptions(call);
-  const verifyOne = await loadVerifier(call);
-  const format = formatOrMetrics(call);
-  const file = flags.output === undefined ? undefined : await import('../../output/metrics-file.ts');
-  const { listSeries, verifySeries } = await import('./verify-series.ts');
+/**
+ * Verifies backups, databases, data directories and folders of backups. A damaged or missing input is not an error:
+ * read `verdict`. Throws `rpc.status` if a given cluster does not answer.
+ */
+export const verify = verifyCommand.call;
+
+export function toExitStatus(verdict: VerifyResult['verdict']): 'good' | 'damage' | 'failed' {
+  if (verdict === 'good') return 'good';
+  return verdict === 'damaged' ? 'damage' : 'failed';
+}
+
+function isShown({ flags }: VerifyCall, { verdict }: VerifiedInput): boolean {
+  return !flags.quiet || verdict !== 'good';
+}
+
+/** Prints one input while the check runs, in the formats that allow it. */
+function printInput(call: VerifyCall, format: Format | 'prometheus', input: VerifiedInput): void {
+  if (!isShown(call, input)) return;
+  if (format === 'jsonl') writeReport(`${encodeJson(input as object as ReportValue)}\n`);
+  else if (format === 'simple' && !call.flags.summary)
+    writeVerdicts(call, verifyText(input, { isVerbose: call.flags.verbose }));
+}
+
+/** Prints the end of a series of backups. If the metrics go to a file, stdout has the text, for the log of the job. */
+function printTotals(
+  call: VerifyCall,
+  result: VerifyResult,
+  { hasText, summary }: { hasText: boolean; summary: boolean },
+): void {
+  const { quiet = false } = call.flags;
+  if (hasText && summary)
+    writeVerdicts(call, backupLines(worstFirst(result.inputs.filter((input) => isShown(call, input)))));
+  for (const line of noticeLines(result, { quiet, maxAge: call.given.get('max-age') })) writeNotice(line);
+  if (hasText && !quiet) writeReport(backupCountLine(result));
+}
+
+/** Returns the steps for the file of metrics. Throws if an identity is unreadable, after it has recorded the failure. */
+async function openMetricsFile(call: VerifyCall, path: string) {
+  const { assertMetricsPath, writeMetricsFile } = await import('../../output/metrics-file.ts');
   const context = await call.context().catch(async (error: unknown) => {
-    // An unreadable identity must not leave the metrics of an earlier success.
-    if (error instanceof ToolError && flags.output?.endsWith('.prom') && isFile(flags.output)) {
-      const failed = operands.map((path) => ({ path, isFolder: false, backups: [], skipped: [], error }));
-      const summary = await verifySeries(failed, { verify: () => Promise.reject(error) }, plainContext());
-      file!.writeMetricsFile(flags.output, metricsOf(call, summary), plainContext());
+    // The metrics of an earlier success must not stay.
+    if (error instanceof ToolError && path.endsWith('.prom') && isFile(path)) {
+      const { failAll } = await import('./verify-series.ts');
+      writeMetricsFile(path, formatMetrics(call, await failAll(call.operands, error)), plainContext());
     }
     throw error;
   });
-  const isNightly =
-    flags.summary || format === 'prometheus' || flags['max-age'] !== undefined || flags.newest !== undefined;
-  const inputs = await listSeries(
-    operands,
-    { ...options, exclude: flags.exclude, newest: flags.newest, isNightly },
-    context,
-  );
-  file?.assertMetricsPath(flags.output!, inputs);
-  const hasDirectory = inputs.some(({ isFolder }) => isFolder);
-  const printer =
-    flags.summary || format === 'prometheus'
-      ? undefined
-      : verdictPrinter(call, { isList: hasDirectory, isVerbose: flags.verbose });
-  // A summary has one line per backup, so notices about unpacking go to the log.
-  if (!printer) context.notice = (line) => context.log.info({}, line);
-  const { inputFlags = sh`` } = context;
-  const summary = await verifySeries(
-    inputs,
-    {
-      maxAgeMs: flags['max-age'],
-      exclude: flags.exclude,
-      newest: flags.newest,
-      isNightly,
-      async verify({ path }) {
-        const walDir = options.walDir ?? (await walDirOfHost(path, call));
-        const report = await verifyOne(path, { ...options, walDir }, context);
-        return { ...report, next: { ...report.next, inputFlags } };
-      },
-      onReport: printer?.add,
-    },
-    context,
-  );
-  printer?.end();
-  if (!printer) printSummary(call, format, summary);
-  else if (hasDirectory || flags['max-age'] !== undefined) {
-    printNotices(call, summary);
-    if (format === 'simple') writeReport(backupCountLine(summary));
-  }
-  file?.writeMetricsFile(flags.output!, metricsOf(call, summary), context);
-  return summary.outcome;
-}
-
-/** Returns the `wal-dir` of this host's etcd, if that etcd uses the data directory and it has no WAL of its own. */
-async function walDirOfHost(path: string, { environment }: VerifyCall): Promise<string | undefined> {
-  if (!isDirectory(`${path}/member`) || isDirectory(`${path}/member/wal`)) return undefined;
-  const { hostUsing } = await import('../../host/find.ts');
-  const { settingPath } = await import('../../host/host.ts');
-  const { Root } = await import('../../host/root.ts');
-  const host = hostUsing(path, new Root(environment['ETCDKIT_ROOT'] || undefined));
-  const walDir = host && settingPath(host, 'wal-dir');
-  if (walDir !== undefined) writeNotice(`using the WAL in ${walDir}, from ${host!.source}`);
-  return walDir;
-}
-
-/** Prints the summary. If the metrics go to a file, stdout receives the text, for the log of the job. */
-function printSummary(call: VerifyCall, format: Format | 'prometheus', summary: BackupSummary): void {
-  const isText = format === 'simple' || call.flags.output !== undefined;
-  if (isText) writeVerdicts(call, backupLines(summary));
-  else if (format === 'prometheus') writeReport(metricsOf(call, summary));
-  else if (format === 'json' || format === 'jsonl') writeReport(backupSummaryJson(summary));
-  else choosePrinter(call)({ entries: summary.backups.map(backupEntry) });
-  printNotices(call, summary);
-  if (isText) writeReport(backupCountLine(summary));
-}
-
-/** Writes the skipped files, the warnings and an exceeded age to stderr. */
-function printNotices({ given }: VerifyCall, summary: BackupSummary): void {
-  const limit = `${flagText('max-age')} ${given.get('max-age')}`;
-  const mayBeOther = ({ state, path }: CheckedBackup): boolean =>
-    state === 'unchecked' && isOutsideLayout(path, summary.backups);
-  const lines = [
-    ...summary.skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
-    ...backupWarnings(summary).map((warning) => `Warning: ${warning}`),
-    ...(summary.backups.some(mayBeOther)
-      ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
-      : []),
-    ...(summary.isTooOld ? [`Error: ${tooOldText(summary, limit)}`] : []),
-  ];
-  for (const line of lines) writeNotice(line);
+  return {
+    assertPath: (operands: readonly ListedOperand[]) => assertMetricsPath(path, operands),
+    write: (result: VerifyResult) => writeMetricsFile(path, formatMetrics(call, result), context),
+  };
 }
 
 /** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */
-function metricsOf({ operands }: VerifyCall, summary: BackupSummary): string {
+function formatMetrics({ operands }: VerifyCall, result: VerifyResult): string {
   const directories = new Set(operands.map((operand) => locationOf(operand)));
-  return metricsText(summaryGauges(summary), [...directories].sort().join(','));
+  return metricsText(summaryGauges(result), [...directories].sort().join(','));
 }

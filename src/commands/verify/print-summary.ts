@@ -1,140 +1,119 @@
-/** Formats a summary of backups as text, JSON or table rows. */
+/** Formats the result of `verify` as a series of backups: one line or row for each, the notices and the totals. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
-import type { BackupSummary, CheckedBackup } from './backup-summary.ts';
-import type { ReportEntry } from '../../ui/report-entry.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
+import { inOrderOfTime } from '../../input/backup-list.ts';
+import { isOutsideLayout } from '../../input/layouts.ts';
+import { flagText } from '../../ui/flags.ts';
 import { wrapped } from '../../ui/print/text.ts';
+import type { ReportEntry } from '../../ui/report-entry.ts';
+import type { VerifiedInput, VerifyResult } from './result.ts';
+import { BACKUP_STATES, type BackupState, timeText } from './states.ts';
 
-const timeText = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z');
-
-/** Returns one line for each backup. */
-export function backupLines({ backups }: BackupSummary): string {
-  const stateWidth = backups.reduce((width, { state }) => Math.max(width, state.length), 0);
-  const pathWidth = backups.reduce((width, { path }) => Math.max(width, path.length), 0);
-  const line = (backup: CheckedBackup): string =>
-    wrapped(
-      `${backup.state.toUpperCase().padEnd(stateWidth)}  ${escapeControls(backup.path).padEnd(pathWidth)} `,
-      ` ${detailOf(backup)}`,
-      stateWidth + 2,
-    );
-  return backups.map(line).join('');
+/** Returns the state under which an input is counted. */
+export function toState({ verdict }: VerifiedInput): BackupState {
+  return verdict === 'changed' ? 'unchecked' : verdict;
 }
 
-function detailOf({
-  kind,
-  verdict,
-  modifiedMs,
-  sizeBytes,
-  revision,
-  alarms = [],
-  problem,
-}: CheckedBackup): string {
-  if (problem) return problem.code ? `${problem.code}: ${problem.message}` : problem.message;
+/** Sorts by state, then from newest to oldest. */
+export function worstFirst(inputs: readonly VerifiedInput[]): VerifiedInput[] {
+  const dated = inputs.map((input) => ({
+    input,
+    path: input.path,
+    modifiedMs: input.modifiedAt === null ? undefined : Date.parse(input.modifiedAt),
+  }));
+  const newestFirst = inOrderOfTime(dated, Date.now())
+    .map(({ input }) => input)
+    .toReversed();
+  return BACKUP_STATES.flatMap((state) => newestFirst.filter((input) => toState(input) === state));
+}
+
+/** Returns the number of inputs in a state. */
+export function countState({ inputs }: VerifyResult, state: BackupState): number {
+  return inputs.filter((input) => toState(input) === state).length;
+}
+
+/** Returns one line for each backup. */
+export function backupLines(inputs: readonly VerifiedInput[]): string {
+  const stateWidth = inputs.reduce((width, input) => Math.max(width, toState(input).length), 0);
+  const pathWidth = inputs.reduce((width, { path }) => Math.max(width, path.length), 0);
+  const line = (input: VerifiedInput): string =>
+    wrapped(
+      `${toState(input).toUpperCase().padEnd(stateWidth)}  ${escapeControls(input.path).padEnd(pathWidth)} `,
+      ` ${describeBackup(input)}`,
+      stateWidth + 2,
+    );
+  return inputs.map(line).join('');
+}
+
+/** Returns the row for `table` and `fields`. */
+export function backupEntry(input: VerifiedInput): ReportEntry {
   return [
-    modifiedMs === undefined ? [] : timeText(modifiedMs),
-    sizeBytes === undefined ? [] : humanizeBytes(sizeBytes),
-    revision === undefined ? [] : `revision ${revision}`,
+    { field: 'verdict', column: 'verdict', value: input.verdict },
+    { field: 'path', column: 'path', value: input.path },
+    { field: 'detail', column: 'detail', value: describeBackup(input) },
+  ];
+}
+
+function describeBackup(input: VerifiedInput): string {
+  if (input.verdict !== 'good') return describeProblem(input);
+  const { kind, modifiedAt, sizeBytes, facts, alarms, findings } = input;
+  return [
+    modifiedAt === null ? [] : timeText(modifiedAt),
+    sizeBytes === null ? [] : humanizeBytes(sizeBytes),
+    facts.revision === null ? [] : `revision ${facts.revision}`,
     kind === 'database' ? 'no SHA-256' : [],
     alarms.map((name) => `alarm ${name}`),
-    verdict === 'GOOD' || alarms.length > 0 ? [] : 'with notes',
+    findings.length === 0 || alarms.length > 0 ? [] : 'with notes',
   ]
     .flat()
     .join(', ');
 }
 
+function describeProblem({ findings, cluster, steps }: VerifiedInput): string {
+  const finding = findings.find(countsAsDamage);
+  if (finding) return `${finding.code}: ${finding.message}`;
+  if (cluster) return `not of the cluster at ${cluster.endpoint}: ${cluster.reason}`;
+  return steps.map(({ text, command }) => (command === null ? text : `${text}: ${command}`)).join('; ');
+}
+
 /** Returns the last line, such as `50 backups: 44 good, 6 damaged`. Other states are named only if they occur. */
-export function backupCountLine({ backups, counts, newest, isTooOld }: BackupSummary): string {
-  const { good, damaged, unchecked, foreign, missing } = counts;
+export function backupCountLine(result: VerifyResult): string {
+  const count = (state: BackupState): number => countState(result, state);
+  const backups = plural(result.inputs.length - count('missing'), 'backup');
   return [
-    `${plural(backups.length - missing, 'backup')}: ${good} good, ${damaged} damaged`,
-    unchecked > 0 ? `, ${unchecked} unchecked` : '',
-    foreign > 0 ? `, ${foreign} of another cluster` : '',
-    missing > 0 ? `; ${plural(missing, 'path')} without a backup` : '',
-    isTooOld && newest ? '; the newest is too old' : '',
+    `${backups}: ${count('good')} good, ${count('damaged')} damaged`,
+    count('unchecked') > 0 ? `, ${count('unchecked')} unchecked` : '',
+    count('foreign') > 0 ? `, ${count('foreign')} of another cluster` : '',
+    count('missing') > 0 ? `; ${plural(count('missing'), 'path')} without a backup` : '',
+    result.tooOld && result.newest !== null ? '; the newest is too old' : '',
     '\n',
   ].join('');
 }
 
-/** Returns the warnings, which do not change the exit code. */
-export function backupWarnings({
-  postdated,
-  hasAdvanced,
-  newestGood,
-  previousGood,
-  newest,
-  isOldByName,
-  doubts,
-}: BackupSummary): string[] {
-  const warnings = postdated.map(
-    ({ path, modifiedMs }) =>
-      `the time of ${path}, ${timeText(modifiedMs!)}, is in the future and is ignored`,
-  );
-  if (isOldByName)
-    warnings.push(
-      `by the date in its name, ${newest!.path} is too old; it may be a new copy of an old backup`,
-    );
-  if (hasAdvanced === false && newestGood && previousGood) {
-    warnings.push(
-      `the revision ${newestGood.revision! < previousGood.revision! ? 'fell, as after a wipe or a restore' : 'did not advance'}: ${newestGood.path} has ${newestGood.revision}, and the previous backup ${previousGood.path} has ${previousGood.revision}`,
-    );
-  }
-  return hasAdvanced === false && newestGood!.revision! < previousGood!.revision!
-    ? warnings
-    : [...warnings, ...doubts];
-}
-
-/** Returns the message for a summary that is too old. `limit` is the flag with its value. */
-export function tooOldText({ newest }: BackupSummary, limit: string): string {
-  if (!newest) return `there is no backup within ${limit}`;
-  return `the newest backup, ${newest.path} of ${timeText(newest.modifiedMs!)}, is older than ${limit}`;
-}
-
-/** Returns one JSON object. Every field is always present, and is null if its value is unknown. */
-export function backupSummaryJson(summary: BackupSummary): string {
-  const { outcome, counts, newest, newestGood, maxAgeMs } = summary;
-  const value = {
-    outcome,
-    checked: timeText(summary.checkedMs),
-    counts,
-    newest: newest && backupJson(newest),
-    newestGood: newestGood && backupJson(newestGood),
-    maxAgeSeconds: maxAgeMs && maxAgeMs / 1000,
-    isTooOld: summary.isTooOld,
-    hasAdvanced: summary.hasAdvanced,
-    warnings: backupWarnings(summary),
-    backups: summary.backups.map(backupJson),
-    skipped: summary.skipped.map(({ path, reason }) => ({ path, reason })),
-  };
-  return `${JSON.stringify(value, (_name, field: unknown) => field ?? null)}\n`;
-}
-
-function backupJson({
-  path,
-  state,
-  verdict,
-  modifiedMs,
-  sizeBytes,
-  revision,
-  problem,
-}: CheckedBackup): object {
-  const modified = modifiedMs === undefined ? undefined : timeText(modifiedMs);
-  return {
-    path,
-    state,
-    verdict,
-    modified,
-    size: sizeBytes,
-    revision,
-    code: problem?.code,
-    message: problem?.message,
-  };
-}
-
-/** Returns the entry for `table` and `fields`. */
-export function backupEntry(backup: CheckedBackup): ReportEntry {
-  return [
-    { field: 'State', column: 'state', value: backup.state },
-    { field: 'Path', column: 'path', value: backup.path },
-    { field: 'Detail', column: 'detail', value: detailOf(backup) },
+/** Returns the lines for stderr: the skipped files, the warnings and an exceeded age. `maxAge` is the flag as given. */
+export function noticeLines(
+  result: VerifyResult,
+  { quiet, maxAge }: { quiet: boolean; maxAge: string | undefined },
+): string[] {
+  const { inputs, skipped, warnings, tooOld } = result;
+  const mayBeOther = (input: VerifiedInput): boolean =>
+    toState(input) === 'unchecked' && isOutsideLayout(input.path, inputs);
+  const remarks = [
+    ...skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
+    ...warnings.map((warning) => `Warning: ${warning}`),
   ];
+  return [
+    ...(quiet ? [] : remarks),
+    ...(inputs.some(mayBeOther)
+      ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
+      : []),
+    ...(tooOld ? [`Error: ${describeAge(result, `${flagText('max-age')} ${maxAge}`)}`] : []),
+  ];
+}
+
+function describeAge({ inputs, newest }: VerifyResult, limit: string): string {
+  const input = inputs.find(({ path }) => path === newest);
+  if (!input) return `there is no backup within ${limit}`;
+  return `the newest backup, ${input.path} of ${timeText(input.modifiedAt!)}, is older than ${limit}`;
 }

@@ -1,16 +1,13 @@
-/** Formats a verify report: the verdict, the input, the damage and the next step. */
+/** Formats one input of `verify`: the verdict, the input, the damage and the next step. */
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
-import { adviceParts, adviceText } from '../../check/advice.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import type { ClusterMatch, Layer, LayerReport, VerifyReport } from '../../check/report.ts';
-import { describeVerifyVerdict } from '../../check/verdict-text.ts';
-import { describeCode } from '../../errors.ts';
-import { describeOrigin, type Origin } from '../../store/schema/origin.ts';
+import type { Layer } from '../../check/report.ts';
+import { describeCode, type ErrorCode } from '../../errors.ts';
 import { VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
 import { findingLines, groupFindings } from '../../ui/print/findings.ts';
-import type { ReportEntry } from '../../ui/report-entry.ts';
 import { headLine, hintStepLines, labeledLine, memberText, stepLines } from '../../ui/print/text.ts';
+import type { VerifiedCluster, VerifiedInput, VerifiedLayer, VerifiedOrigin } from './result.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
@@ -19,47 +16,50 @@ const NOTE_LENGTH_MAX = 68;
 const lineCount = (text: string): number => text.split('\n').length - 1;
 
 /** Returns the text report. With `isVerbose`, it has every finding with its code, and the account of all bytes. */
-export function verifyText(report: VerifyReport, { isVerbose }: { isVerbose: boolean }): string {
-  const { path, origin, cluster } = report;
-  const isRead = report.kind !== 'unknown' && report.totalBytes > 0;
+export function verifyText(input: VerifiedInput, { isVerbose }: { isVerbose: boolean }): string {
+  const { path, origin, cluster } = input;
+  const isRead = input.kind !== 'unknown' && input.contentBytes > 0;
   const head = [
-    headLine(path, describeVerifyVerdict(report)),
-    isRead ? summaryLine(report) : '',
+    headLine(path, input.verdictText),
+    isRead ? summaryLine(input) : '',
     origin ? originLine(origin, { isVerbose }) : '',
-    cluster && (isVerbose || !isPlainMatch(report)) ? labeledLine('cluster', describeCluster(cluster)) : '',
+    cluster && (isVerbose || !isPlainMatch(input)) ? labeledLine('cluster', describeCluster(cluster)) : '',
   ].join('');
-  const next = nextLines(report);
-  if (isVerbose) return head + everyFinding(report) + (isRead ? accountLines(report) : '') + next;
-  if (report.findings.some(countsAsDamage))
-    return head + damageLines(report, LINES_MAX - lineCount(head + next)) + next;
-  return head + (isRead ? checkedLines(report) + startLines(report) : '') + noteLines(report) + next;
+  const next = nextLines(input);
+  if (isVerbose) return head + everyFinding(input) + (isRead ? accountLines(input) : '') + next;
+  if (input.findings.some(countsAsDamage))
+    return head + damageLines(input, LINES_MAX - lineCount(head + next)) + next;
+  return head + (isRead ? checkedLines(input) + startLines(input) : '') + noteLines(input) + next;
 }
 
 /** Changes that do not fit one line are counted. A doubt or a loss is always spelled out. */
-function originLine(origin: Origin, { isVerbose }: { isVerbose: boolean }): string {
-  const line = labeledLine('origin', describeOrigin(origin).join('; '));
-  if (isVerbose || origin.isLossy || origin.doubt !== undefined || lineCount(line) === 1) return line;
+function originLine(
+  { command, changes, lossy, doubt }: VerifiedOrigin,
+  { isVerbose }: { isVerbose: boolean },
+): string {
+  const writer = `written by etcdkit ${command}`;
+  const line = labeledLine('origin', [writer, ...changes, ...(doubt === null ? [] : [doubt])].join('; '));
+  if (isVerbose || lossy || doubt !== null || lineCount(line) === 1) return line;
   return labeledLine(
     'origin',
-    `${describeOrigin(origin)[0]}, with ${plural(origin.changes.length, 'change')} (see ${flagText('verbose')})`,
+    `${writer}, with ${plural(changes.length, 'change')} (see ${flagText('verbose')})`,
   );
 }
 
-function summaryLine({ kind, facts, totalBytes, findings }: VerifyReport): string {
-  const { clusterVersion, members, memberId, keys, revision } = facts;
+function summaryLine({ kind, facts, contentBytes, findings }: VerifiedInput): string {
+  const { clusterVersion, memberCount, memberId, keyCount, revision } = facts;
   const version = clusterVersion ?? facts.storageVersion;
   // The figures are those of the database, and etcd applies the rest at its start.
-  const laterCount =
-    revision === undefined ? 0 : (facts.logLastIndex ?? 0) - (facts.consistentIndex ?? Infinity);
+  const laterCount = revision === null ? 0 : (facts.lastIndex ?? 0) - (facts.consistentIndex ?? Infinity);
   const isFile = kind === 'backup' || kind === 'database';
   const parts = [
-    memberId !== undefined && memberText(facts.memberName ?? memberId, members),
+    memberId !== null && memberText(facts.name ?? memberId, memberCount ?? undefined),
     version && `etcd ${version.replace(/^(\d+\.\d+)\.\d+$/, '$1')}`,
-    memberId === undefined && members && plural(members, 'member'),
-    keys !== undefined && plural(keys, 'key'),
+    memberId === null && memberCount && plural(memberCount, 'member'),
+    keyCount !== null && plural(keyCount, 'key'),
     kind !== 'log directory' &&
       `revision ${revision ?? 'unknown'}${laterCount > 0 ? ` (${plural(laterCount, 'later entry', 'later entries')} in the WAL)` : ''}`,
-    humanizeBytes(totalBytes),
+    humanizeBytes(contentBytes),
   ];
   // A backup that was cut off looks like a database.
   const isCut = findings.some(({ code }) => code === 'backup.size');
@@ -68,34 +68,34 @@ function summaryLine({ kind, facts, totalBytes, findings }: VerifyReport): strin
 }
 
 /** Returns whether the comparison with the cluster is as expected, so that it needs no line of its own. */
-function isPlainMatch({ cluster, damageCount }: VerifyReport): boolean {
-  return cluster?.isSame === true && cluster.revisionsBehind >= 0 && damageCount === 0;
+function isPlainMatch({ cluster, damageCount }: VerifiedInput): boolean {
+  return cluster?.same === true && cluster.behindCount >= 0 && damageCount === 0;
 }
 
-function checkedLines(report: VerifyReport): string {
-  const { kind, layers, cluster } = report;
+function checkedLines(input: VerifiedInput): string {
+  const { kind, layers, cluster } = input;
   const hasLayer = (layer: Layer): boolean =>
     layer === 'SHA-256' ? kind === 'backup' : layer !== 'WAL' || (kind !== 'backup' && kind !== 'database');
-  const namesOf = (isChecked: boolean): string =>
+  const listLayers = (isChecked: boolean): string =>
     layers
       .filter(({ layer, status }) => hasLayer(layer) && (status === 'checked') === isChecked)
       .map(({ layer }) => layer)
       .join(', ');
-  const rest = namesOf(false) && `; not checked: ${namesOf(false)}`;
-  const match = isPlainMatch(report)
-    ? `, same ${cluster!.sharesOnly ?? 'cluster'} (${plural(cluster!.revisionsBehind, 'revision')} behind)`
+  const rest = listLayers(false) && `; not checked: ${listLayers(false)}`;
+  const match = isPlainMatch(input)
+    ? `, same ${cluster!.sharesOnly ?? 'cluster'} (${plural(cluster!.behindCount, 'revision')} behind)`
     : '';
-  return labeledLine('checked', `${namesOf(true) || 'size'}${match}${rest}`) + uncoveredLine(report);
+  return labeledLine('checked', `${listLayers(true) || 'size'}${match}${rest}`) + uncoveredLine(input);
 }
 
-function startLines({ starts, facts }: VerifyReport): string {
+function startLines({ starts, facts }: VerifiedInput): string {
   // A downgrade cannot skip a version, so none below a refusing one is offered.
   const own = starts.findIndex(({ version }) => facts.clusterVersion?.startsWith(`${version}.`));
-  const refusing = starts.findLastIndex(({ obstacle }, at) => at < own && obstacle !== undefined);
-  const offered = starts.filter(({ obstacle }, at) => at >= refusing || obstacle !== undefined);
+  const refusing = starts.findLastIndex(({ obstacle }, at) => at < own && obstacle !== null);
+  const offered = starts.filter(({ obstacle }, at) => at >= refusing || obstacle !== null);
   const [able, unable] = [true, false].map((canStart) =>
     offered
-      .filter(({ obstacle }) => (obstacle === undefined) === canStart)
+      .filter(({ obstacle }) => (obstacle === null) === canStart)
       .map(({ version }) => version)
       .join(', '),
   );
@@ -105,18 +105,18 @@ function startLines({ starts, facts }: VerifyReport): string {
 }
 
 /** A directory gets one line for each kind of note. A backup gets one in all, so that a nightly check stays short. */
-function noteLines({ findings: all, path, kind }: VerifyReport): string {
+function noteLines({ findings: all, path, kind }: VerifiedInput): string {
   // The verdict has named the alarms.
   const findings = all.filter(({ code }) => code !== 'schema.alarm');
   const lines = groupFindings(findings, path).map(({ text }) => labeledLine('note', text));
   if (kind !== 'backup' || lineCount(lines.join('')) <= 1) return lines.join('');
   const more = `… (see ${flagText('verbose')})`;
-  return labeledLine('note', describeCode(findings[0]!.code).slice(0, NOTE_LENGTH_MAX) + more);
+  return labeledLine('note', describeCode(findings[0]!.code as ErrorCode).slice(0, NOTE_LENGTH_MAX) + more);
 }
 
-function damageLines({ findings, path, verdict, damageCount }: VerifyReport, linesMax: number): string {
+function damageLines({ findings, path, verdict, damageCount }: VerifiedInput, linesMax: number): string {
   const damage = findings.filter(countsAsDamage);
-  const label = verdict === 'DAMAGED' ? 'damage' : 'cause';
+  const label = verdict === 'damaged' ? 'damage' : 'cause';
   let [text, restCount] = ['', damageCount];
   for (const group of groupFindings(damage, path)) {
     const line = labeledLine(text === '' ? label : '', group.text);
@@ -130,121 +130,96 @@ function damageLines({ findings, path, verdict, damageCount }: VerifyReport, lin
 }
 
 /** Returns each step as a sentence, with its command below it. */
-function nextLines({ next }: VerifyReport): string {
-  const parts = adviceParts(next);
-  const trimmed = (words: string): string => words.replace(/^; |: $/g, '').replace(' && ', 'then run');
-  return parts
-    .flatMap((part, at) => {
-      if (typeof part !== 'string') return [];
-      const following = parts[at + 1];
-      if (typeof following === 'object') return stepLines(trimmed(part), following.command);
-      return part.split('\n').map(hintStepLines);
-    })
+function nextLines({ steps }: VerifiedInput): string {
+  return steps
+    .map(({ text, command }) => (command === null ? hintStepLines(text) : stepLines(text, command)))
     .join('');
 }
 
-function everyFinding({ findings, layers, path }: VerifyReport): string {
+function everyFinding({ findings, layers, path }: VerifiedInput): string {
   const restCount =
-    layers.reduce((sum, layer) => sum + layer.fatal + layer.lossy + layer.notes, 0) - findings.length;
+    layers.reduce((sum, layer) => sum + layer.fatalCount + layer.lossyCount + layer.noteCount, 0) -
+    findings.length;
   const lines = findings.map((finding) => findingLines(finding, path));
   return lines.join('') + (restCount > 0 ? labeledLine('', `and ${withCommas(restCount)} more`) : '');
 }
 
-function accountLines(report: VerifyReport): string {
-  const { layers, bytes, totalBytes, starts } = report;
-  const parts = bytes.map(
-    ({ what, bytes: size, status }) =>
-      `${what} ${withCommas(size)}${status === 'skipped' ? ' (skipped)' : ''}`,
+function accountLines(input: VerifiedInput): string {
+  const { layers, contentBytes, starts } = input;
+  const parts = input.parts.map(
+    ({ name, sizeBytes, checked }) => `${name} ${withCommas(sizeBytes)}${checked ? '' : ' (skipped)'}`,
   );
   return [
-    labeledLine('content', describeContent(report)),
+    labeledLine('content', describeContent(input)),
     labeledLine('layers', layers.map(describeLayer).join(' · ')),
-    labeledLine('bytes', `${parts.join(' + ')} = ${withCommas(totalBytes)}`),
-    comparedLine(report),
-    uncoveredLine(report),
+    labeledLine('bytes', `${parts.join(' + ')} = ${withCommas(contentBytes)}`),
+    comparedLine(input),
+    uncoveredLine(input),
     ...starts.map(({ version, from, obstacle }) =>
       labeledLine(
         `etcd ${version}`,
-        obstacle === undefined ? `can start, from ${from}` : `cannot start: ${obstacle}`,
+        obstacle === null ? `can start, from ${from}` : `cannot start: ${obstacle}`,
       ),
     ),
   ].join('');
 }
 
-function describeCluster({
-  endpoint,
-  isSame,
-  reason,
-  revision,
-  revisionsBehind: behind,
-}: ClusterMatch): string {
-  if (!isSame) return `NOT of the cluster at ${endpoint}: ${reason}`;
+function describeCluster({ endpoint, same, reason, revision, behindCount: behind }: VerifiedCluster): string {
+  if (!same) return `NOT of the cluster at ${endpoint}: ${reason}`;
   const distance = `${plural(Math.abs(behind), 'revision')} ${behind < 0 ? 'AHEAD of' : 'behind'} its revision ${revision}`;
   return `of the cluster at ${endpoint} (${reason}), ${distance}`;
 }
 
-function comparedLine({ facts }: VerifyReport): string {
-  const { revisionsCompared: compared, revisionsAboveCompaction: total, keysCompared } = facts;
-  if (compared === undefined) return '';
+function comparedLine({ facts }: VerifiedInput): string {
+  const { comparedRevisionCount: compared, retainedRevisionCount: total, comparedKeys } = facts;
+  if (compared === null) return '';
   const revisions = `${withCommas(compared)} of ${withCommas(total!)} revisions above the last compaction`;
   return labeledLine(
     'compared',
-    `with the WAL: ${revisions}${keysCompared === 'all' ? ', and all live keys' : ''}`,
+    `with the WAL: ${revisions}${comparedKeys === 'all' ? ', and all live keys' : ''}`,
   );
 }
 
-function uncoveredLine({
-  facts: { valuesWithoutChecksum: count = 0, keys = 0 },
-  damageCount,
-}: VerifyReport): string {
-  if (count === 0 || damageCount > 0) return '';
-  return labeledLine('values', `no checksum covers ${withCommas(count)} of ${plural(keys, 'live value')}`);
+function uncoveredLine({ facts, damageCount }: VerifiedInput): string {
+  const count = facts.unconfirmedValueCount;
+  if (!count || damageCount > 0) return '';
+  return labeledLine(
+    'values',
+    `no checksum covers ${withCommas(count)} of ${plural(facts.keyCount ?? 0, 'live value')}`,
+  );
 }
 
-function describeContent({ kind, facts, layers, findings }: VerifyReport): string {
+function describeContent({ kind, facts, layers }: VerifiedInput): string {
   const version = `, storage version ${facts.storageVersion ?? 'not read'}`;
   const parts = [kind === 'log directory' ? kind : `${kind}${version}`];
-  if (facts.revision !== undefined) {
-    const hasLostRow = findings.some(({ severity, where }) => severity !== 'note' && where.bucket === 'meta');
-    const never = facts.members === undefined || hasLostRow ? 'compaction unknown' : 'never compacted';
-    const compact = facts.compactRevision === undefined ? never : `compacted at ${facts.compactRevision}`;
+  const history = layers.find(({ layer }) => layer === 'history');
+  if (facts.revision !== null) {
     parts.push(
-      `revision ${facts.revision} (${compact})`,
-      `${plural(facts.keys!, 'key')} in ${plural(facts.records!, 'record')}`,
+      `revision ${facts.revision} (${describeCompaction(facts.compactRevision)})`,
+      `${plural(facts.keyCount!, 'key')} in ${plural(facts.recordCount!, 'record')}`,
     );
-  } else if (
-    layers.some(({ layer, status, lossy }) => layer === 'history' && (status === 'incomplete' || lossy > 0))
-  )
+  } else if (history && (history.status === 'incomplete' || history.lossyCount > 0))
     parts.push('revision and number of keys unknown');
-  if (facts.consistentIndex !== undefined) parts.push(`consistent index ${facts.consistentIndex}`);
-  if (facts.logEnd !== undefined) {
-    const wal = facts.logLastIndex === undefined ? 'no WAL entry read' : `WAL to entry ${facts.logLastIndex}`;
-    parts.push(`${wal} (committed: ${facts.logCommit ?? 'unknown'}, end: ${facts.logEnd})`);
+  if (facts.consistentIndex !== null) parts.push(`consistent index ${facts.consistentIndex}`);
+  if (facts.walEnd !== null) {
+    const wal = facts.lastIndex === null ? 'no WAL entry read' : `WAL to entry ${facts.lastIndex}`;
+    parts.push(`${wal} (committed: ${facts.commitIndex ?? 'unknown'}, end: ${facts.walEnd})`);
   }
   return parts.join(', ');
 }
 
-function describeLayer({ layer, status, fatal, lossy, notes }: LayerReport): string {
+function describeCompaction(revision: number | null): string {
+  if (revision === null) return 'compaction unknown';
+  return revision < 0 ? 'never compacted' : `compacted at ${revision}`;
+}
+
+function describeLayer({ layer, status, fatalCount, lossyCount, noteCount }: VerifiedLayer): string {
   if (status === 'skipped') return `${layer} –`;
   const counts = [
-    fatal > 0 ? `${fatal} fatal` : '',
-    lossy > 0 ? `${lossy} lossy` : '',
-    notes > 0 ? `${notes} note${notes === 1 ? '' : 's'}` : '',
+    fatalCount > 0 ? `${fatalCount} fatal` : '',
+    lossyCount > 0 ? `${lossyCount} lossy` : '',
+    noteCount > 0 ? `${noteCount} note${noteCount === 1 ? '' : 's'}` : '',
     status === 'incomplete' ? 'incomplete' : '',
   ].filter((part) => part !== '');
   return `${layer} ${counts.length === 0 ? 'ok' : counts.join(', ')}`;
-}
-
-/** Returns the entry for `table` and `fields`. */
-export function verifyEntry(report: VerifyReport): ReportEntry {
-  const { path, kind, verdict, damageCount, totalBytes, next, cluster } = report;
-  return [
-    { field: 'Path', column: 'path', value: path },
-    { field: 'Kind', column: 'kind', value: kind },
-    { field: 'Verdict', column: 'verdict', value: verdict, cell: describeVerifyVerdict(report) },
-    { field: 'Findings', column: 'findings', value: damageCount },
-    { field: 'Bytes', column: 'bytes', value: totalBytes },
-    ...(cluster ? [{ field: 'Cluster', column: 'cluster', value: describeCluster(cluster) }] : []),
-    { field: 'Next', column: 'next', value: adviceText(next) },
-  ];
 }

@@ -1,6 +1,9 @@
-/** `snapshot verify` over all its operands: expands folders of backups, verifies each one, and summarizes. */
-import { isWalOnly, type VerifyReport } from '../../check/report.ts';
-import type { ErrorCode } from '../../errors.ts';
+/** `verify`: expands folders of backups, verifies each input, and judges them as a series. */
+import { isDirectory } from '../../base/fs/directory.ts';
+import { sh } from '../../base/text/shell.ts';
+import { isWalOnly, type Layer, LAYERS, type VerifyReport } from '../../check/report.ts';
+import { type Context, plainContext } from '../../context.ts';
+import { type ErrorCode, type ToolError, UsageError } from '../../errors.ts';
 import {
   type BackupList,
   listBackups,
@@ -9,22 +12,149 @@ import {
   type ListOptions,
   noBackupError,
 } from '../../input/backup-list.ts';
-import type { Context } from '../../context.ts';
+import { type ConnectionOptions, readConnection } from '../../ui/connection-flags.ts';
+import { flagText } from '../../ui/flags.ts';
+import type { RunOptions } from '../../ui/options.ts';
+import {
+  type BackupSummary,
+  type CheckedBackup,
+  checkedBackup,
+  listWarnings,
+  summarizeBackups,
+} from './backup-summary.ts';
+import { toVerifiedInput, type VerifiedInput, type VerifyResult } from './result.ts';
 import { unreadableReport } from './verdict.ts';
-import { type BackupSummary, type CheckedBackup, checkedBackup, summarizeBackups } from './backup-summary.ts';
-import { isWholeWal, type VerifySnapshotOptions } from './verify.ts';
+import { isWholeWal, verifySnapshot, type VerifySnapshotOptions } from './verify.ts';
+
+/** The options of `verify`. With `endpoints`, each input is also compared with that cluster. */
+export interface VerifyOptions extends RunOptions, ConnectionOptions {
+  /**
+   * Treats each directory as a folder of backups, even if it has a WAL or a stray `member`, and passes notices to the log.
+   * `maxAge` and `newest` also imply the former.
+   */
+  summary?: boolean | undefined;
+  /** Maximum age of the newest backup, in milliseconds. */
+  maxAge?: number | undefined;
+  /** Globs of the files in a folder to skip. */
+  exclude?: readonly string[] | undefined;
+  /** Number of backups to read from each folder, the newest. Defaults to all. */
+  newest?: number | undefined;
+  /** Checks only the SHA-256 and the meta pages. */
+  quick?: boolean | undefined;
+  /** Layers to check: `SHA-256`, `pages`, `history`, `schema` or `WAL`. Defaults to all. */
+  layers?: readonly string[] | undefined;
+  /** WAL directory, if it is outside the data directory. Defaults to that of this host's etcd, if it uses the input. */
+  walDir?: string | undefined;
+  /** Maximum size of an unpacked archive in bytes. Defaults to 256 GiB. */
+  maxSize?: number | undefined;
+  /** Maximum compression ratio of an archive beyond its first GiB. Defaults to 250. */
+  maxRatio?: number | undefined;
+  /** Maximum number of entries in an archive. Defaults to 20,000. */
+  maxEntries?: number | undefined;
+  /** Receives the given paths after the folders are listed, before any input is checked. */
+  onListed?: ((operands: readonly ListedOperand[]) => void) | undefined;
+  /** Receives each input as soon as it is checked. */
+  onInput?: ((input: VerifiedInput) => void) | undefined;
+}
+
+/** A given path. */
+export interface ListedOperand {
+  /** The path, as it was given. */
+  path: string;
+  /** Whether it is a folder of backups. */
+  isFolder: boolean;
+}
 
 const SIGNS_OF_REMOVAL: readonly ErrorCode[] = ['io.not-found', 's3.changed'];
 
-interface SeriesOptions extends Pick<ListOptions, 'exclude' | 'isNightly' | 'newest'> {
-  maxAgeMs?: number | undefined;
+interface SeriesOptions
+  extends Pick<VerifyOptions, 'exclude' | 'maxAge' | 'onInput'>, Pick<ListOptions, 'isNightly'> {
   verify(backup: ListedBackup): Promise<VerifyReport>;
-  /** Receives the report of each file while the check runs. */
-  onReport?: ((report: VerifyReport) => void) | undefined;
+}
+
+/** A summary, with the result of each input in the order of the check. */
+export type Series = BackupSummary & { inputs: VerifiedInput[] };
+
+/** Verifies the inputs in order. Damage is part of the result. */
+export async function verifyInputs(
+  inputs: string | readonly string[],
+  options: VerifyOptions,
+  outer: Context,
+): Promise<VerifyResult> {
+  const { summary = false, maxAge, exclude, newest } = options;
+  const checks = readChecks(options);
+  const verifyInput = await loadVerifier(options, outer);
+  const isNightly = summary || maxAge !== undefined || newest !== undefined;
+  const lists = await listSeries([inputs].flat(), { ...checks, exclude, newest, isNightly }, outer);
+  options.onListed?.(lists.map(({ path, isFolder }) => ({ path, isFolder })));
+  // A summary has one line per backup, so notices about unpacking go to the log.
+  const context = summary ? { ...outer, notice: (line: string) => outer.log.info({}, line) } : outer;
+  const verifyListed = async ({ path }: ListedBackup): Promise<VerifyReport> => {
+    const walDir = options.walDir ?? (await findHostWal(path, outer));
+    const report = await verifyInput(path, { ...checks, walDir }, context);
+    return { ...report, next: { ...report.next, inputFlags: context.inputFlags ?? sh`` } };
+  };
+  return toResult(lists, await verifySeries(lists, { ...options, isNightly, verify: verifyListed }, context));
+}
+
+/** Returns the result of a run that an error has prevented. */
+export async function failAll(paths: readonly string[], error: ToolError): Promise<VerifyResult> {
+  const lists = paths.map((path) => ({ path, isFolder: false, backups: [], skipped: [], error }));
+  return toResult(lists, await verifySeries(lists, { verify: () => Promise.reject(error) }, plainContext()));
+}
+
+/** Returns the options of the check of each input. Throws `usage` for an unknown layer. */
+export function readChecks({
+  quick,
+  layers = [],
+  maxSize,
+  maxRatio,
+  maxEntries,
+}: VerifyOptions): VerifySnapshotOptions {
+  const limits = {
+    ...(maxSize !== undefined && { sizeBytesMax: maxSize }),
+    ...(maxRatio !== undefined && { ratioMax: maxRatio }),
+    ...(maxEntries !== undefined && { entriesMax: maxEntries }),
+  };
+  return { layers: layers.length === 0 ? undefined : layers.map(readLayer), isQuick: quick, limits };
+}
+
+/** Ignores letter case. Throws `usage` for an unknown name. */
+function readLayer(name: string): Layer {
+  const layer = LAYERS.find((known) => known.toLowerCase() === name.toLowerCase());
+  if (layer) return layer;
+  throw new UsageError(
+    'usage',
+    `${flagText('layers')} takes ${LAYERS.join(', ')}, not ${JSON.stringify(name)}`,
+  );
+}
+
+/** Returns the check of one input. Loads the client only if there is a server to compare with. */
+async function loadVerifier(
+  options: ConnectionOptions,
+  { environment }: Context,
+): Promise<typeof verifySnapshot> {
+  // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
+  const server = options.endpoints?.length ? readConnection(options, environment) : undefined;
+  if (!server) return verifySnapshot;
+  const { verifyAgainstCluster } = await import('./cluster-match.ts');
+  return (path, checks, context) => verifyAgainstCluster(path, { ...checks, server }, context);
+}
+
+/** Returns the `wal-dir` of this host's etcd, if that etcd uses the data directory and it has no WAL of its own. */
+async function findHostWal(path: string, { environment, notice }: Context): Promise<string | undefined> {
+  if (!isDirectory(`${path}/member`) || isDirectory(`${path}/member/wal`)) return undefined;
+  const { hostUsing } = await import('../../host/find.ts');
+  const { settingPath } = await import('../../host/host.ts');
+  const { Root } = await import('../../host/root.ts');
+  const host = hostUsing(path, new Root(environment['ETCDKIT_ROOT'] || undefined));
+  const walDir = host && settingPath(host, 'wal-dir');
+  if (walDir !== undefined) notice?.(`using the WAL in ${walDir}, from ${host!.source}`);
+  return walDir;
 }
 
 /** Expands the operands, unless they are WALs. */
-export async function listSeries(
+async function listSeries(
   paths: readonly string[],
   options: VerifySnapshotOptions & ListOptions,
   context: Context,
@@ -35,21 +165,42 @@ export async function listSeries(
   return paths.map((path) => ({ path, isFolder: false, backups: [{ path }], skipped: [] }));
 }
 
+function toResult(lists: readonly BackupList[], series: Series): VerifyResult {
+  const { verdict, inputs } = series;
+  const isOnlyChanged = verdict === 'unchecked' && inputs.every((input) => input.verdict !== 'unchecked');
+  return {
+    verdict: isOnlyChanged ? 'changed' : verdict,
+    checkedAt: new Date(series.checkedMs).toISOString(),
+    inputs,
+    folders: lists.flatMap(({ path, isFolder }) => (isFolder ? path : [])),
+    skipped: series.skipped.map(({ path, reason }) => ({ path, reason })),
+    newest: series.newest?.path ?? null,
+    newestGood: series.newestGood?.path ?? null,
+    advanced: series.hasAdvanced ?? null,
+    maxAgeMs: series.maxAgeMs ?? null,
+    tooOld: series.isTooOld,
+    warnings: listWarnings(series),
+  };
+}
+
 /** Verifies the inputs in order. A folder without a backup gets a failed report of its own. */
 export async function verifySeries(
-  inputs: readonly BackupList[],
+  lists: readonly BackupList[],
   options: SeriesOptions,
   context: Context,
-): Promise<BackupSummary> {
-  const { onReport, maxAgeMs } = options;
+): Promise<Series> {
   const checked: CheckedBackup[] = [];
-  const skipped = inputs.flatMap((list) => list.skipped);
+  const inputs: VerifiedInput[] = [];
+  const skipped = lists.flatMap((list) => list.skipped);
   const add = (report: VerifyReport, listed?: ListedBackup): void => {
-    checked.push(checkedBackup(report, listed));
-    onReport?.(report);
+    const backup = checkedBackup(report, listed);
+    const input = toVerifiedInput(report, backup);
+    checked.push(backup);
+    inputs.push(input);
+    options.onInput?.(input);
   };
-  context.expectPhases?.(inputs.flatMap(({ backups }) => backups).length);
-  for (const list of inputs) {
+  context.expectPhases?.(lists.flatMap(({ backups }) => backups).length);
+  for (const list of lists) {
     const countBefore = checked.length;
     for (const backup of list.backups) {
       const report = await options.verify(backup);
@@ -60,8 +211,11 @@ export async function verifySeries(
     }
     if (checked.length === countBefore) add(unreadableReport(list.path, list.error ?? noBackupError(list)));
   }
-  const doubts = inputs.flatMap(({ doubt }) => doubt ?? []);
-  return summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs, skipped, doubts });
+  const doubts = lists.flatMap(({ doubt }) => doubt ?? []);
+  return {
+    ...summarizeBackups(checked, { nowMs: Date.now(), maxAgeMs: options.maxAge, skipped, doubts }),
+    inputs,
+  };
 }
 
 /** Lists the folder again. A retention job removes a backup with its companions, whereas a lost one is still expected. */

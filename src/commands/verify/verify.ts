@@ -1,10 +1,10 @@
-/** `verify`: produces one report for each input. */
+/** Verifies one input. Its report is printed while others are checked, so it gets its display paths here. */
 import { join, resolve } from 'node:path';
 import { listNames } from '../../base/fs/directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { type ClusterMatch, isWalOnly, type Layer, type VerifyReport } from '../../check/report.ts';
-import { verify, type VerifyOptions } from '../../check/verify.ts';
+import { verify, type CheckOptions } from '../../check/verify.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Context } from '../../context.ts';
@@ -23,10 +23,10 @@ import {
 
 export interface VerifySnapshotOptions
   extends
-    Pick<VerifyOptions, 'follower' | 'isStrict'>,
+    Pick<CheckOptions, 'follower' | 'isStrict'>,
     Omit<InputOptions, 'skipsLevelCopy' | 'appliesWalToFile' | 'isInPlace'> {
   layers?: readonly Layer[] | undefined;
-  isQuick?: boolean;
+  isQuick?: boolean | undefined;
   /** Compares an input with a cluster. Returns undefined if damage prevents that. Errors of the server are thrown. */
   compare?: (input: OpenedInput, state: { isSound: boolean }) => Promise<ClusterMatch | undefined>;
   /** Receives each finding before the report is returned. */
@@ -50,7 +50,7 @@ export async function verifySnapshot(
       }),
     );
     if (isWalOnly(options)) return { ...withRecoverCommand(checked, options), path };
-    const report = { ...input.withDisplayPaths(withRepairAdvice(checked, input, options.walDir)), path };
+    const report = { ...withRepairAdvice(checked, input, options.walDir), path };
     const isSound = worstOutcome([report]) === 'good';
     const cluster = await input.withDisplayPaths(options.compare?.(input, { isSound }));
     if (cluster?.isSame !== false) return { ...report, ...(cluster && { cluster }) };
@@ -123,7 +123,7 @@ async function noteOtherData({ path, walDir, context }: OpenedInput): Promise<vo
 async function loadFactCheck(
   input: OpenedInput,
   { layers, isQuick, walDir }: VerifySnapshotOptions,
-): Promise<VerifyOptions['checkFacts']> {
+): Promise<CheckOptions['checkFacts']> {
   const { manifest } = input;
   if (!manifest || isQuick || walDir !== undefined) return undefined;
   const { checkFacts, hashFacts } = await import('../../check/manifest-facts.ts');

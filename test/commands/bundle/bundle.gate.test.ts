@@ -28,7 +28,7 @@ import { type Context, plainContext } from '../../../src/context.ts';
 import { decodeManifest, type Manifest } from '../../../src/input/manifest.ts';
 import { summarizeWal } from '../../../src/datadir/needed-files.ts';
 import { createBundle, type CreateOptions, type CreateReport } from '../../../src/commands/bundle/bundle.ts';
-import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
 import { tarGz, untarGz } from '../../support/bundles.ts';
 import { NEVER_MS } from '../../support/fake-time.ts';
@@ -123,7 +123,7 @@ for (const version of VERSIONS) {
       ],
     );
     for (const [name, bytes] of files) assert.ok(bytes.equals(readFileSync(join(dataDir, name))), name);
-    const { hash, hashRevision } = await hashKV(dataDir, { revision: 0 }, plainContext());
+    const { hash, hashRevision } = await hashkv(dataDir, {}, plainContext());
     assert.deepEqual([manifest.hashKv?.hash, manifest.revision], [hash, hashRevision]);
     assert.deepEqual(
       [manifest.kind, manifest.storageVersion, manifest.memberName, manifest.log?.firstIndex],

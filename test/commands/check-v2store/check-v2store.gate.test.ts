@@ -7,23 +7,25 @@ import test from 'node:test';
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeSnapFile } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/context.ts';
-import { checkV2Store } from '../../../src/commands/check-v2store/check-v2store.ts';
+import { checkV2store } from '../../../src/commands/check-v2store/check-v2store.ts';
 import { unpacked } from '../../support/fixtures.ts';
 import { appendTo, copyFixture, copyMember, treeOf } from '../../support/member-copy.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const SNAP = '0000000000000002-0000000000000015.snap';
-const check = (dataDir: string) => checkV2Store({ dataDir }, plainContext());
+const check = (dataDir: string) => checkV2store(dataDir, {}, plainContext());
 
 test('does not count the keys of 3.5 itself as custom content, with or without a .snap', async (t) => {
   const folder = scratch(t);
   const dataDir = copyFixture(folder, '3.5');
   const before = treeOf(dataDir);
   assert.deepEqual(await check(dataDir), {
+    path: dataDir,
+    verdict: 'ready',
     snap: SNAP,
     storePaths: [],
     requestCount: 0,
-    firstRequest: undefined,
+    firstRequest: null,
   });
   assert.deepEqual(treeOf(dataDir), before);
   const tail = copyMember(folder, unpacked('tail/tail-before-3.5.tar.gz', 'tail-3.5/member'), 'tail');
@@ -41,6 +43,7 @@ test('counts WAL requests after the snapshot', async (t) => {
   });
   const report = await check(dataDir);
   assert.deepEqual([report.requestCount, report.firstRequest, report.storePaths], [2, 'PUT /1/foo', []]);
+  assert.equal(report.verdict, 'not-ready');
 });
 
 test('reads the newest .snap that the WAL names, and skips one that does not decode', async (t) => {
@@ -65,7 +68,7 @@ test('reads the newest .snap that the WAL names, and skips one that does not dec
   writeFileSync(join(snapDir, '0000000000000009-0000000000000099.snap'), 'an orphan');
   assert.equal((await check(dataDir)).snap, SNAP);
   writeFileSync(join(snapDir, SNAP), 'damaged');
-  assert.equal((await check(dataDir)).snap, undefined);
+  assert.equal((await check(dataDir)).snap, null);
   assert.equal(readdirSync(snapDir).length, 3);
 });
 

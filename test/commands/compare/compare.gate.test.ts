@@ -8,7 +8,8 @@ import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import type { Context } from '../../../src/context.ts';
 import { plainContext } from '../../../src/context.ts';
-import { compareMembers, type CompareReport } from '../../../src/commands/compare/compare.ts';
+import { compareMembers } from '../../../src/commands/compare/compare.ts';
+import { type CompareReport, toCompareResult } from '../../../src/commands/compare/result.ts';
 import { memberOf, unpackSparsely } from '../../check/directories.ts';
 import { commit, hurry } from '../../check/writer.ts';
 import { buildDatabase, compactedAt, MEMBER, type Pair, put } from '../../store/database-builder.ts';
@@ -141,7 +142,7 @@ describe('members with equal hashes at their common revision', () => {
     assert.equal(report.agreement?.groups.length, 2);
     assert.deepEqual(order(report).at(-1), [3, paths[0]]);
     assert.match(
-      unwrapped(compareText(report)),
+      unwrapped(compareText(toCompareResult(report))),
       /differ +\S+ has revision 2 at entry 4, but \S+ has revision 3 at entry 4/,
     );
   });
@@ -211,7 +212,7 @@ describe('members with equal hashes at their common revision', () => {
       const report = await compare(given);
       assert.deepEqual([report.agreement?.groups.length, report.completeness?.isComplete], [2, false]);
       assert.deepEqual(order(report)[0], [1, paths[2]]);
-      assert.doesNotMatch(compareText(report), /^Keep/m);
+      assert.doesNotMatch(compareText(toCompareResult(report)), /^Keep/m);
     }
   });
 
@@ -350,6 +351,6 @@ describe('members with different data', () => {
       await ahead.directory({ firstIndex: 5 }),
       await behind.directory({ firstIndex: 5 }),
     ]);
-    assert.match(compareText(report), /^Choose the member to keep: their data differs/);
+    assert.match(compareText(toCompareResult(report)), /^Choose the member to keep: their data differs/);
   });
 });

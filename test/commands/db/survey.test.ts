@@ -7,7 +7,7 @@ import type { Finding } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
 import { readDatabase } from '../../../src/commands/db/reading.ts';
 import { surveyPages } from '../../../src/commands/db/survey.ts';
-import { mapOf, type PageMap } from '../../../src/commands/report/page-map.ts';
+import { mapPages, type PageMap } from '../../../src/commands/report/page-map.ts';
 import { boltFile } from '../../support/bolt-spec.ts';
 import { u16At, u64At } from '../../support/damage.ts';
 import { fixture, readFixture } from '../../support/fixtures.ts';
@@ -17,7 +17,7 @@ import { scratch } from '../../support/scratch.ts';
 async function map(path: string): Promise<{ map: PageMap; kinds: string; findings: Finding[] }> {
   const findings: Finding[] = [];
   const report = (finding: Finding): void => void findings.push(finding);
-  const found = mapOf(await readDatabase(path, { report }, plainContext(), surveyPages));
+  const found = mapPages(await readDatabase(path, { report }, plainContext(), surveyPages));
   const kinds = [...found.runs()].map(({ first, count, kind }) => `${first}+${count} ${kind}`).join(', ');
   return { map: found, kinds, findings };
 }

@@ -17,7 +17,7 @@ import { describe, test } from 'node:test';
 import { type Disk, realDisk } from '../../../src/base/fs/disk.ts';
 import { RefusedError, ToolError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import { defrag, type DefragOptions, type DefragResult } from '../../../src/commands/defrag/defrag.ts';
 import { snapshotStatus } from '../../../src/commands/status/status.ts';
 import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
@@ -78,10 +78,7 @@ describe('to a new file', () => {
         [after.hash, after.digest, after.totalRecords],
         [before.hash, before.digest, before.totalRecords],
       );
-      assert.deepEqual(
-        await hashKV(output, { revision: 0 }, context),
-        await hashKV(file, { revision: 0 }, context),
-      );
+      assert.deepEqual(await hashkv(output, {}, context), await hashkv(file, {}, context));
       assert.deepEqual(
         [report.hash, report.recordCount, report.dryRun],
         [after.hash, after.totalRecords, false],

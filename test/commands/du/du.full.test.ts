@@ -7,8 +7,8 @@ import { Pacer } from '../../../src/base/work/pacer.ts';
 import { type Finding, ToolError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { plainContext } from '../../../src/context.ts';
-import { type DuOptions, measureSpace, type SpaceReport } from '../../../src/commands/du/du.ts';
-import { bytesOf, type SpaceSums } from '../../../src/commands/du/rows.ts';
+import { type SpaceOptions, measureSpace, type SpaceReport } from '../../../src/commands/du/measure.ts';
+import { sumBytes, type SpaceSums } from '../../../src/commands/du/rows.ts';
 import { defrag } from '../../../src/commands/defrag/defrag.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
@@ -32,7 +32,7 @@ interface Measured extends SpaceReport {
   findings: Finding[];
 }
 
-async function measure(input: string | Uint8Array, options: Partial<DuOptions> = {}): Promise<Measured> {
+async function measure(input: string | Uint8Array, options: Partial<SpaceOptions> = {}): Promise<Measured> {
   const path = typeof input === 'string' ? input : join(folder, 'test.db');
   if (typeof input !== 'string') writeFileSync(path, input);
   const findings: Finding[] = [];
@@ -55,7 +55,7 @@ function assertSums({ parts, sizeBytes, rows, others, total, written }: SpaceRep
   }
   if (!written) {
     const ofKeys = parts.filter(({ kind }) => kind === undefined);
-    assert.equal(sum(ofKeys), bytesOf(total));
+    assert.equal(sum(ofKeys), sumBytes(total));
   }
 }
 
@@ -155,9 +155,9 @@ test('splits usage into live data, history and tombstones for each grouping', as
   assert.equal(total.keyCount, 3);
   assert.equal(parts.find(({ what }) => what === 'other records')?.bytes, sizes[6], 'the mark of the bump');
 
-  const names = async (options: Partial<DuOptions>): Promise<string[]> =>
+  const names = async (options: Partial<SpaceOptions>): Promise<string[]> =>
     (await measure(bytes, options)).rows.map(({ name }) => name);
-  const by = (depth: number): DuOptions['grouping'] => ({ by: 'prefix', depth, registryPrefix: '' });
+  const by = (depth: number): SpaceOptions['grouping'] => ({ by: 'prefix', depth, registryPrefix: '' });
   assert.deepEqual(await names({ grouping: by(1) }), ['/a/', '']);
   for (const depth of [0, 9])
     assert.deepEqual(await names({ grouping: by(depth) }), ['/a/x/', '/a/z/1/', '/a/', '']);

@@ -19,7 +19,7 @@ import { ALARM_ACTION, ALARM_TYPE, internalRaftRequest } from '../../../src/form
 import { v2Request } from '../../../src/format/proto/v2pb.ts';
 import { encodeSnapFile, formatSnapName } from '../../../src/format/snap/file.ts';
 import { plainContext } from '../../../src/context.ts';
-import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import { editDatabase, type EditResult } from '../../../src/commands/edit/edit.ts';
 import type { EditChanges } from '../../../src/commands/edit/changes.ts';
 import { recover } from '../../../src/recovery/recover.ts';
@@ -72,7 +72,7 @@ describe('edit of a backup', () => {
       const { output, sizeBytes, hashKv } = await editFile(t, SHRINK, file);
       assert.deepEqual([predicted.sizeBytes, predicted.hashKv], [sizeBytes, hashKv]);
       assert.equal(statSync(output).size, sizeBytes);
-      assert.equal((await hashKV(output, { revision: 0 }, plainContext())).hash, hashKv);
+      assert.equal((await hashkv(output, {}, plainContext())).hash, hashKv);
     });
   }
 
@@ -103,7 +103,7 @@ describe('edit of a backup', () => {
 
   test('compacts at a given revision', async (t) => {
     const { output } = await editFile(t, { compact: 15 });
-    const { hashRevision, compactRevision } = await hashKV(output, { revision: 0 }, plainContext());
+    const { hashRevision, compactRevision } = await hashkv(output, {}, plainContext());
     assert.deepEqual([hashRevision, compactRevision], [19, 15]);
   });
 
@@ -225,7 +225,7 @@ describe('edit of a data directory', () => {
       const tree = treeOf(file);
       const { hashKv } = await edit({ file, output }, { ...SHRINK, revokeLeases: ['expired'] });
       assert.deepEqual(treeOf(file), tree);
-      assert.equal((await hashKV(output, { revision: 0 }, plainContext())).hash, hashKv);
+      assert.equal((await hashkv(output, {}, plainContext())).hash, hashKv);
       const { kind, damageCount, origin } = await verify(output);
       assert.deepEqual([kind, damageCount, origin?.command], ['backup', 0, 'edit']);
     });
@@ -233,7 +233,7 @@ describe('edit of a data directory', () => {
 
   test('applies the WAL before the changes', async () => {
     const file = unpacked('tail/tail-before-3.6.tar.gz', 'tail-3.6');
-    const { hash } = await hashKV(file, { revision: 0 }, plainContext());
+    const { hash } = await hashkv(file, {}, plainContext());
     const { hashKv, notes } = await edit({ file }, { disarm: true });
     assert.equal(hashKv, hash);
     assert.deepEqual(notes, ['entries 19 to 61 of the WAL were applied to the database']);

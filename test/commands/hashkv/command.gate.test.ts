@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { hashkvCommand } from '../../../src/commands/hashkv/command.ts';
+import { flagEffectTests } from '../../support/flag-effects.ts';
 import { runCommand } from '../../support/command.ts';
 import { ROOT } from '../../cli/program.ts';
 
@@ -41,3 +43,9 @@ for (const name of readdirSync(EXPECTED)) {
     });
   }
 }
+
+const TESTS = flagEffectTests(hashkvCommand, {
+  rev: ['hashkv backup.db', '--rev 13', /2104891059/],
+  quiet: ['hashkv backup.db', '--quiet', /^hash/m],
+});
+for (const [title, run] of TESTS) test(title, run);

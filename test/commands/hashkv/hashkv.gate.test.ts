@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { CorruptError } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { hashKV, type HashKVReport } from '../../../src/commands/hashkv/hashkv.ts';
+import { hashkv, type HashkvResult } from '../../../src/commands/hashkv/hashkv.ts';
 import { memberOf } from '../../check/directories.ts';
 import { commit, hurry } from '../../check/writer.ts';
 import { buildDatabase, compactedAt, openBytes, put, text } from '../../store/database-builder.ts';
@@ -12,8 +12,8 @@ import { fixture, readFixture, VERSIONS } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
-const hashOf = (path: string, revision = 0): Promise<HashKVReport> =>
-  hashKV(path, { revision }, plainContext());
+const hashOf = (path: string, revision = 0): Promise<HashkvResult> =>
+  hashkv(path, { rev: revision }, plainContext());
 
 function fileOf(t: Parameters<typeof scratch>[0], bytes: Uint8Array): string {
   const path = join(scratch(t), 'test.db');
@@ -97,7 +97,7 @@ describe('rejects', () => {
     const bytes = buildDatabase({ records: [put(2, 'a')] });
     const path = fileOf(t, bytes);
     const context = plainContext({ progress: () => () => commit(path) });
-    const run = hashKV(path, { revision: 0 }, context);
+    const run = hashkv(path, {}, context);
     await assert.rejects(run, { code: 'backup.changing', hint: /snapshot save/ });
     // The change takes precedence over any damage in the file.
     const many = buildDatabase({
@@ -108,7 +108,7 @@ describe('rejects', () => {
       pageSize: 1024,
     });
     writeFileSync(path, many);
-    const damaged = hashKV(path, { revision: 0 }, context);
+    const damaged = hashkv(path, {}, context);
     await assert.rejects(damaged, { code: 'backup.changing' });
   });
 });

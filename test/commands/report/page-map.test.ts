@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gridOf, type PageMap } from '../../../src/commands/report/page-map.ts';
+import { layOutGrid, type PageMap } from '../../../src/commands/report/page-map.ts';
 import type { SurveyedRun } from '../../../src/commands/db/survey.ts';
 
-function mapOf(...runs: readonly (readonly [SurveyedRun['kind'], number])[]): PageMap {
+function mapPages(...runs: readonly (readonly [SurveyedRun['kind'], number])[]): PageMap {
   const list: SurveyedRun[] = [];
   let first = 0;
   for (const [kind, count] of runs) {
@@ -14,14 +14,14 @@ function mapOf(...runs: readonly (readonly [SurveyedRun['kind'], number])[]): Pa
 }
 
 test('uses one cell per page if all pages fit', () => {
-  const { pagesPerCell, cells } = gridOf(mapOf(['meta', 2], ['leaf', 1], ['free', 1]), 4);
+  const { pagesPerCell, cells } = layOutGrid(mapPages(['meta', 2], ['leaf', 1], ['free', 1]), 4);
   assert.equal(pagesPerCell, 1);
   assert.deepEqual(cells, ['meta', 'meta', 'leaf', 'free']);
 });
 
 test('shows the most common kind in a cell, unless it has a problem page', () => {
-  const { pagesPerCell, cells } = gridOf(
-    mapOf(
+  const { pagesPerCell, cells } = layOutGrid(
+    mapPages(
       ['leaf', 3],
       ['overflow', 1],
       ['free', 3],
@@ -38,7 +38,7 @@ test('shows the most common kind in a cell, unless it has a problem page', () =>
 });
 
 test('fits 250,000 pages in the cell limit', () => {
-  const { pagesPerCell, cells } = gridOf(mapOf(['meta', 2], ['leaf', 249_997], ['damaged', 1]), 2048);
+  const { pagesPerCell, cells } = layOutGrid(mapPages(['meta', 2], ['leaf', 249_997], ['damaged', 1]), 2048);
   assert.equal(pagesPerCell, 128);
   assert.equal(cells.length, Math.ceil(250_000 / 128));
   assert.equal(cells.at(-1), 'damaged');

@@ -6,7 +6,9 @@ import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { ALARM_TYPE, alarmMember } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/context.ts';
-import { type HtmlReportOptions, writeHtmlReport } from '../../../src/commands/report/report.ts';
+import { type ReportOptions, report } from '../../../src/commands/report/report.ts';
+import type { DuResult } from '../../../src/commands/du/du.ts';
+import type { VerifyResult } from '../../../src/commands/verify/result.ts';
 import { buildDatabase, deletion, type Pair, put, sealed, text } from '../../store/database-builder.ts';
 import { runCommand } from '../../support/command.ts';
 import { fixture, memberDir } from '../../support/fixtures.ts';
@@ -28,9 +30,12 @@ function fileOf(bytes: Uint8Array): string {
 const backupOf = (records: Pair[]): string => fileOf(sealed(buildDatabase({ records })));
 const DAMAGED = fileOf(readFileSync(AFTER).fill(0, 101 * PAGE, 102 * PAGE));
 
-async function htmlOf(path: string, options: Partial<HtmlReportOptions> = {}): Promise<string> {
+async function htmlOf(
+  path: string,
+  { other, ...options }: Partial<ReportOptions> & { other?: string } = {},
+): Promise<string> {
   const { output = join(folder, `report-${fileCount++}.html`) } = options;
-  await writeHtmlReport(path, { ...options, output }, plainContext());
+  await report([path].concat(other ?? []), { ...options, output }, plainContext());
   return readFileSync(output, 'utf8');
 }
 
@@ -55,13 +60,6 @@ async function jsonOf<T>(...args: string[]): Promise<T> {
   return JSON.parse((await runCommand([...args, '-w', 'json'])).stdout) as T;
 }
 
-type Sums = Record<'size' | 'live' | 'history' | 'keys' | 'revisions', number>;
-interface Du {
-  rows: Array<Sums & { name: string }>;
-  total: Sums;
-  parts: Array<{ what: string; bytes: number }>;
-}
-
 const sum = (figures: Array<string | number | undefined>): number =>
   figures.reduce<number>((total, figure) => total + Number(figure), 0);
 
@@ -76,16 +74,20 @@ const INPUTS = {
 for (const [name, path] of Object.entries(INPUTS)) {
   test(`shows the figures of verify, du and db pages for ${name}`, async () => {
     const html = await htmlOf(path);
-    const verified = await jsonOf<{
-      verdict: string;
-      facts: Record<string, number>;
-      findings: Array<{ code: string }>;
-    }>('snapshot', 'verify', path);
-    assert.ok(html.includes(`<strong>${verified.verdict}</strong>`));
-    for (const fact of ['revision', 'keys', 'records', 'leases', 'members'])
+    const verified = (await jsonOf<VerifyResult>('snapshot', 'verify', path)).inputs[0]!;
+    assert.ok(html.includes(`<strong>${verified.verdict.toUpperCase()}`));
+    const { revision, keyCount, recordCount, leaseCount, memberCount } = verified.facts;
+    const facts = {
+      revision,
+      keys: keyCount,
+      records: recordCount,
+      leases: leaseCount,
+      members: memberCount,
+    };
+    for (const [fact, value] of Object.entries(facts))
       assert.equal(
         new RegExp(`<dt>${fact}</dt><dd><data value="(\\d+)">`).exec(html)?.[1],
-        verified.facts[fact]?.toString(),
+        value?.toString(),
         fact,
       );
     assert.deepEqual(
@@ -94,7 +96,7 @@ for (const [name, path] of Object.entries(INPUTS)) {
     );
 
     for (const by of name === 'a data directory' ? ['prefix'] : ['prefix', 'kind', 'namespace']) {
-      const { rows, total, parts } = await jsonOf<Du>('du', path, '--by', by);
+      const { rows, total, parts } = await jsonOf<DuResult>('du', path, '--by', by);
       const shown = tableOf(html, `space-${by}`);
       assert.deepEqual(
         shown.slice(0, 20),
@@ -102,31 +104,31 @@ for (const [name, path] of Object.entries(INPUTS)) {
           .slice(0, 20)
           .map((row) => [
             row.name || '(no prefix)',
-            row.size,
-            row.live,
-            row.history,
-            row.keys,
-            row.revisions,
+            row.sizeBytes,
+            row.liveBytes,
+            row.historyBytes,
+            row.keyCount,
+            row.recordCount,
           ]),
       );
-      assert.equal(sum(shown.map((row) => row[1])), total.size);
+      assert.equal(sum(shown.map((row) => row[1])), total.sizeBytes);
       assert.deepEqual(
         tableOf(html, 'parts'),
-        parts.map(({ what, bytes }) => [what, bytes]),
+        parts.map((part) => [part.name, part.sizeBytes]),
       );
     }
 
-    const busiest = await jsonOf<Du>('du', path, '--top', '10', '--top-by', 'revisions');
+    const busiest = await jsonOf<DuResult>('du', path, '--top', '10', '--top-by', 'revisions');
     assert.deepEqual(
       tableOf(html, 'busiest-keys').map((row) => row.slice(1)),
-      busiest.rows.map((row) => [row.revisions, row.size, row.live]),
+      busiest.rows.map((row) => [row.recordCount, row.sizeBytes, row.liveBytes]),
     );
     assert.equal(tableOf(html, 'busiest-keys')[0]![0], busiest.rows[0]!.name);
 
-    const { total: written } = await jsonOf<Du>('du', path, '--top', '1', '--top-by', 'churn');
+    const { total: written } = await jsonOf<DuResult>('du', path, '--top', '1', '--top-by', 'churn');
     const bins = tableOf(html, 'write-bins');
-    assert.equal(sum(bins.flatMap((bin) => bin.slice(1, 3))), written.revisions);
-    assert.equal(sum(bins.map((bin) => bin[3])), written.size);
+    assert.equal(sum(bins.flatMap((bin) => bin.slice(1, 3))), written.recordCount);
+    assert.equal(sum(bins.map((bin) => bin[3])), written.sizeBytes);
 
     const counts: Record<string, number> = {};
     const pages = await jsonOf<Array<{ id: number; kind: string }>>('db', 'pages', path);
@@ -278,7 +280,7 @@ test('hides the names of keys, prefixes, namespaces and custom resources', async
   const names = ['/registry', 'shop', 'kube-system', 'kube-node-lease', 'ci-run-17', 'widgets'];
   const shown = await htmlOf(BEFORE, { other: AFTER });
   for (const name of names) assert.ok(shown.includes(name), name);
-  const hidden = await htmlOf(BEFORE, { other: AFTER, hidesKeys: true });
+  const hidden = await htmlOf(BEFORE, { other: AFTER, hideKeys: true });
   assert.equal(findLeak(hidden, [...names, ...keys]), undefined);
   for (const id of ['space-kind', 'space-namespace', 'space-prefix', 'busiest-keys', 'diff-groups']) {
     const [withNames, without] = [shown, hidden].map((html) => tableOf(html, id).map((row) => row.slice(1)));
@@ -290,7 +292,7 @@ test('hides the names of keys, prefixes, namespaces and custom resources', async
 test('hides the keys that findings name', async () => {
   const path = backupOf([put(2, '/payroll/a', { lease: 7n }), deletion(3, '/payroll/b')]);
   assert.match(unescaped(await htmlOf(path)), /deletes nothing: key "\/payroll\/b"/);
-  const hidden = await htmlOf(AFTER, { other: path, hidesKeys: true });
+  const hidden = await htmlOf(AFTER, { other: path, hideKeys: true });
   assert.match(hidden, /mvcc\.tombstone.*mvcc\.lease/);
   assert.equal(findLeak(hidden, ['payroll']), undefined);
 });
@@ -300,7 +302,7 @@ test('hides a key on which the database and the WAL disagree', async () => {
   const database = join(path, 'member', 'snap', 'db');
   writeFileSync(database, readFileSync(database, 'latin1').replaceAll('afterc\x10', 'afterd\x10'), 'latin1');
   assert.match(unescaped(await htmlOf(path)), /agreement\.[^<]+<\/code>[^<]+"after[cd]"/);
-  const hidden = await htmlOf(path, { hidesKeys: true });
+  const hidden = await htmlOf(path, { hideKeys: true });
   assert.match(hidden, /<code>agreement\./);
   assert.equal(findLeak(hidden, ['afterc', 'afterd']), undefined);
 });

@@ -6,7 +6,7 @@ import { lockExclusive } from '../../../src/base/fs/lock.ts';
 import { MemorySource } from '../../../src/base/fs/source.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { plainContext } from '../../../src/context.ts';
-import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { type Bump, BUMP_MARGIN, planBump } from '../../../src/commands/restore/bump.ts';
@@ -62,7 +62,7 @@ describe('a bump by number', () => {
     const rows = readDatabaseRows(join(dataDir, 'member/snap/db'));
     assert.equal(rows.get('key/00000000000003fb5f0000000000000000'), '');
     assert.equal(rows.get('meta/scheduledCompactRev')!.slice(0, 8), '\0\0\0\0\0\0\x03\xfb');
-    const { hash, compactRevision } = await hashKV(dataDir, { revision: 0 }, plainContext());
+    const { hash, compactRevision } = await hashkv(dataDir, {}, plainContext());
     assert.deepEqual({ hash, compactRevision }, { hash: 1416159962, compactRevision: 1019 });
   });
 });

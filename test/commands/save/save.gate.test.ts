@@ -9,7 +9,7 @@ import { ENTRY_TYPE } from '../../../src/format/proto/raftpb.ts';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { listSegments } from '../../../src/format/wal/reader.ts';
 import { plainContext } from '../../../src/context.ts';
-import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
 import { saveSnapshot } from '../../../src/commands/save/save.ts';
 import { snapshotStatus } from '../../../src/commands/status/status.ts';
@@ -99,7 +99,7 @@ test('restores a directory with its WAL and leaves no temporary files', async (t
   assert.match(report.notes[0]!, /^entry 34 of the WAL was applied to the database .*db$/);
   assert.deepEqual(readdirSync(folder).sort(), ['data', 'new']);
   await saveSnapshot({ dataDir, output }, context);
-  const hashes = await Promise.all([target, output].map((path) => hashKV(path, { revision: 0 }, context)));
+  const hashes = await Promise.all([target, output].map((path) => hashkv(path, {}, context)));
   assert.deepEqual(hashes[0], hashes[1]);
 });
 

@@ -13,6 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { statusCommand } from '../../../src/commands/status/command.ts';
+import { flagEffectTests } from '../../support/flag-effects.ts';
 import { runCommand } from '../../support/command.ts';
 import { ROOT } from '../../cli/program.ts';
 
@@ -63,3 +65,8 @@ test('treats a SHA-256 mismatch as damage, but as a warning under --compat', asy
     rmSync(scratch, { recursive: true });
   }
 });
+
+const TESTS = flagEffectTests(statusCommand, {
+  quiet: ['status backup.db', '--quiet', /^hash/m],
+});
+for (const [title, run] of TESTS) test(title, run);

@@ -2,13 +2,12 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { labelWhere } from '../../../src/errors.ts';
 import { encodeMember } from '../../../src/format/proto/member-json.ts';
 import { plainContext } from '../../../src/context.ts';
 import {
   checkUpgrade,
-  type UpgradeCheckOptions,
-  type UpgradeReport,
+  type TargetServer,
+  type UpgradeCheckResult,
 } from '../../../src/commands/upgrade-check/upgrade-check.ts';
 import { fixture, unpacked } from '../../support/fixtures.ts';
 import { copyFixture, editRows, endOf, treeOf } from '../../support/member-copy.ts';
@@ -16,12 +15,12 @@ import { scratch } from '../../support/scratch.ts';
 
 const check = (
   path: string,
-  to: UpgradeCheckOptions['to'],
-  over: Partial<UpgradeCheckOptions> = {},
-): Promise<UpgradeReport> =>
+  to: TargetServer['to'],
+  over: Partial<TargetServer> = {},
+): Promise<UpgradeCheckResult> =>
   checkUpgrade(path, { to, quotaBytes: 0, learnersMax: 1, ...over }, plainContext());
 
-const against = ({ findings }: UpgradeReport): string[] =>
+const against = ({ findings }: UpgradeCheckResult): string[] =>
   findings
     .filter(({ severity }) => severity !== 'note')
     .map(({ severity, code, message }) => `${severity} ${code}: ${message}`);
@@ -31,20 +30,18 @@ test('runs all checks without modifying the input', async (t) => {
   const before = treeOf(dataDir);
   const report = await check(dataDir, '3.6');
   assert.deepEqual(treeOf(dataDir), before);
-  assert.deepEqual([against(report), report.unseen, report.from], [[], [], '3.5']);
-  assert.deepEqual(report.facts, {
-    clusterVersion: '3.5.0',
-    consistentIndex: 33,
-    members: 1,
-    size: 40960,
-    quota: 2147483648,
-  });
+  assert.deepEqual([against(report), report.notChecked, report.from], [[], [], '3.5']);
+  const { verdict, clusterVersion, consistentIndex, memberCount, sizeBytes, quotaBytes } = report;
+  assert.deepEqual(
+    [verdict, clusterVersion, consistentIndex, memberCount, sizeBytes, quotaBytes],
+    ['ready', '3.5.0', 33, 1, 40960, 2147483648],
+  );
 });
 
 test('runs only the database checks for a single file', async () => {
   const ready = await check(fixture('snap/snap-3.6.db'), '3.5');
   assert.deepEqual(against(ready), []);
-  assert.deepEqual(ready.unseen, ['start', 'v2 data', 'v2 requests', 'members']);
+  assert.deepEqual(ready.notChecked, ['start', 'v2 data', 'v2 requests', 'members']);
   const newer = await check(fixture('snap/snap-3.7.db'), '3.6');
   assert.equal(newer.findings.length, 2);
   assert.match(
@@ -73,7 +70,7 @@ test('reports a damaged WAL and still checks the database', async (t) => {
   const report = await check(dataDir, '3.6');
   assert.match(against(report)[0]!, /^fatal upgrade\.start: no server can start: the record has CRC 0x/);
   assert.match(against(report)[1]!, /^fatal upgrade\.storage-version/);
-  assert.ok(report.unseen.includes('members'));
+  assert.ok(report.notChecked.includes('members'));
 });
 
 test('reports the location of a malformed row', async (t) => {
@@ -81,7 +78,7 @@ test('reports the location of a malformed row', async (t) => {
   await editRows(dataDir, 'members', { '4d': 'no JSON' });
   const report = await check(dataDir, '3.7');
   assert.equal(report.findings[0]?.code, 'schema.membership');
-  assert.match(labelWhere(report.findings[0].where).field!, /bucket members, key "4d"/);
+  assert.match(report.findings[0].where.field!, /bucket members, key "4d"/);
   assert.equal(report.findings[0].hint, `etcdkit verify ${dataDir}`);
 });
 
@@ -136,6 +133,6 @@ test('reports damage in the key bucket', async (t) => {
   writeFileSync(path, bytes);
   const [finding] = (await check(path, '3.7')).findings;
   assert.equal(finding?.severity, 'lossy');
-  assert.equal(labelWhere(finding.where).unit, 'page 4');
+  assert.equal(finding.where.unit, 'page 4');
   assert.match(finding.hint!, /^etcdkit verify /);
 });

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
+import { verify } from '../../../src/commands/verify/command.ts';
+import type { VerifyResult } from '../../../src/commands/verify/result.ts';
+import { readChecks } from '../../../src/commands/verify/verify-series.ts';
+import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.ts';
 import { runCommand } from '../../support/command.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { encrypted, IDENTITY, writeFiles } from '../../support/layouts.ts';
@@ -43,4 +47,52 @@ test('rejects a secret key of age in the place of a path, and does not print it'
     assert.equal(exitCode, 2);
     assert.doesNotMatch(stdout + stderr, /AGE-SECRET-KEY/);
   }
+});
+
+/** Returns a folder with a good backup of two hours ago, and an older damaged one. */
+function writeSeries(t: TestContext): string {
+  const folder = scratch(t);
+  writeBackup(join(folder, 'good.db'), { revision: 5, ageHours: 2 });
+  writeBackup(join(folder, 'bad.db'), { revision: 3, ageHours: 30, damage: changeValue });
+  return folder;
+}
+
+test('prints one shape of JSON for a file, several files, a folder and a summary', async (t) => {
+  const folder = writeSeries(t);
+  const shapes = new Set<string>();
+  for (const args of [[BACKUP], [BACKUP, `${folder}/absent`], [folder], [folder, '--summary']]) {
+    const result = JSON.parse((await runCommand(['verify', ...args, '--json'])).stdout) as VerifyResult;
+    for (const input of result.inputs) shapes.add([result, input, input.facts].flatMap(Object.keys).join());
+  }
+  assert.equal(shapes.size, 1);
+});
+
+test('the library reads folders, and judges the age of the newest backups', async (t) => {
+  const folder = writeSeries(t);
+  const seen: string[] = [];
+  const all = await verify([folder, BACKUP], { onInput: ({ verdict }) => void seen.push(verdict) });
+  assert.deepEqual([all.verdict, all.folders, seen], ['damaged', [folder], ['damaged', 'good', 'good']]);
+  assert.equal((await verify(folder, { newest: 1, maxAge: 3 * HOUR_MS })).verdict, 'good');
+  assert.equal((await verify(folder, { newest: 1, maxAge: HOUR_MS })).verdict, 'too-old');
+});
+
+test('prints only the bad inputs and an exceeded age with --quiet', async (t) => {
+  const folder = writeSeries(t);
+  for (const flags of [[], ['--summary'], ['-w', 'jsonl'], ['-w', 'table']]) {
+    const run = (...more: string[]) => runCommand(['verify', folder, '--quiet', ...flags, ...more]);
+    const damaged = await run();
+    assert.deepEqual(
+      [damaged.exitCode, /bad\.db/.test(damaged.stdout), /good/i.test(damaged.stdout)],
+      [3, true, false],
+    );
+    const good = await run('--newest', '1');
+    assert.deepEqual([good.exitCode, good.stdout, good.stderr], [0, '', '']);
+    const old = await run('--newest', '1', '--max-age', '1h');
+    assert.deepEqual([old.exitCode, old.stdout], [1, '']);
+    assert.match(old.stderr, /^Error: the newest backup, .* is older than --max-age 1h\n$/);
+  }
+});
+
+test('passes on the limit of the ratio, which applies only beyond a GiB', () => {
+  assert.deepEqual(readChecks({ maxRatio: 2 }).limits, { ratioMax: 2 });
 });

@@ -18,7 +18,7 @@ const context = plainContext();
 const verify = ({ path }: ListedBackup): ReturnType<typeof verifySnapshot> =>
   verifySnapshot(path, {}, context);
 const check = async (...paths: string[]): Promise<BackupSummary> =>
-  verifySeries(await listInputs(paths, {}, context), { verify, maxAgeMs: 26 * HOUR_MS }, context);
+  verifySeries(await listInputs(paths, {}, context), { verify, maxAge: 26 * HOUR_MS }, context);
 const statesOf = ({ backups }: BackupSummary): string[] =>
   backups.map(({ path, state }) => `${basename(path)} ${state}`);
 
@@ -32,17 +32,17 @@ function folderOf(t: TestContext, ...rows: Row[]): string {
 test('orders by state, then by time and not by name', async (t) => {
   const summary = await check(folderOf(t, ['a', 9, 1], ['b', 5, 50, changeValue], ['c', 7, 25]));
   assert.deepEqual(statesOf(summary), ['b damaged', 'a good', 'c good']);
-  assert.deepEqual([summary.outcome, summary.isTooOld, summary.hasAdvanced], ['damage', false, true]);
+  assert.deepEqual([summary.verdict, summary.isTooOld, summary.hasAdvanced], ['damaged', false, true]);
 });
 
 test('fails just above the maximum age, and lets damage take precedence', async (t) => {
   const judged = async (row: Row): Promise<unknown> => {
-    const { outcome, isTooOld } = await check(folderOf(t, row));
-    return [outcome, isTooOld];
+    const { verdict, isTooOld } = await check(folderOf(t, row));
+    return [verdict, isTooOld];
   };
   assert.deepEqual(await judged(['a', 2, 25.9]), ['good', false]);
-  assert.deepEqual(await judged(['a', 2, 26.1]), ['failed', true]);
-  assert.deepEqual(await judged(['a', 2, 26.1, changeValue]), ['damage', true]);
+  assert.deepEqual(await judged(['a', 2, 26.1]), ['too-old', true]);
+  assert.deepEqual(await judged(['a', 2, 26.1, changeValue]), ['damaged', true]);
 });
 
 test('a file from the future does not hide old backups', async (t) => {
@@ -56,7 +56,7 @@ test('a file from the future does not hide old backups', async (t) => {
 test('an equal or lower revision has not advanced, and does not fail the check', async (t) => {
   for (const revision of [5, 4]) {
     const summary = await check(folderOf(t, ['a', 5, 25], ['b', revision, 1]));
-    assert.deepEqual([summary.hasAdvanced, summary.outcome], [false, 'good']);
+    assert.deepEqual([summary.hasAdvanced, summary.verdict], [false, 'good']);
   }
 });
 
@@ -70,11 +70,11 @@ test('compares revisions neither with a damaged backup nor with a link to the ne
 test('a directory without a backup fails, even beside a good one', async (t) => {
   const empty = scratch(t);
   writeFileSync(join(empty, 'a.db.part'), '');
-  const { outcome, counts } = await check(folderOf(t, ['a', 2, 1]), empty);
-  assert.deepEqual([outcome, counts.good, counts.missing], ['failed', 1, 1]);
+  const { verdict, backups } = await check(folderOf(t, ['a', 2, 1]), empty);
+  assert.deepEqual([verdict, backups.map(({ state }) => state)], ['missing', ['missing', 'good']]);
   assert.equal(
-    (await verifySeries(await listInputs([empty], {}, context), { verify }, context)).outcome,
-    'failed',
+    (await verifySeries(await listInputs([empty], {}, context), { verify }, context)).verdict,
+    'missing',
   );
 });
 
@@ -103,8 +103,8 @@ test('a backup of another cluster is not good', async (t) => {
     context,
   );
   assert.deepEqual(
-    [summary.outcome, statesOf(summary), summary.newestGood],
-    ['failed', ['a foreign'], undefined],
+    [summary.verdict, statesOf(summary), summary.newestGood],
+    ['foreign', ['a foreign'], undefined],
   );
 });
 

@@ -12,7 +12,7 @@ import { event, EVENT_TYPE, keyValue } from '../../../src/format/proto/mvccpb.ts
 import { watchRequest, watchResponse } from '../../../src/format/proto/watchpb.ts';
 import { plainContext } from '../../../src/context.ts';
 import { createBundle } from '../../../src/commands/bundle/bundle.ts';
-import { hashKV } from '../../../src/commands/hashkv/hashkv.ts';
+import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
 import { Overlay } from '../../../src/store/backend/overlay.ts';
 import { openDatabase } from '../../../src/store/database.ts';
@@ -111,7 +111,7 @@ for (const version of VERSIONS) {
     const { last, compacted } = await marksOf(path);
     const mounted = await Mounted.at(t, path);
     for (const revision of [0, compacted, compacted + 1, last]) {
-      const { hash, compactRevision } = await hashKV(path, { revision }, plainContext());
+      const { hash, compactRevision } = await hashkv(path, { rev: revision }, plainContext());
       const answer = await mounted.hashKv(revision);
       assert.deepEqual([answer.hash, answer.compactRevision], [hash, compactRevision], `at ${revision}`);
     }

@@ -1,0 +1,332 @@
+/** The result of `verify`, and its construction from the reports of the checks. */
+import type { ShellText } from '../../base/text/shell.ts';
+import { type Advice, adviceParts } from '../../check/advice.ts';
+import type { Layer, Verdict, VerifyReport } from '../../check/report.ts';
+import { describeVerifyVerdict } from '../../check/verdict-text.ts';
+import type { InputKind } from '../../datadir/paths.ts';
+import { splitCommand } from '../../ui/print/text.ts';
+import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
+import type { CheckedBackup } from './backup-summary.ts';
+
+/**
+ * - `good`: every check has passed.
+ * - `damaged`: the data contradicts its format or itself.
+ * - `missing`: the path does not exist, or is a folder without a backup.
+ * - `unchecked`: the input cannot be read here, so its health is unknown.
+ * - `changed`: another process wrote to the input, so its health is unknown.
+ * - `foreign`: the input does not belong to the cluster that it was compared with.
+ */
+export type InputVerdict = 'good' | 'damaged' | 'missing' | 'unchecked' | 'changed' | 'foreign';
+
+/** The result of `verify`. */
+export interface VerifyResult {
+  /** The worst verdict of the inputs, or `too-old` if all are good and the newest exceeds the maximum age. */
+  verdict: InputVerdict | 'too-old';
+  /** Time of the end of the check. */
+  checkedAt: string;
+  /** The inputs in the order of the check. A folder stands for the backups in it. */
+  inputs: VerifiedInput[];
+  /** The given paths that are folders of backups. */
+  folders: string[];
+  /** The entries of those folders that were not checked. */
+  skipped: SkippedEntry[];
+  /** Path of the newest input. A time in the future is ignored. */
+  newest: string | null;
+  /** Path of the newest good input. */
+  newestGood: string | null;
+  /** Whether the revision of that input is above that of the good one before it. */
+  advanced: boolean | null;
+  /** The maximum age. */
+  maxAgeMs: number | null;
+  /** Whether there is a maximum age, and no input is within it. */
+  tooOld: boolean;
+  /** Doubts about the inputs as a series of backups. They do not change the verdict. */
+  warnings: string[];
+}
+
+/** An entry of a folder that is not a backup. */
+export interface SkippedEntry {
+  /** Path of the entry. */
+  path: string;
+  /** The reason, such as `temporary file`. */
+  reason: string;
+}
+
+/** One checked input. A figure is null if it was not read, or if damage makes it unknown. */
+export interface VerifiedInput {
+  /** The input as it was given, or a backup in a given folder. */
+  path: string;
+  /** The outcome of the check. */
+  verdict: InputVerdict;
+  /** The verdict as it is printed, such as `GOOD, but read-only after a restore (NOSPACE)`. */
+  verdictText: string;
+  /** The kind of input. A `log directory` holds only a WAL. */
+  kind: InputKind | 'unknown';
+  /** Time of the file, or the time in its name if that is earlier. */
+  modifiedAt: string | null;
+  /** Size of the file as it is stored. For a directory, that of its database. */
+  sizeBytes: number | null;
+  /** Size of the unpacked input, which is the sum of `parts`. */
+  contentBytes: number;
+  /** The account of all bytes. */
+  parts: VerifiedPart[];
+  /** Number of findings that are more than a note, including those beyond the limit of `findings`. */
+  damageCount: number;
+  /** The first thousand findings. */
+  findings: FindingJson[];
+  /** The layers of the check, in their order. */
+  layers: VerifiedLayer[];
+  /** The figures of the database and the WAL. */
+  facts: VerifiedFacts;
+  /** Names of the alarms that are active once etcd has started, such as `NOSPACE`. */
+  alarms: string[];
+  /** For a directory, the start of each etcd version. */
+  starts: VerifiedStart[];
+  /** The source of a backup that etcdkit has derived from another input. */
+  origin: VerifiedOrigin | null;
+  /** The comparison with a running cluster. */
+  cluster: VerifiedCluster | null;
+  /** The advice. */
+  steps: VerifiedStep[];
+  /** The commands in the advice. */
+  next: string[];
+}
+
+/** One category of the bytes of an input. */
+export interface VerifiedPart {
+  /** The category, such as `leaf pages`. */
+  name: string;
+  /** Its size. */
+  sizeBytes: number;
+  /** Whether the bytes were read. They are skipped if their content does not matter. */
+  checked: boolean;
+}
+
+/** One layer of the check. */
+export interface VerifiedLayer {
+  /** Name of the layer. */
+  layer: Layer;
+  /** `incomplete`: damage has prevented a part of the check. `skipped`: it was not requested, or does not apply. */
+  status: 'checked' | 'incomplete' | 'skipped';
+  /** Number of fatal findings. */
+  fatalCount: number;
+  /** Number of lossy findings. */
+  lossyCount: number;
+  /** Number of notes. */
+  noteCount: number;
+}
+
+/** The figures of an input. */
+export interface VerifiedFacts {
+  /** Version of the schema of the database. */
+  storageVersion: string | null;
+  /** Version that the members have agreed on. */
+  clusterVersion: string | null;
+  /** Index of the last entry that the database has applied. */
+  consistentIndex: number | null;
+  /** Term of that entry. */
+  term: number | null;
+  /** Size of a page. */
+  pageSizeBytes: number | null;
+  /** Id of the last bbolt transaction, in decimal. */
+  txid: string | null;
+  /** Number of members. */
+  memberCount: number | null;
+  /** Number of leases. */
+  leaseCount: number | null;
+  /** Revision of the newest record. */
+  revision: number | null;
+  /** Revision of the last compaction, or −1 if the store was never compacted. */
+  compactRevision: number | null;
+  /** Number of live keys. */
+  keyCount: number | null;
+  /** Number of records, which includes old versions and tombstones. */
+  recordCount: number | null;
+  /** Number of tombstones. */
+  tombstoneCount: number | null;
+  /** Size of the values. */
+  valueBytes: number | null;
+  /** Number of live values that neither a SHA-256 nor a WAL entry confirms. */
+  unconfirmedValueCount: number | null;
+  /** Number of revisions above the last compaction. */
+  retainedRevisionCount: number | null;
+  /** Number of those revisions that were compared with the WAL. */
+  comparedRevisionCount: number | null;
+  /** The live keys that were compared with the WAL. */
+  comparedKeys: 'all' | 'above compaction' | null;
+  /** Id of the member, from its WAL. */
+  memberId: string | null;
+  /** Id of the cluster, from the WAL. */
+  clusterId: string | null;
+  /** Name of the member. */
+  name: string | null;
+  /** Number of entries in the WAL. */
+  entryCount: number | null;
+  /** Index of the first entry. */
+  firstIndex: number | null;
+  /** Index of the last entry. */
+  lastIndex: number | null;
+  /** Term of the last entry. */
+  lastTerm: number | null;
+  /** Commit index that the WAL records. */
+  commitIndex: number | null;
+  /** The way in which the WAL ends. */
+  walEnd: 'end' | 'preallocated' | 'torn' | 'corrupt' | null;
+  /** Number of raft snapshots. */
+  snapCount: number | null;
+}
+
+/** The start of one etcd version from a directory. */
+export interface VerifiedStart {
+  /** The version, such as `3.6`. */
+  version: string;
+  /** The starting point, such as `the snapshot at 21`. */
+  from: string | null;
+  /** The reason why it cannot start. */
+  obstacle: string | null;
+}
+
+/** The record that etcdkit leaves in a derived backup. */
+export interface VerifiedOrigin {
+  /** The command that wrote the backup, such as `edit`. */
+  command: string;
+  /** One sentence for each change. */
+  changes: string[];
+  /** Whether data is lost or uncertain. */
+  lossy: boolean;
+  /** The reason why a write may be absent. */
+  doubt: string | null;
+}
+
+/** The relation of an input to a running cluster. */
+export interface VerifiedCluster {
+  /** The endpoints that were asked. */
+  endpoint: string;
+  /** Whether the input belongs to that cluster. */
+  same: boolean;
+  /** The evidence. */
+  reason: string;
+  /** The only kind of evidence, if the match does not rest on both. */
+  sharesOnly: 'member ids' | 'keys' | null;
+  /** Current revision of the cluster. */
+  revision: number;
+  /** Number of revisions that the input lacks. It is negative if the cluster is behind the input. */
+  behindCount: number;
+}
+
+/** One sentence of advice. */
+export interface VerifiedStep {
+  /** The words. */
+  text: string;
+  /** The command that follows them. */
+  command: ShellText | null;
+}
+
+/** The verdict of a check in JSON. */
+export const INPUT_VERDICTS: Readonly<Record<Verdict, InputVerdict>> = {
+  GOOD: 'good',
+  'GOOD with notes': 'good',
+  DAMAGED: 'damaged',
+  UNCHECKED: 'unchecked',
+  'CHANGED WHILE READ': 'changed',
+  FOREIGN: 'foreign',
+};
+
+/** Returns the result for one input. */
+export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): VerifiedInput {
+  const { origin, cluster } = report;
+  const { state, modifiedMs, sizeBytes = null } = backup;
+  const steps = listSteps(report.next);
+  return {
+    path: report.path,
+    verdict: state === 'unchecked' ? INPUT_VERDICTS[report.verdict] : state,
+    verdictText: describeVerifyVerdict(report),
+    kind: report.kind,
+    modifiedAt: modifiedMs === undefined ? null : new Date(modifiedMs).toISOString(),
+    sizeBytes,
+    contentBytes: report.totalBytes,
+    parts: report.bytes.map(({ what, bytes, status }) => ({
+      name: what,
+      sizeBytes: bytes,
+      checked: status === 'checked',
+    })),
+    damageCount: report.damageCount,
+    findings: report.findings.map(findingJson),
+    layers: report.layers.map(({ layer, status, fatal, lossy, notes }) => ({
+      layer,
+      status,
+      fatalCount: fatal,
+      lossyCount: lossy,
+      noteCount: notes,
+    })),
+    facts: listFacts(report),
+    alarms: report.facts.alarms ?? [],
+    starts: report.starts.map(({ version, from = null, obstacle = null }) => ({ version, from, obstacle })),
+    origin: origin
+      ? {
+          command: origin.command,
+          changes: origin.changes,
+          lossy: origin.isLossy ?? false,
+          doubt: origin.doubt ?? null,
+        }
+      : null,
+    cluster: cluster
+      ? {
+          endpoint: cluster.endpoint,
+          same: cluster.isSame,
+          reason: cluster.reason,
+          sharesOnly: cluster.sharesOnly ?? null,
+          revision: cluster.revision,
+          behindCount: cluster.revisionsBehind,
+        }
+      : null,
+    steps,
+    next: steps.flatMap(({ text, command }) => command ?? splitCommand(text.trimStart()).command ?? []),
+  };
+}
+
+function listFacts({ facts, findings }: VerifyReport): VerifiedFacts {
+  const hasLostRow = findings.some(({ severity, where }) => severity !== 'note' && where.bucket === 'meta');
+  const areMarksRead = facts.revision !== undefined && facts.members !== undefined && !hasLostRow;
+  return {
+    storageVersion: facts.storageVersion ?? null,
+    clusterVersion: facts.clusterVersion ?? null,
+    consistentIndex: facts.consistentIndex ?? null,
+    term: facts.term ?? null,
+    pageSizeBytes: facts.pageSize ?? null,
+    txid: facts.txid ?? null,
+    memberCount: facts.members ?? null,
+    leaseCount: facts.leases ?? null,
+    revision: facts.revision ?? null,
+    compactRevision: facts.compactRevision ?? (areMarksRead ? -1 : null),
+    keyCount: facts.keys ?? null,
+    recordCount: facts.records ?? null,
+    tombstoneCount: facts.tombstones ?? null,
+    valueBytes: facts.valueBytes ?? null,
+    unconfirmedValueCount: facts.valuesWithoutChecksum ?? null,
+    retainedRevisionCount: facts.revisionsAboveCompaction ?? null,
+    comparedRevisionCount: facts.revisionsCompared ?? null,
+    comparedKeys: facts.keysCompared ?? null,
+    memberId: facts.memberId ?? null,
+    clusterId: facts.clusterId ?? null,
+    name: facts.memberName ?? null,
+    entryCount: facts.logEntries ?? null,
+    firstIndex: facts.logFirstIndex ?? null,
+    lastIndex: facts.logLastIndex ?? null,
+    lastTerm: facts.logLastTerm ?? null,
+    commitIndex: facts.logCommit ?? null,
+    walEnd: facts.logEnd ?? null,
+    snapCount: facts.raftSnapshots ?? null,
+  };
+}
+
+/** Pairs each command with the words before it. Words without a command become one step for each line. */
+function listSteps(advice: Advice): VerifiedStep[] {
+  const parts = adviceParts(advice);
+  return parts.flatMap((part, at): VerifiedStep[] => {
+    if (typeof part !== 'string') return [];
+    const following = parts[at + 1];
+    if (typeof following !== 'object') return part.split('\n').map((text) => ({ text, command: null }));
+    return [{ text: part.replace(/^; |: $/g, '').replace(' && ', 'then run'), command: following.command }];
+  });
+}

@@ -1,0 +1,13 @@
+/** The terms that the summary of backups shares with its printers. */
+
+/**
+ * States of a backup, worst first. `missing` is a path without a backup, `unchecked` a backup that could not be read,
+ * and `foreign` a backup of another cluster.
+ */
+export const BACKUP_STATES = ['damaged', 'missing', 'unchecked', 'foreign', 'good'] as const;
+export type BackupState = (typeof BACKUP_STATES)[number];
+
+/** Formats a time without its milliseconds. */
+export function timeText(time: number | string): string {
+  return new Date(time).toISOString().replace(/\.\d+Z$/, 'Z');
+}

@@ -1,0 +1,47 @@
+import { copyFileSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { verifyCommand } from '../../../src/commands/verify/command.ts';
+import { fixture } from '../../support/fixtures.ts';
+import { flagEffectTests } from '../../support/flag-effects.ts';
+
+const ONLINE = 'verify backup.db --endpoints https://127.0.0.1:0 --dial-timeout 50ms';
+
+const TESTS = flagEffectTests(
+  verifyCommand,
+  {
+    summary: ['verify backup.db', '--summary', /^GOOD  backup/m],
+    'max-age': ['verify old', '--max-age 1h', /is older than --max-age 1h/],
+    exclude: ['verify old', '--exclude a.db', /^2 backups/m],
+    newest: ['verify old', '--newest 1', /^2 backups/m],
+    quick: ['verify backup.db', '--quick', /only partly checked/],
+    layers: ['verify backup.db', '--layers pages', /checked +pages;/],
+    'wal-dir': ['verify data', '--wal-dir absent', /^exit 0/],
+    'max-size': ['verify backup.gz', '--max-size 1000', /^exit 0/],
+    'max-ratio': 'commands/verify/command.test.ts',
+    'max-entries': ['verify data.tar.gz', '--max-entries 1', /^exit 0/],
+    endpoints: ['verify backup.db', '--endpoints 127.0.0.1:0 --dial-timeout 50ms', /^exit 0/],
+    cacert: [ONLINE, '--cacert absent.pem', /absent\.pem/],
+    cert: [`${ONLINE} --key backup.db`, '--cert absent.pem', /absent\.pem/],
+    key: [`${ONLINE} --cert backup.db`, '--key absent.pem', /absent\.pem/],
+    'insecure-skip-tls-verify': 'oracle/tls-listeners.test.ts',
+    user: [ONLINE, '--user root', /^exit 2/],
+    password: [`${ONLINE} --user root`, '--password secret', /^exit 2/],
+    'dial-timeout': 'oracle/ctl-admin.test.ts',
+    quiet: ['verify backup.db', '--quiet', /GOOD/],
+  },
+  {
+    prepare(directory) {
+      const backup = readFileSync(join(directory, 'backup.db'));
+      writeFileSync(join(directory, 'backup.gz'), gzipSync(backup));
+      copyFileSync(fixture('datadir/datadir-3.6.tar.gz'), join(directory, 'data.tar.gz'));
+      mkdirSync(join(directory, 'old'));
+      for (const name of ['old/a.db', 'old/b.db']) {
+        writeFileSync(join(directory, name), backup);
+        utimesSync(join(directory, name), 1e9, 1e9);
+      }
+    },
+  },
+);
+for (const [title, run] of TESTS) test(title, run);
