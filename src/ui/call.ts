@@ -56,7 +56,9 @@ export async function callOperation(
     const walDir = options['source-wal-dir' in definition.flags ? 'sourceWalDir' : 'walDir'] as
       | string
       | undefined;
-    throw await explainInputError(error, { operands: selectPaths(definition, inputs), walDir }, context);
+    // `save` takes its input as an option.
+    const operands = selectPaths(definition, inputs.length > 0 ? inputs : [options['dataDir']]);
+    throw await explainInputError(error, { operands, walDir }, context);
   }
 }
 
