@@ -6,12 +6,10 @@ export type { ConnectionOptions } from './ui/connection-flags.ts';
 export type { HostOptions, OptionalHostOptions } from './ui/host-flags.ts';
 export type { StoredKey } from './ui/stored-key.ts';
 
-export { backup, type BackupOptions, type BackupResult } from './commands/backup/options.ts';
-export {
-  bundleCreate,
-  type BundleCreateOptions,
-  type BundleCreateResult,
-} from './commands/bundle/options.ts';
+export { backup } from './commands/backup/command.ts';
+export type { BackupOptions, BackupResult } from './commands/backup/backup.ts';
+export { bundleCreate } from './commands/bundle/command.ts';
+export type { BundleCreateOptions, BundleCreateResult } from './commands/bundle/create.ts';
 export { checkV2store } from './commands/check-v2store/command.ts';
 export type { CheckV2storeOptions, CheckV2storeResult } from './commands/check-v2store/check-v2store.ts';
 export { compare } from './commands/compare/command.ts';
@@ -22,7 +20,8 @@ export type { ConvertOptions, ConvertResult } from './commands/convert/convert.t
 export { defrag } from './commands/defrag/command.ts';
 export type { DefragOptions, DefragResult } from './commands/defrag/defrag.ts';
 export { diff, type ChangedKey, type DiffOptions } from './commands/diff/options.ts';
-export { doctor, type DoctorOptions, type DoctorResult } from './commands/doctor/options.ts';
+export { doctor } from './commands/doctor/command.ts';
+export type { DoctorOptions, DoctorResult } from './commands/doctor/types.ts';
 export { drill } from './commands/drill/command.ts';
 export type { DrillOptions, DrillResult } from './commands/drill/drill.ts';
 export { du } from './commands/du/command.ts';
@@ -36,7 +35,25 @@ export { k8sExtract, type K8sExtractOptions, type K8sExtractResult } from './com
 export { k8sGet, type K8sGetOptions, type KubeObject } from './commands/k8s/get-options.ts';
 export { kvEvents, type KeyEvent, type KvEventsOptions } from './commands/kv/events-options.ts';
 export { kvGet, type KvGetOptions } from './commands/kv/get-options.ts';
-export { kvRestore, type KvRestoreOptions, type KvRestoreResult } from './commands/kv-restore/options.ts';
+export { kvRestore } from './commands/kv-restore/command.ts';
+export type { KvRestoreOptions, KvRestorePreview, KvRestoreResult } from './commands/kv-restore/types.ts';
+export { memberInstall } from './commands/member/install-command.ts';
+export { memberReplace } from './commands/member/replace-command.ts';
+export { memberStart } from './commands/member/start-command.ts';
+export { memberStop } from './commands/member/stop-command.ts';
+export type {
+  MemberControlPlan,
+  MemberInstallOptions,
+  MemberInstallResult,
+  MemberReplaceOptions,
+  MemberReplacePlan,
+  MemberReplaceResult,
+  MemberStartOptions,
+  MemberStartResult,
+  MemberStep,
+  MemberStopOptions,
+  MemberStopResult,
+} from './commands/member/types.ts';
 export { migrate } from './commands/migrate/command.ts';
 export type { MigrateOptions, MigrateResult } from './commands/migrate/migrate.ts';
 export { recover } from './commands/recover/command.ts';
@@ -46,7 +63,8 @@ export type { ReportOptions, ReportResult } from './commands/report/report.ts';
 export { restore } from './commands/restore/command.ts';
 export type { RestoreOptions } from './commands/restore/request.ts';
 export type { RestoreResult } from './commands/restore/result.ts';
-export { save, type SaveOptions, type SaveResult } from './commands/save/options.ts';
+export { save } from './commands/save/command.ts';
+export type { SaveOptions, SaveResult } from './commands/save/types.ts';
 export { status } from './commands/status/command.ts';
 export type { StatusOptions, StatusResult } from './commands/status/status.ts';
 export { upgradeCheck } from './commands/upgrade-check/command.ts';

@@ -107,6 +107,14 @@ export function toOptions(flags: Flags, values: object): Record<string, unknown>
   return Object.fromEntries(names.map((name) => [optionName(name), Reflect.get(values, name)]));
 }
 
+/** Returns the first of these options that is set. False and an empty list are the values of absent flags. */
+export function findSetOption<Name extends string>(
+  options: Readonly<Partial<Record<NoInfer<Name>, unknown>>>,
+  names: readonly Name[],
+): Name | undefined {
+  return names.find((name) => [options[name]].flat().some((value) => value !== undefined && value !== false));
+}
+
 /** A flag in a sentence, or a suggested command up to the end of its line. */
 const FLAG_OR_COMMAND = /(?<![\w-])--([a-z][a-z\d-]*)|\b(?:etcdkit|etcdctl|etcdutl|kubectl) .*/g;
 

@@ -8,7 +8,7 @@ import { internalRaftRequest } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/context.ts';
 import { checkUpgrade } from '../../src/commands/upgrade-check/upgrade-check.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { saveSnapshot } from '../../src/commands/save/save.ts';
+import { saveSnapshot } from '../../src/commands/save/stopped-member.ts';
 import { decodeRequest } from '../../src/server/services/method.ts';
 import { plantMember } from '../check/directories.ts';
 import { text } from '../store/database-builder.ts';

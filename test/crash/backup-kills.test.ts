@@ -4,7 +4,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
-import type { BackupOptions } from '../../src/commands/backup/backup.ts';
 import { startBackupSource } from '../support/backup-source.ts';
 import { RECIPIENT, verifyAll } from '../support/layouts.ts';
 import { S3Stub } from '../support/s3-stub.ts';
@@ -12,19 +11,23 @@ import { scratch } from '../support/scratch.ts';
 
 const urlOf = (path: string): string => JSON.stringify(new URL(path, import.meta.url));
 const VICTIM = `
-  const { takeBackup } = await import(${urlOf('../../src/commands/backup/backup.js')});
+  const { backup } = await import(${urlOf('../../src/commands/backup/backup.js')});
   const { plainContext } = await import(${urlOf('../../src/context.js')});
   const { faultyDisk } = await import(${urlOf('../support/faulty-disk.js')});
   const disk = faultyDisk({ kind: 'kill', at: Number(process.argv[2]), isHalf: true });
-  await takeBackup(JSON.parse(process.argv[1]), plainContext({ disk }));
+  await backup(...JSON.parse(process.argv[1]), plainContext({ disk }));
 `;
 
-function startJob(t: TestContext, options: BackupOptions, killAt = Infinity): ChildProcess {
+function startJob(
+  t: TestContext,
+  { destination, endpoint }: { destination: string; endpoint: string },
+  killAt = Infinity,
+): ChildProcess {
   const args = [
     '--input-type=module',
     '-e',
     VICTIM,
-    JSON.stringify({ ...options, keep: 1, recipients: [RECIPIENT] }),
+    JSON.stringify([destination, { endpoints: [endpoint], keep: 1, encryptTo: [RECIPIENT] }]),
   ];
   const env = { ...process.env, TMPDIR: scratch(t) };
   return spawn(process.execPath, [...args, String(killAt)], { env, stdio: 'inherit' });

@@ -14,7 +14,7 @@ import { fetchSnapshot } from '../../src/commands/save/fetch.ts';
 import { writeMetricsFile } from '../../src/output/metrics-file.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import type { RestoreRequest } from '../../src/commands/restore/request.ts';
-import { saveSnapshot } from '../../src/commands/save/save.ts';
+import { saveSnapshot } from '../../src/commands/save/stopped-member.ts';
 import type { Version } from '../../src/store/versions.ts';
 import { mapDatabase } from '../fuzz/database-map.ts';
 import { NEVER_MS } from '../support/fake-time.ts';

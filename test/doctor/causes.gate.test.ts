@@ -68,10 +68,10 @@ test(
     const site = await Site.start(t, 'kubeadm', '3.6');
     const [a, , c] = site.nodes;
     const hashCountWith = async (flags: string): Promise<number> =>
-      (await examine(a, flags)).members.filter(({ hash }) => hash !== undefined).length;
+      (await examine(a, flags)).members.filter(({ hashKv }) => hashKv !== null).length;
     await c.restartAfter(() => overwrite(databaseOf(c), 'value-7', 'valuE-7'));
     const silent = await examine(a);
-    assert.deepEqual([silent.verdict, silent.notChecked.length], ['HEALTHY', 1]);
+    assert.deepEqual([silent.verdict, silent.notes.length], ['healthy', 1]);
     assert.equal(await hashCountWith(''), 0);
     assert.equal(await hashCountWith('--compare'), 3);
     await c.stop();

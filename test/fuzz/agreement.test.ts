@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { MemorySource } from '../../src/base/fs/source.ts';
 import { verify } from '../../src/check/verify.ts';
 import { plainContext } from '../../src/context.ts';
-import { saveSnapshot } from '../../src/commands/save/save.ts';
+import { saveSnapshot } from '../../src/commands/save/stopped-member.ts';
 import { LenientView } from '../../src/replay/lenient-view.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { assertLog } from '../check/directories.ts';
@@ -111,12 +111,12 @@ test(`neither passes nor restores a wrong state in ${10 * MIXED_COUNT} mixtures 
       const { damageCount, findings } = await verify(dataDir);
       const saved = await saveSnapshot(
         // A stale page of the leases cannot be told from a revocation that the WAL has lost.
-        { dataDir, output: `${dataDir}.db`, acceptsLoss: damageCount > 0 },
+        { dataDir, output: `${dataDir}.db`, acceptLoss: damageCount > 0 },
         plainContext({ disk: UNSYNCED_DISK }),
       );
       assert.deepEqual(contentOf(readFileSync(saved.output)), expected, `round ${round}, mixture ${i}`);
       // The search of recover can find a later commit in a file that verify accepts.
-      if (damageCount === 0 && saved.base !== 'database')
+      if (damageCount === 0 && saved.replay.base !== 'database')
         assert.match(saved.warnings.join(), /its previous commit has applied later entries/);
       const isDisagreeing = findings.some(({ code }) => code.startsWith('agreement.'));
       counts[damageCount === 0 ? 'good' : isDisagreeing ? 'disagreeing' : 'malformed']++;

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host, Outcome } from './host.ts';
 
-const EXIT_CODES = { HEALTHY: 0, UNDECIDED: 1, 'CAUSE FOUND': 3 };
+const EXIT_CODES = { healthy: 0, undecided: 1, 'cause-found': 3 };
 const COMMAND_LINE = /^ {5}\S/;
 const SHELL_LOOP = /(?:^|[\s;&|('"])(?:for|while|until)\s.*;\s*do\b|(?:^|;)\s*done\b/m;
 const COMMENTED_COMMAND = /^\s*#/m;
@@ -20,7 +20,7 @@ interface Cause {
 export interface Report {
   verdict: keyof typeof EXIT_CODES;
   cause: Cause | null;
-  warnings: Cause[];
+  risks: Cause[];
   steps: { text: string; commands: string[] }[];
 }
 
@@ -70,7 +70,7 @@ export class Operator {
     const report = await this.diagnose(host);
     const found = report.cause?.id ?? report.verdict;
     assert.ok(ids.includes(found), `${host.name}: expected ${ids.join(' or ')}, but found ${found}`);
-    assert.equal(report.verdict, 'CAUSE FOUND');
+    assert.equal(report.verdict, 'cause-found');
     return report;
   }
 
@@ -80,7 +80,7 @@ export class Operator {
     assert.ok(Object.values(EXIT_CODES).includes(status!), `${host.name}: doctor has exit code ${status}`);
     assertPlain(stdout);
     const commands = stdout.split('\n').filter((line) => COMMAND_LINE.test(line));
-    return { isHealthy: status === EXIT_CODES.HEALTHY, script: commands.join('\n') };
+    return { isHealthy: status === EXIT_CODES.healthy, script: commands.join('\n') };
   }
 
   /** Runs `doctor`, and pastes its commands into a new shell, which has no terminal and goes on after an error. */

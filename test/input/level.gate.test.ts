@@ -138,7 +138,7 @@ test('reports a flipped bit for every layer selection and computes no hash', asy
     to,
     container: 'tar.gz',
     madeWith: 'test',
-    acceptsLoss: true,
+    acceptLoss: true,
   } as const;
   const { manifest } = await createBundle(options, context);
   assert.ok(manifest.damage.some(({ code }) => code === 'level.block.checksum'));

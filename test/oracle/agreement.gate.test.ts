@@ -11,7 +11,7 @@ import { ALARM_ACTION, ALARM_TYPE, alarmRequest } from '../../src/format/proto/r
 import { plainContext } from '../../src/context.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { saveSnapshot } from '../../src/commands/save/save.ts';
+import { saveSnapshot } from '../../src/commands/save/stopped-member.ts';
 import { copyMember } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
 import { fullOnly } from '../support/tier.ts';
@@ -74,7 +74,7 @@ for (const [writer, replayers] of REPLAYS) {
         const copy = copyMember(folder, join(dataDir, 'member'), targetVersion);
         const expected = await serve(targetVersion, { dataDir: copy }, (server) => hashKv(server));
         const { revision, output } = await saveSnapshot(
-          { dataDir, output: `${copy}.db`, targetVersion, acceptsLoss: true },
+          { dataDir, output: `${copy}.db`, targetVersion, acceptLoss: true },
           context,
         );
         const { hash } = await hashkv(output, {}, context);
@@ -158,7 +158,7 @@ test(
         );
         counts[saved ? (damageCount === 0 ? 'good' : 'recovered') : 'refused']++;
         if (!saved) continue;
-        if (damageCount === 0) assert.equal(saved.base, 'database');
+        if (damageCount === 0) assert.equal(saved.replay.base, 'database');
         const { hash } = await hashkv(saved.output, {}, context);
         assert.equal(hash, (await hashKv(server, saved.revision)).hash);
       }
@@ -188,6 +188,6 @@ for (const [version, tool, flags] of [
       assert.equal(damageCount, 0);
       assert.match(starts.find((one) => one.version === version)!.obstacle!, /needs --force-new-cluster/);
       const { verdict, revision } = await saveSnapshot({ dataDir: copy, output: `${copy}.db` }, context);
-      assert.deepEqual([verdict, revision], ['CONSISTENT', 2]);
+      assert.deepEqual([verdict, revision], ['consistent', 2]);
     },
   );

@@ -7,7 +7,7 @@ import { parseFacts } from '../../src/host/doctor/facts.ts';
 import type { DoctorResult } from '../../src/index.ts';
 import type { Node } from './host-site.ts';
 
-const EXIT_CODES = { HEALTHY: 0, UNDECIDED: 1, 'CAUSE FOUND': 3 };
+const EXIT_CODES = { healthy: 0, undecided: 1, 'cause-found': 3 };
 /** The default timeout is too short for a busy machine. */
 const TIMEOUT = '--timeout 15s';
 
@@ -35,12 +35,12 @@ export function record(name: string, { facts }: Report, { site }: Node): void {
 }
 
 /** The free space and the speed of the disk depend on the machine. */
-export const ownWarnings = ({ warnings }: Report): string[] =>
-  warnings.map(({ id }) => id).filter((id) => id !== 'low-disk' && id !== 'slow-disk');
+export const ownWarnings = ({ risks }: Report): string[] =>
+  risks.map(({ id }) => id).filter((id) => id !== 'low-disk' && id !== 'slow-disk');
 
 export async function assertNoAlarm(node: Node, warnings: string[] = [], flags = ''): Promise<void> {
   const report = await examine(node, flags);
-  assert.deepEqual([report.verdict, ownWarnings(report)], ['HEALTHY', warnings], report.json);
+  assert.deepEqual([report.verdict, ownWarnings(report)], ['healthy', warnings], report.json);
 }
 
 export const runReplace = (

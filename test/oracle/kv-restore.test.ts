@@ -7,15 +7,11 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { prefixEnd } from '../../src/base/bytes/order.ts';
 import { grantLease } from '../../src/client/kv.ts';
 import { withClient } from '../../src/client/with-client.ts';
 import { plainContext } from '../../src/context.ts';
-import {
-  restoreKeys,
-  type RestoreKeysOptions,
-  type RestoreKeysReport,
-} from '../../src/commands/kv-restore/kv-restore.ts';
+import { kvRestore } from '../../src/commands/kv-restore/kv-restore.ts';
+import type { KvRestoreOptions, KvRestoreResult } from '../../src/commands/kv-restore/types.ts';
 import { BIN, runProgram } from '../cli/program.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
@@ -120,17 +116,10 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
   function restore(
     prefix: string,
     record: string,
-    over: Partial<RestoreKeysOptions> = {},
-  ): Promise<RestoreKeysReport> {
-    const from = Buffer.from(prefix);
-    const options = { range: { from, to: prefixEnd(from) }, server: { endpoint: server.endpoint }, record };
-    return unchanged(backup, () =>
-      restoreKeys(
-        backup,
-        { ...options, guard: 'absent', leases: undefined, isDryRun: false, ...over },
-        plainContext(),
-      ),
-    );
+    over: Partial<KvRestoreOptions> = {},
+  ): Promise<KvRestoreResult> {
+    const options = { prefix: true, endpoints: [server.endpoint], record };
+    return unchanged(backup, () => kvRestore(backup, prefix, { ...options, ...over }, plainContext()));
   }
 
   const manyArguments = (record: string): string[] => [
@@ -144,13 +133,13 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
   ];
 
   /** Returns the guard of a preview that is reviewed now. */
-  async function reviewed(): Promise<{ guard: 'unchanged'; previewRevision: number }> {
-    return { guard: 'unchanged', previewRevision: (await getAll(server)).header.revision };
+  async function reviewed(): Promise<{ if: 'unchanged'; previewRev: number }> {
+    return { if: 'unchanged', previewRev: (await getAll(server)).header.revision };
   }
 
-  const flagsOf = ({ previewRevision }: { previewRevision: number }): string[] => [
+  const flagsOf = ({ previewRev }: { previewRev: number }): string[] => [
     '--if=unchanged',
-    `--preview-rev=${previewRevision}`,
+    `--preview-rev=${previewRev}`,
   ];
 
   test('ends with exactly the wanted keys after a kill and a resume', async (t) => {
@@ -185,7 +174,7 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
     await runUntilKilled(server, [...manyArguments(record), ...flagsOf(guard)]);
     await putAll(server, { 'many/000': 'writer', 'many/198': 'writer' });
     await ask(server, ['del', 'many/199']);
-    assert.equal((await restore('many/', record, guard)).missed.length, 3);
+    assert.equal((await restore('many/', record, guard)).missedKeys.length, 3);
     const { 'many/199': _, ...rest } = MANY;
     assert.deepEqual(await pairsOf(server), { ...rest, 'many/000': 'writer', 'many/198': 'writer' });
   });
@@ -224,13 +213,13 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
         askNow(server, 'del', 'few/deleted');
       };
       const report = await restore('few/', record, {
-        guard,
+        if: guard,
         onPreview,
         ...(guard === 'unchanged' && (await reviewed())),
       });
       assert.deepEqual(await pairsOf(server), expected);
       assert.deepEqual(
-        report.missed.map(({ key }) => Buffer.from(key).toString()),
+        report.missedKeys.map(({ key }) => key),
         conflicts,
       );
     });
@@ -246,7 +235,7 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
 
   test('writes nothing in a dry run, or without a choice for the leases', async (t) => {
     const record = await reset(t);
-    assert.equal((await restore('leased/', record, { isDryRun: true })).preview.leasedCount, 3);
+    assert.equal((await restore('leased/', record, { dryRun: true })).leasedCount, 3);
     await assert.rejects(restore('leased/', record), /3 keys had a lease/);
     assert.deepEqual(await pairsOf(server), {});
     assert.ok(!existsSync(record));
@@ -285,11 +274,11 @@ describe('a running etcd 3.6', { skip: skipReason('3.6') }, () => {
     const args = ['--max-txn-ops=1', '--max-request-bytes=50000'];
     const small = await startQuick('3.6', { dataDir: join(here, 'data'), args });
     t.after(() => small.kill());
-    const over = { server: { endpoint: small.endpoint } };
+    const over = { endpoints: [small.endpoint] };
     await restore('few/', join(here, 'record'), over);
     await restore('many/', join(here, 'record'), over);
-    const { missed } = await restore('large/', join(here, 'record'), over);
-    assert.deepEqual(missed, [{ key: Buffer.from('large/c'), reason: 'too-large' }]);
+    const { missedKeys } = await restore('large/', join(here, 'record'), over);
+    assert.deepEqual(missedKeys, [{ key: 'large/c', keyBase64: btoa('large/c'), reason: 'too-large' }]);
     const { 'large/c': _, ...fitting } = LARGE;
     assert.deepEqual(await pairsOf(small), { ...FEW, ...MANY, ...fitting });
     const { stdout } = runProgram(['snapshot', 'verify', backup, '--endpoints', small.endpoint]);

@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { Client } from '../../src/client/client.ts';
 import { plainContext } from '../../src/context.ts';
 import { UPLOAD_PART_SIZE } from '../../src/input/s3/write.ts';
-import { takeBackup } from '../../src/commands/backup/backup.ts';
+import { backup as takeBackup } from '../../src/commands/backup/backup.ts';
 import { drill } from '../../src/commands/drill/drill.ts';
 import { hashServedKeys, type KeyHash } from '../../src/commands/drill/key-hash.ts';
 import { IDENTITY, LAYOUTS, RECIPIENT, verifyAll, writeFiles } from '../support/layouts.ts';
@@ -126,24 +126,20 @@ for (const version of VERSIONS) {
   test(`etcd ${version} comes up from its encrypted backup in a bucket`, { skip }, async (t) => {
     await startRclone(t);
     const { etcd, client } = await startMember(t, version);
-    const options = {
-      endpoint: etcd.endpoint,
-      destination: 's3://bucket/etcd/',
-      keep: 1,
-      recipients: [RECIPIENT],
-    };
-    const first = await takeBackup(options, context);
+    const destination = 's3://bucket/etcd/';
+    const options = { endpoints: [etcd.endpoint], keep: 1, encryptTo: [RECIPIENT] };
+    const first = await takeBackup(destination, options, context);
     for (let i = 0; i < 18; i++) {
       const value = createHash('shake128', { outputLength: 1 << 20 })
         .update(String(i))
         .digest();
       await client.call('Put', { key: Buffer.from(`k${i}`), value });
     }
-    const { pruned, sizeBytes, revision } = await takeBackup(options, context);
-    assert.deepEqual([pruned, sizeBytes > UPLOAD_PART_SIZE], [[first.path], true]);
-    const { keysSha256: hash } = await drill(options.destination, { etcd: etcdProgram(t, version) }, context);
+    const { prunedPaths, sizeBytes, revision } = await takeBackup(destination, options, context);
+    assert.deepEqual([prunedPaths, sizeBytes > UPLOAD_PART_SIZE], [[first.output], true]);
+    const { keysSha256: hash } = await drill(destination, { etcd: etcdProgram(t, version) }, context);
     assert.equal(hash, (await keysAt(client, revision)).hash);
     setVariables(t, { AWS_SECRET_ACCESS_KEY: 'wrong' });
-    assert.equal((await verifyAll([options.destination])).counts.unchecked, 1);
+    assert.equal((await verifyAll([destination])).counts.unchecked, 1);
   });
 }

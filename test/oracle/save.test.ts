@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../src/context.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
-import { saveSnapshot, type SaveReport } from '../../src/commands/save/save.ts';
+import { saveSnapshot, type SavedMember } from '../../src/commands/save/stopped-member.ts';
 import { type DatabaseRows, differingRows, readDatabaseRows } from '../support/database-rows.ts';
 import { treeOf } from '../support/member-copy.ts';
 import { scratch } from '../support/scratch.ts';
@@ -68,15 +68,15 @@ async function contentOf(target: Target): Promise<Content> {
 }
 
 /** Saves a backup, and checks that the data directory is unchanged. */
-async function saved(dataDir: string, output: string, acceptsLoss = false): Promise<SaveReport> {
+async function saved(dataDir: string, output: string, acceptLoss = false): Promise<SavedMember> {
   const before = treeOf(dataDir);
-  const report = await saveSnapshot({ dataDir, output, acceptsLoss }, plainContext());
+  const report = await saveSnapshot({ dataDir, output, acceptLoss }, plainContext());
   assert.deepEqual(treeOf(dataDir), before, 'the directory is another one');
   assert.equal(report.output, output);
   return report;
 }
 
-async function acceptedByEtcdutl(version: Tested, report: SaveReport): Promise<void> {
+async function acceptedByEtcdutl(version: Tested, report: SavedMember): Promise<void> {
   const args = ['snapshot', 'status', report.output, '--write-out=json'];
   const status = JSON.parse((await succeeded(etcdutl(version, args))).stdout) as Record<string, unknown>;
   assert.equal(status['hash'], report.hash);
@@ -226,10 +226,13 @@ for (const version of TESTED) {
 
       const report = await saved(dataDir, join(folder, 'saved.db'));
       const longer = await saved(behind, join(folder, 'longer.db'));
-      assert.ok(report.revisionBefore < report.revision, 'the database lacked nothing');
+      assert.ok(report.replay.baseRevision < report.revision, 'the database lacked nothing');
       assert.equal(report.revision, acknowledged.revision);
       assert.equal(longer.revision, acknowledged.revision);
-      assert.ok(longer.from < report.from && longer.to === report.to);
+      assert.ok(
+        longer.replay.baseIndex < report.replay.baseIndex &&
+          longer.replay.appliedIndex === report.replay.appliedIndex,
+      );
       for (const what of [
         'put',
         'deleteRange',
@@ -239,12 +242,18 @@ for (const version of TESTED) {
         'compaction',
         'alarm',
       ] as const)
-        assert.ok(longer.counts.get(what)! > 0, what);
+        assert.ok(
+          longer.replay.requests.some(({ kind }) => kind === what),
+          what,
+        );
       for (const what of ['authEnable', 'authUserAdd', 'authUserDelete', 'authRoleRevokePermission'] as const)
-        assert.ok(longer.counts.get(what)! > 0, what);
-      const said = longer.rejected.map(({ what, reason }) => `${what}: ${reason}`);
+        assert.ok(
+          longer.replay.requests.some(({ kind }) => kind === what),
+          what,
+        );
+      const said = longer.replay.rejected.map(({ kind, reason }) => `${kind}: ${reason}`);
       assert.equal(said.length, refusals.length, said.join('\n') + refusals.join('\n'));
-      for (const [number, { reason }] of longer.rejected.entries())
+      for (const [number, { reason }] of longer.replay.rejected.entries())
         assert.ok(refusals[number]!.includes(reason), `${said[number]} was refused as ${refusals[number]}`);
 
       const server = await started(t, version, { dataDir: theirs, ports });
@@ -340,10 +349,15 @@ for (const version of TESTED) {
         // A skipped tail is a loss, and `--force-new-cluster` skips it too.
         const report = await saved(dataDir, join(folder, `${name}.db`), true);
         const from = consistentIndexOf(readDatabaseRows(databaseIn(dataDir)));
-        assert.deepEqual([report.from, report.to], [from, Math.max(commit, from)]);
-        assert.equal(report.lastIndex, lastIndex);
+        assert.deepEqual(
+          [report.replay.baseIndex, report.replay.appliedIndex],
+          [from, Math.max(commit, from)],
+        );
+        assert.equal(report.replay.lastIndex, lastIndex);
         assert.ok(from < commit, 'the database lacked nothing');
-        const committed = [...puts].filter(([, index]) => index <= report.to).map(([key]) => key);
+        const committed = [...puts]
+          .filter(([, index]) => index <= report.replay.appliedIndex)
+          .map(([key]) => key);
         assert.deepEqual(ofLoad(keysIn(readDatabaseRows(report.output))), ofLoad(committed));
 
         const server = await startEtcd(version, {

@@ -21,7 +21,7 @@ import { plainContext } from '../../src/context.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { recover } from '../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
-import { type SaveReport, saveSnapshot } from '../../src/commands/save/save.ts';
+import { type SavedMember, saveSnapshot } from '../../src/commands/save/stopped-member.ts';
 import type { BaseKind } from '../../src/replay/base.ts';
 import { RecordView } from '../../src/store/mvcc/record.ts';
 import { snapFile, unchangedTree } from '../check/directories.ts';
@@ -48,15 +48,19 @@ async function twoCommits(
   return { member, older, newer: await member.commit() };
 }
 
-function save(dataDir: string, acceptsLoss = false): Promise<SaveReport> {
+function save(dataDir: string, acceptLoss = false): Promise<SavedMember> {
   return unchangedTree(dataDir, () =>
-    saveSnapshot({ dataDir, output: `${dataDir}.db`, acceptsLoss }, plainContext()),
+    saveSnapshot({ dataDir, output: `${dataDir}.db`, acceptLoss }, plainContext()),
   );
 }
 
-async function assertRecovers(dataDir: string, base: SaveReport['base'], expected: Buffer): Promise<void> {
+async function assertRecovers(
+  dataDir: string,
+  base: SavedMember['replay']['base'],
+  expected: Buffer,
+): Promise<void> {
   const report = await save(dataDir);
-  assert.equal(report.base, base);
+  assert.equal(report.replay.base, base);
   assert.equal(report.warnings.length, base === 'received database' ? 0 : 1, report.warnings.join('\n'));
   assert.deepEqual(contentOf(readFileSync(report.output)), contentOf(expected));
 }
@@ -319,7 +323,7 @@ test('the planner of recover chooses the same base for one member', async (t) =>
   for (const [kind, dataDir] of Object.entries(directories)) {
     const saved = await save(dataDir, true);
     const { base, revision } = await recover([dataDir], {}, plainContext());
-    assert.deepEqual([saved.base, base.kind], [kind, kind]);
-    assert.deepEqual([base.index, revision], [saved.from, saved.revision]);
+    assert.deepEqual([saved.replay.base, base.kind], [kind, kind]);
+    assert.deepEqual([base.index, revision], [saved.replay.baseIndex, saved.revision]);
   }
 });

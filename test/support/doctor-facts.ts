@@ -2,13 +2,17 @@
 import type { TestContext } from 'node:test';
 import type { Diagnosis } from '../../src/host/doctor/diagnosis.ts';
 import { plainContext } from '../../src/context.ts';
-import { diagnoseHost } from '../../src/commands/doctor/doctor.ts';
+import { diagnoseHost } from '../../src/commands/doctor/diagnose.ts';
+import { toDoctorResult } from '../../src/commands/doctor/doctor.ts';
+import { doctorText } from '../../src/commands/doctor/print.ts';
 import { hostTree, podManifest, UNIT_TEXT } from './host-trees.ts';
 
 export const MANIFEST = 'etc/kubernetes/manifests/etcd.yaml';
 
 export const diagnoseRoot = (root: string, peerUrls: string[] = []): Promise<Diagnosis> =>
   diagnoseHost({ root, peerUrls, timeoutMs: 1000, isCompareAsked: false }, plainContext());
+
+export const diagnosisText = (diagnosis: Diagnosis): string => doctorText(toDoctorResult(diagnosis));
 
 /** Diagnoses these files as those of another machine. */
 export const examine = (t: TestContext, files: Record<string, string | Uint8Array>): Promise<Diagnosis> =>

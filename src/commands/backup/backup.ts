@@ -38,38 +38,48 @@ import {
 } from '../../client/member-choice.ts';
 import { packBackup } from './packing.ts';
 import { planRetention } from './retention.ts';
+import { type ConnectionOptions, readConnectionOrHost } from '../../ui/connection-flags.ts';
+import { flagText } from '../../ui/flags.ts';
+import type { HostOptions } from '../../ui/host-flags.ts';
+import type { RunOptions } from '../../ui/options.ts';
 import { streamBackup } from '../save/fetch.ts';
 
 /** No job runs this long, so an older temporary file belongs to a killed job. */
 const LEFTOVER_AGE_MS = 24 * 3_600_000;
 
-export interface BackupOptions extends EndpointOptions {
-  /** A directory, which is created if it is missing, or `s3://bucket/prefix`. */
-  destination: string;
+/** The options of `backup`. Without `endpoints`, it uses the etcd of this host. */
+export interface BackupOptions extends RunOptions, ConnectionOptions, HostOptions {
   /** Number of this cluster's backups to keep, including the new one. By default nothing is removed. */
   keep?: number | undefined;
   /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
-  recipients?: readonly string[] | undefined;
+  encryptTo?: readonly string[] | undefined;
+  /** Receives the error whose code is in `failure` of the result. */
+  onFailure?: ((error: ToolError) => void) | undefined;
 }
 
-/** The result of `backup`. Sizes are in bytes, and times are in milliseconds. */
-export interface BackupReport {
+/** The result of `backup`. */
+export interface BackupResult {
   /** Path or URL of the new backup. */
-  path: string;
+  output: string;
+  /** The member that has sent it. */
   endpoint: string;
-  clusterId: bigint;
+  /** Id of the cluster. */
+  clusterId: string;
+  /** Revision of the backup. */
   revision: number;
+  /** Number of live keys. */
   keyCount: number;
-  /** Size of the stored file in bytes. */
+  /** Size of the stored file. */
   sizeBytes: number;
   /** Paths of the backups that were removed. */
-  pruned: string[];
+  prunedPaths: string[];
   /** Number of this cluster's good backups that remain, including the new one. */
   keptCount: number;
   /** Members that were passed over, alarms, and the backups that are kept for earlier falls. */
   warnings: string[];
-  /** Set if the backup is stored, but the job has failed after that: `backup.regressed` or an error of pruning. */
-  failure: ToolError | undefined;
+  /** Code of an error after the backup was stored: `backup.regressed`, or one of pruning. Null if the job has passed. */
+  failure: string | null;
+  /** Duration of the job. */
   tookMs: number;
 }
 
@@ -85,13 +95,28 @@ interface Fetched extends BackupName {
  * Takes, verifies, stores and reads back a backup, and then prunes. Throws if no good backup was stored, and then has
  * removed no good one. A backup that fails its check is still stored, with the suffix `.damaged` or `.unchecked`.
  */
-export async function takeBackup(options: BackupOptions, context: Context): Promise<BackupReport> {
-  const began = performance.now();
-  context.expectPhases?.(isS3Url(options.destination) ? 4 : 3);
-  const { destination: folder, recipients = [] } = options;
+export async function backup(
+  folder: string,
+  options: BackupOptions,
+  context: Context,
+): Promise<BackupResult> {
+  const server = await readConnectionOrHost(options, context);
+  if (!server)
+    throw new UsageError(
+      'usage.arguments',
+      `backup needs ${flagText('endpoints')}, because this host has no etcd`,
+      {
+        hint: 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS',
+      },
+    );
+  const { encryptTo = [] } = options;
+  // An unset variable in the shell must not turn the encryption off.
+  if (encryptTo.includes('')) throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
   if (options.keep !== undefined && !(Number.isInteger(options.keep) && options.keep >= 1))
     throw new UsageError('usage', 'the number of backups to keep must be at least 1');
-  const encryption = recipients.length > 0 ? await startEncryption(recipients) : undefined;
+  const began = performance.now();
+  context.expectPhases?.(isS3Url(folder) ? 4 : 3);
+  const encryption = encryptTo.length > 0 ? await startEncryption(encryptTo) : undefined;
   const destination = await openDestination(folder, context);
   const { entries, isMember } = await readFolder(folder, context);
   if (isMember)
@@ -102,16 +127,16 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
   const scratch = new ScratchDirectory(folder);
   using _ = onDispose(() => scratch.remove());
   const warnings: string[] = [];
-  const fetched = await fetchFromAny(options, { directory: scratch.path, warnings }, context);
+  const fetched = await fetchFromAny(server, { directory: scratch.path, warnings }, context);
   const { endpoint, clusterId, revision, keyCount, damage } = fetched;
   const packed = new ScratchFile(context.disk);
   using __ = onDispose(() => packed.discard());
-  const checkOf = await packBackup(fetched.path, { packed, encryption }, context);
+  const createCheck = await packBackup(fetched.path, { packed, encryption }, context);
   const isUnchecked = damage !== undefined && leavesUnchecked(damage);
   const suffix = damage ? (isUnchecked ? '.unchecked' : '.damaged') : '';
   const name = formatBackupName(fetched, encryption !== undefined) + suffix;
   const path = childOf(folder, name);
-  await destination.store(name, packed, checkOf(path));
+  await destination.store(name, packed, createCheck(path));
 
   const { expired, falls, good } = planRetention(entries, name, options.keep);
   const pruning = await prune(destination, expired, context);
@@ -133,7 +158,7 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
 
   let { failure } = pruning;
   for (const fall of falls) {
-    const paths = [fall.before, fall.after].map((one) => childOf(folder, one.name));
+    const paths = [fall.before, fall.after].map((side) => childOf(folder, side.name));
     const message = `${describeFall(fall)}, so ${paths.join(' and ')} are kept until you delete them`;
     if (fall.after.name === name)
       failure = new CorruptError('backup.regressed', message, {
@@ -142,10 +167,20 @@ export async function takeBackup(options: BackupOptions, context: Context): Prom
     else warnings.push(message);
   }
   if (pruning.failure && pruning.failure !== failure) warnings.push(pruning.failure.message);
-  const pruned = pruning.removed.map((one) => childOf(folder, one));
-  const keptCount = good.filter((one) => !pruning.removed.includes(one.name)).length;
-  const stored = { path, endpoint, clusterId, revision, keyCount, sizeBytes: packed.size };
-  return { ...stored, pruned, keptCount, warnings, failure, tookMs: performance.now() - began };
+  if (failure) options.onFailure?.(failure);
+  return {
+    output: path,
+    endpoint,
+    clusterId: formatId(clusterId),
+    revision,
+    keyCount,
+    sizeBytes: packed.size,
+    prunedPaths: pruning.removed.map((removed) => childOf(folder, removed)),
+    keptCount: good.filter((stored) => !pruning.removed.includes(stored.name)).length,
+    warnings,
+    failure: failure?.code ?? null,
+    tookMs: Math.round(performance.now() - began),
+  };
 }
 
 const isOfOtherCluster = (name: string, clusterId: bigint): boolean =>

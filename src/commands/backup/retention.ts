@@ -24,8 +24,8 @@ interface Retention {
 
 /** Plans the removals after the backup `addedName` was stored. `listing` is from before that. */
 export function planRetention(listing: readonly ListedFile[], addedName: string, keep = Infinity): Retention {
-  const added = backupOf({ name: addedName })!;
-  const own = [...listing.flatMap((file) => backupOf(file) ?? []), added]
+  const added = parseStored({ name: addedName })!;
+  const own = [...listing.flatMap((file) => parseStored(file) ?? []), added]
     .filter(({ clusterId }) => clusterId === added.clusterId)
     .sort((a, b) => a.timeMs - b.timeMs);
   const good = own.filter(({ isFailed }) => !isFailed);
@@ -38,10 +38,10 @@ export function planRetention(listing: readonly ListedFile[], addedName: string,
     ...failed.slice(0, 1),
     ...failed.slice(-keep),
   ]);
-  return { expired: own.filter((one) => !kept.has(one)).map(({ name }) => name), falls, good };
+  return { expired: own.filter((backup) => !kept.has(backup)).map(({ name }) => name), falls, good };
 }
 
-function backupOf({ name, isDirectory, sizeBytes = Infinity }: ListedFile): StoredBackup | undefined {
+function parseStored({ name, isDirectory, sizeBytes = Infinity }: ListedFile): StoredBackup | undefined {
   const parsed = isDirectory ? undefined : parseBackupName(name.replace(FAILED_SUFFIX, ''));
   return parsed && { ...parsed, name, isFailed: FAILED_SUFFIX.test(name) || sizeBytes < STORED_BYTES_MIN };
 }

@@ -49,7 +49,7 @@ export interface ManifestOptions {
   /** For a copy of a running member, the end of each WAL segment that was not copied, by segment name. */
   cuts?: ReadonlyMap<string, BundleCut> | undefined;
   /** Whether to accept a damaged input and record the damage in the manifest. */
-  acceptsLoss: boolean;
+  acceptLoss: boolean;
   /** The open input that `path` belongs to. It carries findings that checking the unpacked files may not reveal. */
   opened: OpenedInput | undefined;
   madeWith: string;
@@ -67,12 +67,12 @@ export interface BundleContents {
   input: InputPaths;
 }
 
-/** Verifies the input and builds the manifest. Throws `CorruptError` on damage, unless `acceptsLoss` is set. */
+/** Verifies the input and builds the manifest. Throws `CorruptError` on damage, unless `acceptLoss` is set. */
 export async function buildManifest(options: ManifestOptions, context: Context): Promise<BundleContents> {
   const { path, walDir, cuts, opened } = options;
   const input = opened?.files ?? recognise(path, { walDir });
   const pacer = new Pacer({ signal: context.signal });
-  const state = readableSchemaOf(input.database);
+  const state = tryReadSchema(input.database);
   const { files, log } = await chooseFiles(
     input,
     { ...options, consistentIndex: state?.consistentIndex },
@@ -83,12 +83,12 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   using _ = onDispose(() => hashing.stop());
   const report = await check(options, context);
   assertKnownVersion(report);
-  const damage = damageOf(
+  const damage = listDamage(
     opened?.withDisplayPaths(report) ?? report,
     opened?.withDisplayPaths(options) ?? options,
   );
   const isIncomplete = opened?.damage.some(({ severity }) => severity !== 'note');
-  const hashKv = isIncomplete ? undefined : await hashOf(input.database, damage, context);
+  const hashKv = isIncomplete ? undefined : await computeHash(input.database, damage, context);
   const parts = await hashing.parts;
   const isKnown = report.layers.some(({ layer, status }) => layer === 'schema' && status === 'checked');
   // Omit the schema unless it was fully read. Otherwise unreadable fields would be recorded as absent.
@@ -98,7 +98,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   const { revision } = report.facts;
   const { metadata } = log?.reader ?? {};
   const manifest = {
-    kind: kindOf(input, cuts !== undefined),
+    kind: chooseKind(input, cuts !== undefined),
     storageVersion: hasVersion ? schemaVersionOf(schema) : undefined,
     clusterVersion: schema?.clusterVersion,
     clusterId: metadata?.clusterId,
@@ -119,7 +119,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
 }
 
 /** Returns undefined if the database cannot be opened, which the check then reports. */
-function readableSchemaOf(path: string): SchemaState | undefined {
+function tryReadSchema(path: string): SchemaState | undefined {
   try {
     return readSchemaLeniently(path);
   } catch (error) {
@@ -127,7 +127,7 @@ function readableSchemaOf(path: string): SchemaState | undefined {
   }
 }
 
-function kindOf({ kind }: InputPaths, isRunning: boolean): BundleKind {
+function chooseKind({ kind }: InputPaths, isRunning: boolean): BundleKind {
   if (kind === 'backup' || kind === 'database') return kind;
   return isRunning ? 'running member' : 'member';
 }
@@ -137,7 +137,7 @@ type ChosenFile = Pick<HashedPart, 'name' | 'path'>;
 /** Returns the files in bundle order: database, snapshots, WAL. */
 async function chooseFiles(
   { kind, database, memberDir, walDir }: InputPaths,
-  { consistentIndex, acceptsLoss }: { consistentIndex: number | undefined; acceptsLoss: boolean },
+  { consistentIndex, acceptLoss }: { consistentIndex: number | undefined; acceptLoss: boolean },
   pacer: Pacer,
 ): Promise<{ files: ChosenFile[]; log: WalSummary | undefined }> {
   const first = { name: kind === 'backup' ? 'snapshot.db' : 'member/snap/db', path: database };
@@ -147,11 +147,11 @@ async function chooseFiles(
   const all = await summarizeWal(segments, pacer);
   const needed = chooseMemberFiles({ snapDir, segments, log: all, consistentIndex });
   // An old segment may hold the only intact copy of a key.
-  const chosen = acceptsLoss ? { ...needed, segments } : needed;
+  const chosen = acceptLoss ? { ...needed, segments } : needed;
   const log = chosen.segments.length < segments.length ? await summarizeWal(chosen.segments, pacer) : all;
   const later = listLaterSnaps(
     snapDir,
-    acceptsLoss ? {} : { consistentIndex, lastIndex: all.range?.lastIndex },
+    acceptLoss ? {} : { consistentIndex, lastIndex: all.range?.lastIndex },
   );
   const files = [
     ...(existsSync(database) ? [first] : []),
@@ -224,13 +224,13 @@ async function check(
   });
 }
 
-function damageOf(
+function listDamage(
   { findings }: VerifyReport,
-  { path, walDir, cuts, name, acceptsLoss }: ManifestOptions,
+  { path, walDir, cuts, name, acceptLoss }: ManifestOptions,
 ): BundleDamage[] {
   const damage = findings.filter(({ severity }) => severity !== 'note');
   const [first] = damage;
-  if (first && !acceptsLoss) {
+  if (first && !acceptLoss) {
     // `snapshot verify` cannot be suggested for loose files or an endpoint.
     const canVerify = (path === name || cuts !== undefined) && existsLocally(name);
     const all = canVerify ? `to see all damage: ${sh`etcdkit verify ${argument(name)}`}\n` : '';
@@ -253,7 +253,7 @@ const LINE_MAX = 1000;
 const oneLine = (text: string): string => text.replaceAll(/\s+/g, ' ').slice(0, LINE_MAX);
 
 /** Returns the KV hash, or undefined if it cannot be computed because of damage that was already reported. */
-async function hashOf(
+async function computeHash(
   database: string,
   damage: readonly BundleDamage[],
   context: Context,

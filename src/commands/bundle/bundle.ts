@@ -56,19 +56,16 @@ export interface CreateOptions {
   to: Destination;
   container: Container;
   /** Whether to bundle a damaged input and record the damage in the manifest. */
-  acceptsLoss?: boolean;
+  acceptLoss?: boolean | undefined;
   /** This program and its version, for the manifest. */
   madeWith: string;
   /** Creation time for the manifest. Setting it makes the output non-reproducible. */
   madeAt?: Date | undefined;
 }
 
-/** The result of `bundle create`. Sizes are in bytes, and times are in milliseconds. */
+/** A bundle that was written. */
 export interface CreateReport {
-  /** The input path or endpoint. */
-  source: string;
   manifest: Manifest;
-  container: Container;
   /** Size of the bundle. */
   sizeBytes: number;
   sha256: Buffer;
@@ -88,13 +85,13 @@ export async function createBundle(options: CreateOptions, context: Context): Pr
   // Check the lock now, because opening the input copies the whole LevelDB.
   if (isLockedLevel(path)) throw inUse(path, path);
   using input = await openInput(path, options, context);
-  if (!options.acceptsLoss) input.assertSound();
-  const memberDir = input.withDisplayPaths(memberAround(input.path));
+  if (!options.acceptLoss) input.assertSound();
+  const memberDir = memberAround(input.path);
   if (memberDir !== undefined)
     context.notice?.(
       `${input.name} lacks any writes that only its WAL holds; pass ${memberDir} to include them`,
     );
-  return await input.withDisplayPaths(create(options, input.context, input));
+  return await create(options, context, input);
 }
 
 /** Creates the bundle. `opened` is the open input; it is undefined for loose files and for a running member. */
@@ -112,14 +109,14 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
     const input = server
       ? await copyFrom(server, path, options.walDir, { scratch, context })
       : stopped(opened?.path ?? linked?.path ?? source, opened?.walDir ?? options.walDir, source);
-    const { acceptsLoss = false, madeWith, madeAt } = options;
+    const { acceptLoss = false, madeWith, madeAt } = options;
     const contents = await buildManifest(
-      { ...input, name: source, acceptsLoss, opened, madeWith, madeAt },
+      { ...input, name: source, acceptLoss, opened, madeWith, madeAt },
       context,
     );
     if (container === 'db.gz') await assertNothingLost(contents, source, context);
     const fingerprint = fingerprintOf(contents.input);
-    const files = filesOf(contents, container, context);
+    const files = listFiles(contents, container, context);
     const content = {
       unpackedBytes: files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       async send(write: Write) {
@@ -129,7 +126,7 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
       verify: (file: string) => assertReadsBack(file, files, context.signal),
     };
     const written = await deliver(to, content, context);
-    return { source, manifest: contents.manifest, container, ...written, tookMs: performance.now() - began };
+    return { manifest: contents.manifest, ...written, tookMs: performance.now() - began };
   } catch (error) {
     const names = linked?.names ?? new DisplayNames();
     if (server) names.add(scratch, source);
@@ -223,7 +220,7 @@ async function assertNoV2Keys(
 type BundledFile = ArchiveFile & ExpectedPart;
 
 /** Returns the files of the bundle in order. `db.gz` has no manifest. */
-function filesOf(
+function listFiles(
   { manifest, parts }: BundleContents,
   container: Container,
   { signal, progress }: Context,

@@ -1,47 +1,44 @@
-/** Formats the report of `bundle create`. */
+/** The text of `bundle create`. */
 import { humanizeBytes } from '../../base/text/humanize.ts';
-import { formatId } from '../../format/ids.ts';
-import type { Manifest } from '../../input/manifest.ts';
-import type { CreateReport } from './bundle.ts';
+import { formOf } from '../../output/name.ts';
 import { labeledLine as line, tookLine } from '../../ui/print/text.ts';
+import type { BundleCreateResult } from './create.ts';
 
-/** Returns the text report. `output` names the bundle's destination. */
-export function bundleText(report: CreateReport, output: string): string {
-  const { source, manifest, container, sizeBytes, sha256, tookMs } = report;
-  let text = `bundled ${source} as ${output}\n`;
-  text += line('content', describeKind(manifest));
-  text += line('revision', describeRevision(manifest));
-  const isAlone = container === 'db.gz';
-  if (manifest.log && !isAlone) {
-    const { firstIndex, lastIndex, lastTerm } = manifest.log;
-    const applied = manifest.consistentIndex ?? 0;
+export function bundleText(result: BundleCreateResult): string {
+  const { output, wal, parts } = result;
+  const target = output !== null && formOf(output) === 'stdout' ? 'stdout' : (output ?? result.toCommand);
+  let text = `bundled ${result.paths[0] ?? result.endpoint} as ${target}\n`;
+  text += line('content', describeKind(result));
+  text += line('revision', describeRevision(result));
+  const isAlone = result.container === 'db.gz';
+  if (wal && !isAlone) {
+    const { firstIndex, lastIndex, lastTerm } = wal;
+    const applied = result.consistentIndex ?? 0;
     const beyond = lastIndex > applied ? `, ${lastIndex - applied} beyond the database` : '';
     text += line('WAL', `entries ${firstIndex} to ${lastIndex} of term ${lastTerm}${beyond}`);
   }
-  for (const { name, sizeBytes: size, cut } of isAlone ? manifest.parts.slice(0, 1) : manifest.parts) {
-    const without = cut ? `; without ${humanizeBytes(cut.sizeBytes)}: ${cut.reason}` : '';
-    text += line('part', `${name}, ${humanizeBytes(size)}${without}`);
+  for (const { name, sizeBytes, cutBytes, cutReason } of isAlone ? parts.slice(0, 1) : parts) {
+    const without = cutBytes === null ? '' : `; without ${humanizeBytes(cutBytes)}: ${cutReason}`;
+    text += line('part', `${name}, ${humanizeBytes(sizeBytes)}${without}`);
   }
-  for (const { code, message } of manifest.damage) text += line('DAMAGED', `${code}: ${message}`);
+  for (const { code, message } of result.damage) text += line('DAMAGED', `${code}: ${message}`);
   if (isAlone) text += line('note', 'a .db.gz has no manifest: verify the database after the transfer');
-  text += line('bundle', humanizeBytes(sizeBytes));
+  text += line('bundle', humanizeBytes(result.sizeBytes));
   text += line('note', 'it holds all secrets of the cluster');
-  text += line('SHA-256', sha256.toString('hex'));
-  return text + tookLine(tookMs);
+  text += line('SHA-256', result.sha256);
+  return text + tookLine(result.tookMs);
 }
 
-function describeKind({ kind, storageVersion, memberName, memberId, clusterId }: Manifest): string {
-  const parts = [
-    `${kind} of ${storageVersion === undefined ? 'an unknown version' : `etcd ${storageVersion}`}`,
-  ];
-  if (memberId !== undefined)
-    parts.push(`member ${[memberName, formatId(memberId)].filter(Boolean).join(' ')}`);
-  if (clusterId !== undefined) parts.push(`cluster ${formatId(clusterId)}`);
+function describeKind({ kind, storageVersion, name, memberId, clusterId }: BundleCreateResult): string {
+  const parts = [`${kind} of ${storageVersion === null ? 'an unknown version' : `etcd ${storageVersion}`}`];
+  if (memberId !== null) parts.push(`member ${[name, memberId].filter(Boolean).join(' ')}`);
+  if (clusterId !== null) parts.push(`cluster ${clusterId}`);
   return parts.join(', ');
 }
 
-function describeRevision({ revision, compactRevision = -1, hashKv }: Manifest): string {
-  if (revision === undefined || !hashKv) return 'unknown, because the database is damaged';
-  const compacted = compactRevision < 0 ? '' : ` (compacted at ${compactRevision})`;
-  return `${revision}${compacted}, hashKV ${hashKv.hash}`;
+function describeRevision({ revision, compactRevision, hashKv }: BundleCreateResult): string {
+  if (revision === null || hashKv === null) return 'unknown, because the database is damaged';
+  const compacted =
+    compactRevision === null || compactRevision < 0 ? '' : ` (compacted at ${compactRevision})`;
+  return `${revision}${compacted}, hashKV ${hashKv}`;
 }

@@ -1,20 +1,34 @@
 /** The `doctor` command. */
-import { DOCTOR_FLAGS, doctorEntry, runDoctor } from './options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
-import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
+import type { Flags } from '../../ui/flags.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { HOST_FLAGS } from '../../ui/shared-flags.ts';
 import { doctorText } from './print.ts';
 
-const EXIT_STATUS = { HEALTHY: 'good', 'CAUSE FOUND': 'damage', UNDECIDED: 'failed' } as const;
+/** The flags with which `doctor` and `member replace` gather their facts. */
+export const GATHER_FLAGS = {
+  ...HOST_FLAGS,
+  peer: { kind: 'list', text: 'Also ask the member at this peer URL; may be repeated' },
+  compare: { kind: 'boolean', text: 'Compare the hashes of the members, if the quorum can spare one' },
+  timeout: { kind: 'duration', text: 'Wait this long for each answer of a member (default: 2s)' },
+} as const satisfies Flags;
 
-export const doctor = defineCommand({
+const FLAGS = {
+  ...GATHER_FLAGS,
+  facts: { kind: 'text', text: 'Replay the saved output of doctor --json, and touch no host' },
+} as const satisfies Flags;
+
+const EXIT_STATUS = { healthy: 'good', 'cause-found': 'damage', undecided: 'failed' } as const;
+
+export const doctorCommand = defineOperation({
   name: 'doctor',
   summary: 'Explain why etcd is down on this host, and what to type next',
-  detail:
-    'Finds the etcd of kubeadm, systemd, Docker, k3s or RKE2, or a running process. Checks its settings, certificates, ports, disk and data, and asks the other members. Prints the first cause, its proof, a table of the members, and the commands that are safe now. Changes nothing. Run it as root. Exits with 0 if etcd is healthy, with 3 if a cause was found, and with 1 if it is undecided or there is no etcd.',
+  detail: [
+    'Finds the etcd of kubeadm, systemd, Docker, k3s or RKE2, or a running process. Checks its settings, certificates, ports, disk and data, and asks the other members.',
+    'Prints the first cause, its proof, a table of the members, and the commands that are safe now. Changes nothing. Run it as root.',
+    'Exits with 0 if etcd is healthy, with 3 if a cause was found, and with 1 if it is undecided or there is no etcd.',
+  ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
-  flags: DOCTOR_FLAGS,
+  flags: FLAGS,
   examples: [
     ['doctor', 'check the etcd of this host'],
     ['doctor --compare', 'also compare the contents of the members'],
@@ -22,14 +36,10 @@ export const doctor = defineCommand({
     ['doctor --facts ticket.json', 'replay that output on another machine'],
     ['doctor --root /mnt/disk', 'check the disk of a host that does not boot'],
   ],
-  run,
+  load: async () => (await import('./doctor.ts')).doctor,
+  text: (result, { flags }) => doctorText(result, { isReplay: flags.facts !== undefined }),
+  status: ({ verdict }) => EXIT_STATUS[verdict],
 });
 
-async function run(call: CommandCall<typeof DOCTOR_FLAGS>): Promise<ExitStatus> {
-  const print = choosePrinter(call);
-  const report = await runDoctor(call, await call.context());
-  if (formatOf(call) === 'simple')
-    writeVerdicts(call, doctorText(report, { isReplay: call.flags.facts !== undefined }));
-  else print({ entries: [doctorEntry(report)] });
-  return EXIT_STATUS[report.verdict];
-}
+/** Explains why the etcd of this host is down. Throws `host.none`, `host.several`, `host.unresolved` and `io.` errors. */
+export const doctor = doctorCommand.call;

@@ -1,9 +1,9 @@
 /** Formats the report of `doctor`. Only a command stands on a line that starts with five spaces. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
-import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
-import type { Cause, MemberRow, RemedyStep } from '../../host/doctor/report.ts';
+import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import { wrapped, memberText } from '../../ui/print/text.ts';
+import type { DoctorCause, DoctorMember, DoctorResult, DoctorStep } from './types.ts';
 
 const LABEL_WIDTH = 14;
 const COMMAND_INDENT = '     ';
@@ -13,21 +13,21 @@ const NAME_LENGTH_MAX = 40;
 const labelled = (label: string, lines: readonly string[]): string =>
   lines.map((line, at) => wrapped(`  ${at === 0 ? label : ''}`.padEnd(LABEL_WIDTH), line)).join('');
 
-function headlineOf({ verdict, cause, warnings, facts }: Diagnosis): string {
-  if (cause) return `${verdict}: ${cause.summary}`;
-  const count = warnings.length > 0 ? `, with ${plural(warnings.length, 'warning')}` : '';
-  const isLearner = warnings.some(({ id }) => id === 'learner');
-  if (verdict === 'HEALTHY')
-    return `${verdict}${count}: etcd ${isLearner ? 'follows its leader as a learner' : 'serves reads through its quorum'}`;
-  if (facts.isRunning) return `${verdict}: etcd runs, but may not serve its clients, and no check shows why`;
-  if (facts.unobserved !== undefined) return `${verdict}: the checks that could run have found no cause`;
-  return `${verdict}: etcd is not running, and no check shows why`;
+function headline({ verdict, cause, risks, running }: DoctorResult): string {
+  if (cause) return `CAUSE FOUND: ${cause.summary}`;
+  const count = risks.length > 0 ? `, with ${plural(risks.length, 'warning')}` : '';
+  const isLearner = risks.some(({ id }) => id === 'learner');
+  if (verdict === 'healthy')
+    return `HEALTHY${count}: etcd ${isLearner ? 'follows its leader as a learner' : 'serves reads through its quorum'}`;
+  if (running) return 'UNDECIDED: etcd runs, but may not serve its clients, and no check shows why';
+  if (running === null) return 'UNDECIDED: the checks that could run have found no cause';
+  return 'UNDECIDED: etcd is not running, and no check shows why';
 }
 
-function hostLines({ facts, cause, members: [own], memberCount }: Diagnosis): string {
+function hostLines({ cause, members: [own], memberCount }: DoctorResult, facts: DoctorFacts): string {
   const { host, settings } = facts;
   const member = [
-    memberText(settings.name, memberCount),
+    memberText(settings.name, memberCount ?? 0),
     settings.minor ? `etcd 3.${settings.minor}` : 'version unknown',
     ...(own!.clusterId ? [`cluster ${own!.clusterId}`] : []),
     ...(facts.peers.length > 0 ? [] : [own!.state, own!.problem ?? []].flat()),
@@ -38,30 +38,30 @@ function hostLines({ facts, cause, members: [own], memberCount }: Diagnosis): st
 }
 
 /** Shows the cluster ids only if they differ, and the hashes only if there are any. */
-function membersTable(members: readonly MemberRow[]): string {
+function membersTable(members: readonly DoctorMember[]): string {
   const clusterIds = new Set(members.flatMap(({ clusterId }) => clusterId ?? []));
-  const columns: Array<[heading: string, cell: (row: MemberRow) => string | number | undefined]> = [
-    ['name', ({ name, isHere }) => `${name.slice(0, NAME_LENGTH_MAX)}${isHere ? ' (here)' : ''}`],
+  const columns: Array<[heading: string, cell: (row: DoctorMember) => string | number | null]> = [
+    ['name', ({ name, local }) => `${name.slice(0, NAME_LENGTH_MAX)}${local ? ' (here)' : ''}`],
     ['state', ({ state }) => state],
     ['revision', ({ revision }) => revision],
   ];
   if (clusterIds.size > 1) columns.push(['cluster', ({ clusterId }) => clusterId]);
-  if (members.some(({ hash }) => hash !== undefined)) columns.push(['hash', ({ hash }) => hash]);
+  if (members.some(({ hashKv }) => hashKv !== null)) columns.push(['hash', ({ hashKv }) => hashKv]);
   const cells = columns.map(([heading, cell]) => [
     heading,
     ...members.map((row) => escapeControls(String(cell(row) ?? '-'))),
   ]);
   const widths = cells.map((column) => Math.max(...column.map(({ length }) => length)) + 2);
-  const problems = [undefined, ...members.map(({ problem }) => problem)];
+  const problems = [null, ...members.map(({ problem }) => problem)];
   const lines = problems.map((problem, row) => {
     const label = `  ${row === 0 ? 'members' : ''}`.padEnd(LABEL_WIDTH);
     const start = label + cells.map((column, at) => column[row]!.padEnd(widths[at]!)).join('');
-    return problem === undefined ? `${start.trimEnd()}\n` : wrapped(start, problem, LABEL_WIDTH + 2);
+    return problem === null ? `${start.trimEnd()}\n` : wrapped(start, problem, LABEL_WIDTH + 2);
   });
   return lines.join('');
 }
 
-function stepsText(steps: readonly RemedyStep[]): string {
+function stepsText(steps: readonly DoctorStep[]): string {
   const texts = steps.map(({ text, commands }, at) => {
     const heading = wrapped(steps.length > 1 ? `${at + 1}. ` : '', commands.length > 0 ? `${text}:` : text);
     const lines = commands.map((command) => COMMAND_INDENT + command);
@@ -70,24 +70,25 @@ function stepsText(steps: readonly RemedyStep[]): string {
   return texts.join('');
 }
 
-const adviceText = (cause: Cause | undefined): string => (cause?.advice ? wrapped('', cause.advice) : '');
+const adviceText = (cause: DoctorCause | null): string => (cause?.advice ? wrapped('', cause.advice) : '');
 
-export function doctorText(report: Diagnosis, { isReplay = false } = {}): string {
-  const { verdict, cause, warnings, steps, members, notChecked, facts } = report;
+export function doctorText(result: DoctorResult, { isReplay = false } = {}): string {
+  const { verdict, cause, risks, steps, members, notes } = result;
+  const facts = result.facts as DoctorFacts;
   const replay = `facts from ${facts.time} UTC; the commands are for that host, and only as safe as the file`;
-  const lastError = facts.lastError ?? 'none in the log, or there is no log';
+  const lastError = result.lastError ?? 'none in the log, or there is no log';
   return [
-    wrapped('', headlineOf(report)),
+    wrapped('', headline(result)),
     labelled('replay', isReplay ? [replay] : []),
-    hostLines(report),
+    hostLines(result, facts),
     labelled('proof', cause?.proof ?? []),
-    labelled('last error', verdict === 'UNDECIDED' ? [lastError] : []),
+    labelled('last error', verdict === 'undecided' ? [lastError] : []),
     members.length > 1 ? membersTable(members) : '',
-    labelled('note', notChecked),
+    labelled('note', notes),
     stepsText(steps),
     adviceText(cause),
-    ...warnings.map(
-      (one) => `\n${wrapped('WARNING: ', one.summary)}${labelled('proof', one.proof)}${adviceText(one)}`,
+    ...risks.map(
+      (risk) => `\n${wrapped('WARNING: ', risk.summary)}${labelled('proof', risk.proof)}${adviceText(risk)}`,
     ),
   ].join('');
 }

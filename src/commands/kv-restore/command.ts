@@ -1,22 +1,57 @@
 /** The `kv restore` command. */
 import { argument, joinedOption, option, sh, type ShellText, withOperands } from '../../base/text/shell.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
-import { KV_RESTORE_FLAGS, readRestoreKeysOptions, restoredKeysEntry } from './options.ts';
-import type { KeysPreview } from './plan.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
-import { writeError, writeReport } from '../../ui/output.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
-import { dryRunText, keysBesideTable, type NextRun, previewText, restoredKeysText } from './print.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { writeReport } from '../../ui/output.ts';
+import { formatOf } from '../../ui/print/printer.ts';
+import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { dryRunText, type NextRun, outcomeText, previewText } from './print.ts';
+import type { KvRestoreResult } from './types.ts';
 
-export const restore = defineCommand({
+const FLAGS = {
+  prefix: SHARED_FLAGS.prefix,
+  rev: SHARED_FLAGS.rev,
+  until: SHARED_FLAGS.until,
+  if: {
+    kind: 'choice',
+    words: ['absent', 'unchanged', 'any'],
+    default: 'absent',
+    text: 'Write a key only if it is absent, or unchanged since --preview-rev',
+  },
+  'preview-rev': {
+    kind: 'integer',
+    min: 1,
+    text: 'Skip keys that are no longer as at this cluster revision, which --dry-run prints',
+  },
+  leases: {
+    kind: 'choice',
+    words: ['recreate', 'drop'],
+    text: 'Grant new leases for the keys that had one, or drop them',
+  },
+  record: {
+    kind: 'text',
+    writes: 'plain',
+    default: 'kv-restore.jsonl',
+    text: 'Append the writes and the new leases to this file',
+  },
+  'dry-run': SHARED_FLAGS['dry-run'],
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  ...CONNECTION_FLAGS,
+  ...OPTIONAL_HOST_FLAGS,
+} as const satisfies Flags;
+
+export const kvRestoreCommand = defineOperation({
   name: 'kv restore',
   summary: 'Write keys from a file back into a running cluster',
-  detail:
-    'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten. --dry-run prints the command for the real run, with the reviewed revision as its guard. After an interruption, run the same command again. At the end, every selected key is read. Exits with 0 only if each is equal, was named as kept, or was changed by a client after this run wrote it. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
+  detail: [
+    'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten.',
+    '--dry-run prints the command for the real run, with the reviewed revision as its guard. After an interruption, run the same command again.',
+    'At the end, every selected key is read. Exits with 0 only if each is equal, was named as kept, or was changed by a client after this run wrote it. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
+  ],
   operands: { usage: '<file|dir> <key>', min: 2, max: 2, areKeys: true, upstream: 'own' },
-  flags: KV_RESTORE_FLAGS,
+  flags: FLAGS,
   examples: [
     [
       'kv restore backup.db app/ --prefix --endpoints 127.0.0.1:2379 --dry-run',
@@ -28,40 +63,39 @@ export const restore = defineCommand({
       'review setting a key back to an earlier value',
     ],
   ],
-  run,
+  load: async () => (await import('./kv-restore.ts')).kvRestore,
+  inputs: ({ operands }) => operands,
+  text: (result, call) =>
+    result.dryRun ? dryRunText(describeNextRun(call, result)) : outcomeText(result, call.flags.if),
+  status({ missedKeys }) {
+    if (missedKeys.length === 0) return 'good';
+    return missedKeys.every(({ reason }) => reason === 'conflict') ? 'refused' : 'failed';
+  },
+  async run(call, { perform, print }) {
+    const showsPreview = formatOf(call) === 'simple' && !call.flags.quiet;
+    const result = await perform(
+      showsPreview ? { onPreview: (preview) => writeReport(previewText(preview)) } : {},
+    );
+    return print(result.dryRun ? { ...result, ...describeNextRun(call, result) } : result);
+  },
 });
 
-async function run(call: CommandCall<typeof KV_RESTORE_FLAGS>): Promise<ExitStatus> {
-  const { operands } = call;
-  const [path, key] = [operands[0]!, operands[1]!];
-  const print = choosePrinter(call);
-  const format = formatOf(call);
-  const isSimple = format === 'simple';
-  const context = await call.context();
-  const options = await readRestoreKeysOptions(key, call, context);
-  const { restoreKeys } = await import('./kv-restore.ts');
-  const report = await restoreKeys(
-    path,
-    { ...options, onPreview: (preview) => isSimple && writeReport(previewText(preview, path, options)) },
-    context,
-  );
-  const next = options.isDryRun ? nextRun(call, report.preview) : undefined;
-  if (isSimple) writeReport(next ? dryRunText(next) : restoredKeysText(report, options));
-  else print({ entries: [restoredKeysEntry(report, options, next)] });
-  if (format === 'table' || format === 'fields') writeError(keysBesideTable(report, next));
-  if (report.missed.length === 0) return 'good';
-  return report.missed.every(({ reason }) => reason === 'conflict') ? 'refused' : 'failed';
-}
+/**
+ * Writes keys of a backup to a running cluster. Check `complete` or `missedKeys`, because a key that was not written is
+ * not an error. After a dry run, pass on its `previewRev`. Throws `rpc.status`, `kv.preview` and `CorruptError`.
+ */
+export const kvRestore = kvRestoreCommand.call;
 
 /** Returns the command that writes what a dry run has shown. It never contains a password. */
-function nextRun(
-  { flags, given, operands }: CommandCall<typeof KV_RESTORE_FLAGS>,
-  preview: KeysPreview,
+function describeNextRun(
+  { flags, given, operands }: CommandCall<typeof FLAGS>,
+  preview: KvRestoreResult,
 ): NextRun {
   const [path, key] = [operands[0]!, operands[1]!];
   const values = new Map(given);
   const notes: string[] = [];
   values.delete('dry-run');
+  values.delete('quiet');
   // The parser has turned it into --write-out.
   values.delete('json');
   if (given.has('endpoints')) values.set('endpoints', flags.endpoints.join(','));
@@ -78,18 +112,13 @@ function nextRun(
   if (isLatest && isLocalDirectory(path)) values.set('rev', String(preview.sourceRevision));
   if (flags.if === 'any')
     notes.push(`${flagText('if')} any also overwrites every change since this preview.`);
-  const previewRevision = flags.if === 'any' ? undefined : (flags['preview-rev'] ?? preview.clusterRevision);
-  if (previewRevision !== undefined) values.set('preview-rev', String(previewRevision));
+  if (preview.previewRev !== null) values.set('preview-rev', String(preview.previewRev));
   const flagWords = [...values].map(([name, value]) => flagWord(name, value));
-  return {
-    command: sh`etcdkit kv restore ${argument(path)} ${withOperands([key], flagWords)}`,
-    previewRevision,
-    notes,
-  };
+  return { next: [sh`etcdkit kv restore ${argument(path)} ${withOperands([key], flagWords)}`], notes };
 }
 
 function flagWord(name: string, value: string): ShellText {
-  const isBoolean = (KV_RESTORE_FLAGS as Flags)[name]?.kind === 'boolean';
+  const isBoolean = (FLAGS as Flags)[name]?.kind === 'boolean';
   if (!isBoolean) return option(name, value);
   return value === 'true' ? option(name) : joinedOption(name, value);
 }

@@ -8,66 +8,55 @@ import { Pacer } from '../../base/work/pacer.ts';
 import type { Client } from '../../client/client.ts';
 import { grantLease, hasLease, inParts, isEtcdError, isTooLarge, readKeys } from '../../client/kv.ts';
 import { lacksLeader } from '../../client/retry.ts';
-import { type EndpointOptions, withClient } from '../../client/with-client.ts';
+import { withClient } from '../../client/with-client.ts';
 import { CorruptError, type Finding, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../context.ts';
 import { REPLACED_LEASE_TTL } from '../../recovery/salvage/small-buckets.ts';
-import { readState, type StateOptions } from '../../replay/state.ts';
+import { readState } from '../../replay/state.ts';
 import { leaseKey } from '../../store/apply/leases.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { assertOneCluster } from '../../client/one-cluster.ts';
-import { type GuardOptions, isAsInSource, isWrite, type KeysPreview, makePlan, type Plan } from './plan.ts';
+import { scanOf } from '../../store/mvcc/store.ts';
+import { readConnection, readConnectionOrHost } from '../../ui/connection-flags.ts';
+import { flagText } from '../../ui/flags.ts';
+import { assertHostFlag } from '../../ui/host-flags.ts';
+import { keyRangeOf } from '../../ui/key-range.ts';
+import { readUntil } from '../../ui/until.ts';
+import { isAsInSource, isWrite, makePlan, nameKey, type Plan } from './plan.ts';
 import { RestoreRecord } from './record.ts';
-import { batchesOf, type KeySource, readBatch, type SourceKey } from './source.ts';
-
-export interface RestoreKeysOptions
-  extends GuardOptions, Pick<StateOptions, 'walDir' | 'revision' | 'until'> {
-  range: ScanRange;
-  server: EndpointOptions;
-  /** Path of the record, to which the writes are appended. */
-  record: string;
-  isDryRun: boolean;
-  /** Receives the preview before anything is written. */
-  onPreview?: (preview: KeysPreview) => void;
-}
+import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
+import type { KvRestoreOptions, KvRestoreResult, MissReason } from './types.ts';
 
 /**
- * The reason why a key does not have its value. `conflict`: another client changed it, and this run did not write it.
- * `too-large`: the server rejected the request. `expired`: its new lease has ended. `lost`: the cluster acknowledged
- * the write, but has an older state.
- */
-export type MissReason = 'conflict' | 'too-large' | 'expired' | 'lost';
-
-/** The result of `kv restore`. */
-export interface RestoreKeysReport {
-  preview: KeysPreview;
-  writtenCount: number;
-  /** Revision of the last write, or 0. */
-  revision: number;
-  /** Number of keys that had the value of the source in the final read. */
-  equalCount: number;
-  /** Number of keys that a client changed or deleted after this run wrote them. */
-  changedCount: number;
-  /** All other keys, except those that the preview names as kept. The restore is complete if there are none. */
-  missed: Array<{ key: Uint8Array; reason: MissReason }>;
-}
-
-/**
- * Restores the keys. The caller must check `missed`. Throws `CorruptError` before any write if the file is damaged,
+ * Restores the keys. The caller must check `missedKeys`. Throws `CorruptError` before any write if the file is damaged,
  * `kv.clusters` and `rpc.status`.
  */
-export async function restoreKeys(
+export async function kvRestore(
   path: string,
-  options: RestoreKeysOptions,
+  key: string,
+  options: KvRestoreOptions,
   context: Context,
-): Promise<RestoreKeysReport> {
+): Promise<KvRestoreResult> {
+  assertHostFlag(options);
+  const server = options.host
+    ? await readConnectionOrHost(options, context)
+    : readConnection(options, context.environment);
+  if (!server)
+    throw new UsageError(
+      'usage.arguments',
+      `kv restore needs ${flagText('endpoints')} or ${flagText('host')}`,
+    );
+  const range = scanOf(
+    keyRangeOf({ key, end: undefined }, { prefix: options.prefix ?? false, 'from-key': false }),
+  );
+  const until = readUntil({ until: options.until?.toString(), rev: options.rev ?? 0 }, context.notice);
   assertGuard(options);
   const { signal, disk } = context;
-  const { walDir, revision, until, range } = options;
+  const { walDir, rev: revision } = options;
   // The notes name the WAL entries that were skipped. Damage is rejected below.
   const report = ({ severity, message }: Finding): void => {
     if (severity === 'note') context.notice?.(`Note: ${message}`);
@@ -77,19 +66,19 @@ export async function restoreKeys(
     await state.assertDigest();
     using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
     assertUndamaged(state.firstDamage(), path);
-    return await withClient(options.server, signal, (client) =>
-      run({ state, directory, client, options }, context),
+    return await withClient(server, signal, (client) =>
+      run({ path, range, state, directory, client, options }, context),
     );
   });
 }
 
-function assertGuard({ guard, previewRevision, isDryRun }: RestoreKeysOptions): void {
-  if (guard === 'any' && previewRevision !== undefined) {
+function assertGuard({ if: guard, previewRev, dryRun }: KvRestoreOptions): void {
+  if (guard === 'any' && previewRev !== undefined) {
     throw new UsageError('usage', '--if any writes without a guard, so it takes no --preview-rev', {
       hint: 'pass --if unchanged to protect the changes since the preview',
     });
   }
-  if (guard === 'unchanged' && previewRevision === undefined && !isDryRun) {
+  if (guard === 'unchanged' && previewRev === undefined && !dryRun) {
     throw new UsageError('usage', '--if unchanged needs --preview-rev, the revision of a reviewed preview', {
       hint: 'add --dry-run, which prints the preview and the complete command',
     });
@@ -104,22 +93,24 @@ function assertUndamaged(finding: Finding | undefined, path: string): void {
 }
 
 interface Job extends KeySource {
+  path: string;
+  range: ScanRange;
   client: Client;
-  options: RestoreKeysOptions;
+  options: KvRestoreOptions;
 }
 
 /** A job that is being written. */
 interface Run extends Job {
   plan: Plan;
   record: RestoreRecord;
-  report: RestoreKeysReport;
+  report: KvRestoreResult;
   /** Result of the write of each key, by its index. Undefined if the key was not sent or its guard failed. */
   writes: Array<{ revision: number; lease: bigint } | 'too-large' | undefined>;
 }
 
-async function run(job: Job, context: Context): Promise<RestoreKeysReport> {
+async function run(job: Job, context: Context): Promise<KvRestoreResult> {
   const { state, client, options } = job;
-  const { from = Uint8Array.of(0), to = new Uint8Array() } = options.range;
+  const { from = Uint8Array.of(0), to = new Uint8Array() } = job.range;
   if (client.endpoints.length > 1)
     await assertOneCluster(client, { code: 'kv.clusters', action: 'cannot write to' });
   let rejectionCount = 0;
@@ -132,15 +123,29 @@ async function run(job: Job, context: Context): Promise<RestoreKeysReport> {
     clusterId: formatId(clusterId),
     sourceRevision: state.revision,
     range: [from, to].map((key) => Buffer.from(key).toString('base64')).join(' '),
-    guard: options.guard,
-    previewRevision: options.previewRevision ?? clusterRevision,
+    guard: options.if ?? 'absent',
+    previewRevision: options.previewRev ?? clusterRevision,
   };
   using record = new RestoreRecord(options.record, header, context.disk);
   const plan = await makePlan(job, client, { ...options, clusterRevision });
-  const { preview } = plan;
+  const preview = { path: job.path, endpoints: [...client.endpoints], ...plan.preview };
   options.onPreview?.(preview);
-  const report = { preview, writtenCount: 0, revision: 0, equalCount: 0, changedCount: 0, missed: [] };
-  if (options.isDryRun) return report;
+  const { dryRun = false } = options;
+  const report: KvRestoreResult = {
+    ...preview,
+    dryRun,
+    complete: false,
+    writtenCount: 0,
+    revision: null,
+    equalCount: 0,
+    changedCount: 0,
+    missedKeys: [],
+    record: dryRun ? null : options.record,
+    previewRev: dryRun && options.if !== 'any' ? header.previewRevision : null,
+    next: [],
+    notes: [],
+  };
+  if (dryRun) return report;
   if (preview.leasedCount > 0 && options.leases === undefined) {
     throw new UsageError('usage', `nothing was written: ${plural(preview.leasedCount, 'key')} had a lease`, {
       hint: 'pass --leases recreate to let them expire again, or --leases drop to keep them forever',
@@ -149,7 +154,8 @@ async function run(job: Job, context: Context): Promise<RestoreKeysReport> {
   const running: Run = { ...job, plan, record, report, writes: plan.actions.map(() => undefined) };
   if (plan.actions.some(isWrite)) await writeAll(running, context);
   await readBack(running);
-  if (report.missed.length === 0) record.finish();
+  report.complete = report.missedKeys.length === 0;
+  if (report.complete) record.finish();
   return report;
 }
 
@@ -158,7 +164,7 @@ async function writeAll(running: Run, { progress }: Context): Promise<void> {
   const onProgress = progress?.('restoring keys');
   record.begin();
   let doneBytes = 0;
-  for (const batch of batchesOf(running)) {
+  for (const batch of splitIntoBatches(running)) {
     const wanted = batch.filter(({ index }) => isWrite(plan.actions[index]!));
     if (wanted.length > 0) await inParts(wanted, (part) => writePart(part, running));
     for (const { value } of wanted) doneBytes += value.length;
@@ -169,7 +175,7 @@ async function writeAll(running: Run, { progress }: Context): Promise<void> {
 /** Reads every selected key, and adds its outcome to the report. */
 async function readBack(running: Run): Promise<void> {
   const { client, plan, report } = running;
-  for (const batch of batchesOf(running)) {
+  for (const batch of splitIntoBatches(running)) {
     const found = await readBatch(client, batch);
     for (const [i, source] of batch.entries()) {
       const { index, key } = source;
@@ -178,7 +184,7 @@ async function readBack(running: Run): Promise<void> {
       else if (plan.actions[index] !== 'keep') {
         const reason = await explainDifference(key, running.writes[index], live?.modRevision, client);
         if (reason === 'changed') report.changedCount++;
-        else report.missed.push({ key, reason });
+        else report.missedKeys.push({ ...nameKey(key), reason });
       }
     }
   }
@@ -252,7 +258,7 @@ async function send(
   puts: readonly GuardedPut[],
   { client, options }: Job,
 ): Promise<{ outcomes: boolean[]; revision: number }> {
-  const isGuarded = options.guard !== 'any';
+  const isGuarded = options.if !== 'any';
   if (!isGuarded && puts.length === 1) {
     // A value that just fitted into the client's put does not fit into a transaction.
     const { header } = await client.call('Put', puts[0]!.put);

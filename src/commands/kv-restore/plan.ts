@@ -5,41 +5,13 @@ import { isEtcdError } from '../../client/kv.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
 import { knownPrefixOf } from '../../format/kube/registry.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
-import { batchesOf, type KeySource, readBatch, type SourceKey } from './source.ts';
+import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
+import type { KeyAction, KvRestoreOptions, KvRestorePreview, NamedKey } from './types.ts';
 
-/** Condition for writing a key: it is absent, it has not changed since the reviewed preview, or none. */
-export type KeyGuard = 'absent' | 'unchanged' | 'any';
-
-export interface GuardOptions {
-  /** Treatment of keys that have a lease. Required if any of them is to be written. */
-  leases: 'recreate' | 'drop' | undefined;
-  guard: KeyGuard;
-  /**
-   * Revision of the cluster at a reviewed dry run. A key that has changed since is not written. The guard `unchanged`
-   * requires it for writing, and `any` rejects it.
-   */
-  previewRevision?: number | undefined;
-}
-
-/**
- * The action for one key. `same`: the cluster has this value. `keep`: the guard `absent` protects the live key.
- * `conflict`: the key has changed since the reviewed preview.
- */
-export type KeyAction = 'create' | 'overwrite' | 'keep' | 'conflict' | 'same';
-
-export interface KeysPreview {
-  sourceRevision: number;
-  clusterRevision: number;
-  counts: Record<KeyAction, number>;
-  /** Every key that is kept, and the first keys of each other action except `same`. */
-  examples: Array<{ key: Uint8Array; action: KeyAction }>;
-  /** Number of keys to write that have a lease, and that are Kubernetes objects. */
-  leasedCount: number;
-  kubernetesCount: number;
-}
+type GuardOptions = Pick<KvRestoreOptions, 'if' | 'previewRev' | 'leases'>;
 
 export interface Plan {
-  preview: KeysPreview;
+  preview: Omit<KvRestorePreview, 'path' | 'endpoints'>;
   /** Action for each key, by its index. */
   actions: KeyAction[];
   /** Mod revision that each key had in the preview. An absent key has 0. */
@@ -53,6 +25,11 @@ const REVIEW_AGAIN = 'review a new preview: replace --preview-rev with --dry-run
 
 export const isWrite = (action: KeyAction): boolean => action === 'create' || action === 'overwrite';
 
+export function nameKey(bytes: Uint8Array): NamedKey {
+  const key = Buffer.from(bytes);
+  return { key: key.toString(), keyBase64: key.toString('base64') };
+}
+
 /** Throws `bolt.not-found` if no key is selected, and `kv.preview` if the reviewed revision cannot be read. */
 export async function makePlan(
   source: KeySource,
@@ -60,32 +37,35 @@ export async function makePlan(
   options: GuardOptions & { clusterRevision: number },
 ): Promise<Plan> {
   const { path, revision: sourceRevision } = source.state;
-  const { previewRevision, clusterRevision } = options;
-  if (previewRevision !== undefined && previewRevision > clusterRevision) {
-    const reason = `the cluster is at revision ${clusterRevision}, before revision ${previewRevision} of the preview`;
+  const { previewRev, clusterRevision } = options;
+  if (previewRev !== undefined && previewRev > clusterRevision) {
+    const reason = `the cluster is at revision ${clusterRevision}, before revision ${previewRev} of the preview`;
     throw new RefusedError('kv.preview', `nothing was written: ${reason}`, { hint: REVIEW_AGAIN });
   }
-  const counts = { create: 0, overwrite: 0, keep: 0, conflict: 0, same: 0 };
-  const preview: KeysPreview = {
+  const preview: Plan['preview'] = {
     sourceRevision,
     clusterRevision,
-    counts,
-    examples: [],
+    createCount: 0,
+    overwriteCount: 0,
+    keepCount: 0,
+    conflictCount: 0,
+    sameCount: 0,
     leasedCount: 0,
     kubernetesCount: 0,
+    previewedKeys: [],
   };
   const plan: Plan = { preview, actions: [], seenRevisions: [], sizeBytes: 0 };
-  for (const batch of batchesOf(source)) {
+  for (const batch of splitIntoBatches(source)) {
     const found = await readBatch(client, batch);
     // A deleted key has no mod revision, so only an older state shows that it has changed.
-    const needsPast = previewRevision !== undefined && found.includes(undefined);
-    const past = needsPast ? await readAtPreview(client, batch, previewRevision) : [];
+    const needsPast = previewRev !== undefined && found.includes(undefined);
+    const past = needsPast ? await readAtPreview(client, batch, previewRev) : [];
     for (const [i, item] of batch.entries()) {
       const action = actionFor(item, { live: found[i], hasExisted: past[i] !== undefined }, options);
       plan.actions.push(action);
       plan.seenRevisions.push(found[i]?.modRevision ?? 0);
-      const isExample = counts[action]++ < EXAMPLES_MAX && action !== 'same';
-      if (isExample || action === 'keep') preview.examples.push({ key: item.key, action });
+      const isExample = preview[`${action}Count`]++ < EXAMPLES_MAX && action !== 'same';
+      if (isExample || action === 'keep') preview.previewedKeys.push({ ...nameKey(item.key), action });
       if (!isWrite(action)) continue;
       plan.sizeBytes += item.value.length;
       if (item.lease !== 0n) preview.leasedCount++;
@@ -129,10 +109,10 @@ export function isAsInSource(
 function actionFor(
   source: SourceKey,
   { live, hasExisted }: { live: KeyValue | undefined; hasExisted: boolean },
-  { guard, leases, previewRevision = Infinity }: GuardOptions,
+  { if: guard = 'absent', leases, previewRev = Infinity }: GuardOptions,
 ): KeyAction {
   if (!live) return hasExisted ? 'conflict' : 'create';
   if (isAsInSource(live, source, { leases })) return 'same';
-  if (guard === 'absent') return live.createRevision > previewRevision ? 'conflict' : 'keep';
-  return live.modRevision > previewRevision ? 'conflict' : 'overwrite';
+  if (guard === 'absent') return live.createRevision > previewRev ? 'conflict' : 'keep';
+  return live.modRevision > previewRev ? 'conflict' : 'overwrite';
 }

@@ -1,20 +1,21 @@
-/** Formats the preview and the report of `kv restore`. */
+/** The text of the preview and the result of `kv restore`. */
 import { showBytes } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
-import type { MissReason, RestoreKeysOptions, RestoreKeysReport } from './kv-restore.ts';
-import type { KeyAction, KeysPreview } from './plan.ts';
 import { flagText } from '../../ui/flags.ts';
 import { dataLine, labeledLine as line, stepLines, wrapped } from '../../ui/print/text.ts';
+import type {
+  KeyAction,
+  KvRestoreOptions,
+  KvRestorePreview,
+  KvRestoreResult,
+  MissReason,
+  NamedKey,
+} from './types.ts';
 
-type Options = Pick<RestoreKeysOptions, 'server' | 'guard' | 'record' | 'isDryRun'>;
-
-/** The real run that follows a dry run. */
+/** The command that follows a dry run, and the lines to read before it. */
 export interface NextRun {
-  command: ShellText;
-  /** Revision that the command takes as its guard. Undefined if it has no guard. */
-  previewRevision: number | undefined;
-  /** Lines to read before running the command. */
+  next: [ShellText];
   notes: string[];
 }
 
@@ -25,8 +26,11 @@ const MISS_REASONS: Readonly<Record<MissReason, readonly [label: string, text: s
   lost: ['lost', 'written, but the cluster has an older state'],
 };
 
-export function previewText(preview: KeysPreview, path: string, { server }: Options): string {
-  const { sourceRevision, clusterRevision, counts, examples, leasedCount, kubernetesCount } = preview;
+const keyLine = ({ keyBase64 }: NamedKey): string =>
+  dataLine('', `  ${showBytes(Buffer.from(keyBase64, 'base64'))}`);
+
+export function previewText(preview: KvRestorePreview): string {
+  const { path, sourceRevision, clusterRevision, previewedKeys, leasedCount, kubernetesCount } = preview;
   const reasons: Record<KeyAction, string> = {
     create: 'absent in the cluster',
     overwrite: 'different in the cluster',
@@ -34,18 +38,18 @@ export function previewText(preview: KeysPreview, path: string, { server }: Opti
     conflict: 'changed or deleted since the reviewed preview',
     same: 'equal in the cluster',
   };
-  const endpoints = [server.endpoint, ...(server.fallbacks ?? [])].join(',');
+  const endpoints = preview.endpoints.join(',');
   let text = wrapped(
     '',
     `preview of ${path} at revision ${sourceRevision} against ${endpoints} at revision ${clusterRevision}`,
     2,
   );
   for (const [action, reason] of Object.entries(reasons) as Array<[KeyAction, string]>) {
-    if (counts[action] > 0) text += line(action, `${plural(counts[action], 'key')}, ${reason}`);
-    const shown = examples.filter((example) => example.action === action);
-    for (const { key } of shown) text += dataLine('', `  ${showBytes(key)}`);
-    if (shown.length > 0 && counts[action] > shown.length)
-      text += dataLine('', `  and ${counts[action] - shown.length} more`);
+    const count = preview[`${action}Count`];
+    if (count > 0) text += line(action, `${plural(count, 'key')}, ${reason}`);
+    const shown = previewedKeys.filter((key) => key.action === action);
+    text += shown.map(keyLine).join('');
+    if (shown.length > 0 && count > shown.length) text += dataLine('', `  and ${count - shown.length} more`);
   }
   if (leasedCount > 0) text += line('leases', `${plural(leasedCount, 'key')} had a lease`);
   if (kubernetesCount === 0) return text;
@@ -60,16 +64,15 @@ export function previewText(preview: KeysPreview, path: string, { server }: Opti
   );
 }
 
-export function dryRunText({ command, notes }: NextRun): string {
-  return (
-    ['nothing was written', ...notes].map((note) => wrapped('', note, 2)).join('') +
-    stepLines('To write these keys', command)
-  );
+export function dryRunText({ next, notes }: NextRun): string {
+  const lines = ['nothing was written', ...notes].map((note) => wrapped('', note, 2));
+  return lines.join('') + stepLines('To write these keys', next[0]);
 }
 
-export function restoredKeysText(report: RestoreKeysReport, { record, guard }: Options): string {
-  const { writtenCount, revision, equalCount, changedCount, missed } = report;
-  const keyCount = Object.values(report.preview.counts).reduce((sum, count) => sum + count);
+export function outcomeText(result: KvRestoreResult, guard: KvRestoreOptions['if']): string {
+  const { writtenCount, revision, equalCount, changedCount, missedKeys: missed, record } = result;
+  const keyCount =
+    result.createCount + result.overwriteCount + result.keepCount + result.conflictCount + result.sameCount;
   let text =
     writtenCount > 0
       ? `wrote ${plural(writtenCount, 'key')}, up to revision ${revision}; the record is ${record}\n`
@@ -82,7 +85,7 @@ export function restoredKeysText(report: RestoreKeysReport, { record, guard }: O
   for (const [reason, [label, why]] of Object.entries(MISS_REASONS)) {
     const keys = missed.filter((miss) => miss.reason === reason);
     if (keys.length > 0) text += line(label, `${plural(keys.length, 'key')}, ${why}`);
-    for (const { key } of keys) text += dataLine('', `  ${showBytes(key)}`);
+    text += keys.map(keyLine).join('');
     if (keys.length > 0 && reason === 'too-large' && guard !== 'any')
       text += line(
         '',
@@ -91,14 +94,4 @@ export function restoredKeysText(report: RestoreKeysReport, { record, guard }: O
   }
   if (missed.length === 0) return text;
   return `${text}PARTIAL: ${missed.length} of ${plural(keyCount, 'key')} not restored\n`;
-}
-
-/** Names the kept and missed keys, and the next command, for the formats that show only counts. */
-export function keysBesideTable({ preview, missed }: RestoreKeysReport, next: NextRun | undefined): string {
-  const kept = preview.examples.filter(({ action }) => action === 'keep');
-  return [
-    ...kept.map(({ key }) => dataLine('keep', showBytes(key))),
-    ...missed.map(({ key, reason }) => dataLine(MISS_REASONS[reason][0], showBytes(key))),
-    next ? dryRunText(next) : '',
-  ].join('');
 }

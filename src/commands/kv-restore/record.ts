@@ -29,7 +29,7 @@ type RecordLine =
 
 const FILE_MODE = 0o600;
 
-const identityOf = ({ clusterId, sourceRevision, range }: RecordHeader): string =>
+const identifyRun = ({ clusterId, sourceRevision, range }: RecordHeader): string =>
   `${clusterId} ${sourceRevision} ${range}`;
 
 export class RestoreRecord {
@@ -51,7 +51,7 @@ export class RestoreRecord {
     if (all.length > 0 && !('clusterId' in all[0]!)) throw this.#foreign();
     let isSameRestore = false;
     for (const line of all as Array<RecordLine | RecordHeader>) {
-      if ('clusterId' in line) isSameRestore = identityOf(line) === identityOf(header);
+      if ('clusterId' in line) isSameRestore = identifyRun(line) === identifyRun(header);
       else if (isSameRestore) this.#remember(line);
     }
   }
@@ -86,8 +86,8 @@ export class RestoreRecord {
   }
 
   #remember(line: RecordLine | RecordHeader): void {
-    const idOf = (hex: string): bigint => BigInt.asIntN(64, BigInt(`0x${hex}`));
-    if ('lease' in line) this.leases.set(idOf(line.lease), idOf(line.replacedBy));
+    const parseLeaseId = (hex: string): bigint => BigInt.asIntN(64, BigInt(`0x${hex}`));
+    if ('lease' in line) this.leases.set(parseLeaseId(line.lease), parseLeaseId(line.replacedBy));
     else if ('finished' in line) this.leases.clear();
   }
 

@@ -23,7 +23,7 @@ const BATCH_KEYS_MAX = 32;
 const BATCH_BYTES_MAX = 512 << 10;
 
 /** Yields the keys of the source in batches that fit a transaction. */
-export function* batchesOf({ state, directory }: KeySource): Generator<SourceKey[]> {
+export function* splitIntoBatches({ state, directory }: KeySource): Generator<SourceKey[]> {
   let batch: SourceKey[] = [];
   let [index, sizeBytes] = [0, 0];
   for (const entry of directory.live()) {

@@ -16,7 +16,7 @@ const COPY_SUFFIX = '.etcdkit-new';
 const BLOCK_BYTES = 512;
 
 /** Returns the directories of a member. A WAL is first, because a directory with a database looks complete. */
-const directoriesOf = ({ dataDir, walDir }: DataPlace): string[] => [
+const listDirectories = ({ dataDir, walDir }: DataPlace): string[] => [
   ...(walDir === undefined ? [] : [walDir]),
   join(dataDir, MEMBER_DIRECTORY),
 ];
@@ -35,7 +35,7 @@ export async function copyBeside(
     for (const name of listNames(from))
       if (join(from, name) !== separateWal) await copyTree(join(from, name), join(to, name));
   };
-  for (const path of directoriesOf(place)) {
+  for (const path of listDirectories(place)) {
     removeTree(disk, path + COPY_SUFFIX);
     await copyTree(path === place.walDir ? separateWal! : memberDir, path + COPY_SUFFIX);
     syncTree(disk, path + COPY_SUFFIX);
@@ -63,7 +63,7 @@ export function moveDataAside(place: DataPlace, time: string, disk: Disk): strin
 
 /** Renames the result of {@link copyBeside} to the place of the data. */
 export function putInPlace(place: DataPlace, disk: Disk): void {
-  for (const path of directoriesOf(place)) {
+  for (const path of listDirectories(place)) {
     disk.rename(path + COPY_SUFFIX, path);
     disk.syncDirectory(dirname(path));
   }

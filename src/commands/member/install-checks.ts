@@ -59,7 +59,7 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
     throw refuse(`${path} has no directory member`, 'Name the directory NAME.etcd that restore has written.');
   // Root would follow a link, and give its target to the user of etcd.
   const odd = readdirSync(memberDir, { recursive: true, withFileTypes: true }).find(
-    (one) => !one.isFile() && !one.isDirectory(),
+    (entry) => !entry.isFile() && !entry.isDirectory(),
   );
   if (odd)
     throw refuse(`${join(odd.parentPath, odd.name)} is not a regular file`, 'Copy or restore it again.');
@@ -86,7 +86,7 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
     clusterId: formatId(clusterId!),
     memberId: formatId(own.id),
     own,
-    others: schema!.members.filter((one) => one !== own),
+    others: schema!.members.filter((member) => member !== own),
     revision,
     authRevision: schema!.authRevision || 1,
     sizeBytes,
@@ -103,7 +103,7 @@ function readSummaryAt({ dataDir, walDir }: DataPlace): MemberSummary {
 export function isInstalled(place: DataPlace, restored: RestoredDirectory): boolean {
   const { clusterId, memberId, schema } = readSummaryAt(place);
   const { id } = restored.own;
-  const isListed = schema?.members.some((one) => one.id === id) === true;
+  const isListed = schema?.members.some((member) => member.id === id) === true;
   return isListed && memberId === id && formatId(clusterId!) === restored.clusterId;
 }
 
@@ -137,7 +137,7 @@ export function assertNotOfOtherMember(place: DataPlace, { own, others }: Restor
   const old = findOldData(place);
   const { memberId, schema } = old ? readMemberSummary(old) : {};
   const name = schema?.members.find(({ id }) => id === memberId)?.name;
-  if (others.some((one) => one.name === name))
+  if (others.some((other) => other.name === name))
     throw refuse(
       `the directory is for ${own.name}, but ${place.dataDir} has the data of ${name}`,
       `Install ${name}.etcd here.`,
@@ -245,11 +245,11 @@ export function assertPeersReady(
   gone: readonly string[],
 ): void {
   const known = [...restored.others, ...facts.store.members];
-  const nameOf = (peer: PeerFacts): string =>
+  const namePeer = (peer: PeerFacts): string =>
     entryOfPeer(peer)?.name || known.find(({ peerUrls }) => peerUrls.includes(peer.url))?.name || peer.url;
   for (const peer of facts.peers) {
     const { url, reach, clusterId, members, problem } = peer;
-    const name = nameOf(peer);
+    const name = namePeer(peer);
     if (clusterId !== undefined && clusterId !== restored.clusterId)
       throw refuse(
         `${name} runs the old cluster, or one of another restore`,

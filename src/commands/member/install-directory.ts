@@ -10,7 +10,6 @@ import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { compactTime } from '../../host/doctor/gather/nearby.ts';
 import type { Context } from '../../context.ts';
 import { memberDatabaseOf } from '../../datadir/paths.ts';
-import type { ControlReport } from './control.ts';
 import { copyBeside, moveDataAside, putInPlace } from './exchange.ts';
 import {
   assertNotOfOtherMember,
@@ -22,8 +21,9 @@ import {
   readOldData,
   type RestoredDirectory,
 } from './install-checks.ts';
-import { ALREADY_INSTALLED, exchangeStepsOf, type InstallOptions } from './install-plan.ts';
+import { ALREADY_INSTALLED, describeExchange } from './install-plan.ts';
 import { carryOut, LOCK_DIRECTORY, lockOutOthers, refusal } from './local-member.ts';
+import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult } from './types.ts';
 
 const NOT_CHECKED = [
   'not checked: whether all old members are stopped, and whether the others get this same restore',
@@ -34,26 +34,26 @@ const NOT_CHECKED = [
 export async function installInDirectory(
   restored: RestoredDirectory,
   dataDir: string,
-  options: InstallOptions,
+  options: MemberInstallOptions,
   context: Context,
-): Promise<ControlReport> {
+): Promise<MemberInstallResult> {
   const place = { dataDir };
   assertDataDirectory(dataDir, restored);
   // A damaged database is read with recover, which refuses a locked one.
   const old = await readOldData(place, context);
   using _ = await lockDatabase(dataDir, { noLock: options.noLock, signal: context.signal });
   const isDone = isInstalled(place, restored);
-  const { copy, moveAside, putInPlace: put } = exchangeStepsOf(place, restored);
-  const report: ControlReport = {
+  const { copy, moveAside, putInPlace: put } = describeExchange(place, restored);
+  const report: MemberControlPlan = {
     name: restored.own.name,
-    steps: isDone ? [] : [copy, moveAside, put],
     state: 'installed',
-    absent: [],
-    revision: isDone ? undefined : restored.revision,
+    revision: isDone ? null : restored.revision,
+    absentNames: [],
+    steps: isDone ? [] : [copy, moveAside, put],
     keptPaths: [],
     notes: isDone ? [ALREADY_INSTALLED] : NOT_CHECKED,
   };
-  const plan = async (): Promise<ControlReport> => {
+  const plan = async (): Promise<MemberControlPlan> => {
     if (isDone) {
       await assertStillGood(dataDir, context);
       assertUnwritten(place, restored);
@@ -62,16 +62,16 @@ export async function installInDirectory(
     assertNotOfOtherMember(place, restored);
     assertNotOfSameCluster(place, restored);
     assertRoom(place, restored);
-    if (!options.allowsLowerRevision) assertRevisionHolds(old, restored);
+    if (!options.allowLowerRevision) assertRevisionHolds(old, restored);
     return report;
   };
-  const run = async (): Promise<ControlReport> => {
-    options.onStep(copy);
+  const run = async (): Promise<MemberControlPlan> => {
+    options.onStep?.(copy);
     const disk = ownedDisk(context.disk, ownerOf(old?.memberDir ?? dataDir));
     await copyBeside(restored.memberDir, place, { ...context, disk });
-    options.onStep(moveAside);
+    options.onStep?.(moveAside);
     const keptPaths = moveDataAside(place, compactTime(Date.now()), context.disk);
-    options.onStep(put);
+    options.onStep?.(put);
     putInPlace(place, context.disk);
     return { ...report, keptPaths };
   };

@@ -5,21 +5,21 @@
 import { resolve } from 'node:path';
 import { isDirectory, isFile } from '../../base/fs/directory.ts';
 import { ownedDisk, ownerOf } from '../../base/fs/ownership.ts';
-import { ToolError } from '../../errors.ts';
+import { ToolError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { isExpectedData, statusesOf } from '../../host/doctor/model.ts';
 import { dataPlaceOf } from '../../host/host.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
-import { findMemberDir } from '../../datadir/paths.ts';
+import { flagText } from '../../ui/flags.ts';
+import { findSetOption } from '../../ui/options.ts';
 import {
   assertControllable,
-  type ControlReport,
-  controlReportOf,
+  describePlan,
   isStarted,
   START_STEP,
   startAndWait,
-  stopStepOf,
+  describeStop,
 } from './control.ts';
 import { copyBeside, putInPlace } from './exchange.ts';
 import {
@@ -37,28 +37,34 @@ import {
   type RestoredDirectory,
 } from './install-checks.ts';
 import { installInDirectory } from './install-directory.ts';
-import { ALREADY_INSTALLED, exchangeStepsOf, type InstallOptions } from './install-plan.ts';
-import { carryOut, LocalMember, type MemberStep } from './local-member.ts';
+import { ALREADY_INSTALLED, describeExchange } from './install-plan.ts';
+import { carryOut, LocalMember } from './local-member.ts';
+import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult, MemberStep } from './types.ts';
 
 type InstallStepId = 'copy' | 'stop' | 'move-aside' | 'put-in-place' | 'start';
+
+const SERVICE_OPTIONS = ['root', 'installation', 'peer', 'timeout', 'deadline', 'gone'] as const;
 
 /**
  * Installs the restored data directory at `path`, which can also be an archive or a stream. Throws `member.refused`,
  * `member.deadline`, and `host.`, `lock.` and `io.` errors.
  */
-export async function installMember(
+export async function memberInstall(
   path: string,
-  options: InstallOptions,
+  options: MemberInstallOptions,
   context: Context,
-): Promise<ControlReport> {
+): Promise<MemberInstallResult> {
   const { dataDir } = options;
+  const unused = dataDir === undefined ? undefined : findSetOption(options, SERVICE_OPTIONS);
+  if (unused)
+    throw new UsageError('usage', `${flagText('data-dir')} cannot be combined with ${flagText(unused)}`);
+  if (dataDir === undefined && options.noLock)
+    throw new UsageError('usage', `${flagText('no-lock')} needs ${flagText('data-dir')}`);
   const member = dataDir === undefined ? new LocalMember(options, context) : undefined;
   if (member) assertControllable(member, 'install');
   using input = await openInput(path, { isInPlace: true }, context);
   input.assertSound();
-  const checked = await input.withDisplayPaths(readRestoredDirectory(input.path, input.context));
-  // The copy needs the real path of an unpacked directory.
-  const restored = { ...checked, memberDir: findMemberDir(input.path)! };
+  const restored = await readRestoredDirectory(input.path, context);
   return member
     ? await carryOut(new Installation(member, restored, { ...options, path }, context), options, context)
     : await installInDirectory(restored, dataDir!, options, context);
@@ -67,14 +73,14 @@ export async function installMember(
 class Installation {
   readonly #member: LocalMember;
   readonly #restored: RestoredDirectory;
-  readonly #options: InstallOptions & { path: string };
+  readonly #options: MemberInstallOptions & { path: string };
   readonly #context: Context;
   #steps: Array<MemberStep<InstallStepId>> = [];
 
   constructor(
     member: LocalMember,
     restored: RestoredDirectory,
-    options: InstallOptions & { path: string },
+    options: MemberInstallOptions & { path: string },
     context: Context,
   ) {
     this.#member = member;
@@ -87,7 +93,7 @@ class Installation {
     return this.#member.lock();
   }
 
-  async plan(): Promise<ControlReport> {
+  async plan(): Promise<MemberControlPlan> {
     const [member, restored] = [this.#member, this.#restored];
     const { facts } = await this.#look();
     const place = dataPlaceOf(member.host);
@@ -97,13 +103,13 @@ class Installation {
     assertRoom(place, restored, facts.host.freeBytes);
     assertQuota(member.host, restored);
     await this.#assertReplaceable();
-    const { copy, moveAside, putInPlace: put } = exchangeStepsOf(place, restored);
-    this.#steps = [copy, stopStepOf(member), moveAside, put, START_STEP];
-    return controlReportOf(member, this.#steps);
+    const { copy, moveAside, putInPlace: put } = describeExchange(place, restored);
+    this.#steps = [copy, describeStop(member), moveAside, put, START_STEP];
+    return describePlan(member, this.#steps);
   }
 
   /** Plans for data that is already in place. Only an unfinished run may start it. */
-  async #planSecondRun(): Promise<ControlReport> {
+  async #planSecondRun(): Promise<MemberControlPlan> {
     const [member, restored] = [this.#member, this.#restored];
     const { facts } = await this.#look({ isQuick: false });
     // A restore that has never had a leader is unfinished too, unless a member command has stopped it.
@@ -117,15 +123,15 @@ class Installation {
     assertUnwritten(facts.host, restored, Math.max(0, ...revisions));
     if (!isUnfinished && !facts.isRunning) throw nothingRestored('has been stopped since');
     this.#steps = (await isStarted(member)) ? [] : [START_STEP];
-    if (!facts.isRunning) assertPeersReady(facts, restored, this.#options.gone);
+    if (!facts.isRunning) assertPeersReady(facts, restored, this.#options.gone ?? []);
     if (this.#steps.length > 0) {
       assertHostFits(facts, restored);
       member.assertAllowed('start');
     }
-    return controlReportOf(member, this.#steps, [ALREADY_INSTALLED]);
+    return describePlan(member, this.#steps, [ALREADY_INSTALLED]);
   }
 
-  async run(): Promise<ControlReport> {
+  async run(): Promise<MemberControlPlan> {
     const member = this.#member;
     const actions: Record<InstallStepId, () => Promise<void> | void> = {
       copy: () => this.#copy(),
@@ -134,22 +140,22 @@ class Installation {
       'put-in-place': () => putInPlace(member.trustedPlace(), this.#context.disk),
       start: () => this.#start(),
     };
-    member.setDeadline(this.#options.deadlineMs);
+    member.setDeadline(this.#options.deadline);
     // A member that runs is recorded only at its stop, so that an abandoned copy leaves no record.
     if (!member.model.facts.isRunning) this.#record();
     for (const step of this.#steps) {
-      this.#options.onStep(step);
+      this.#options.onStep?.(step);
       await actions[step.id]();
     }
-    const report = controlReportOf(member, this.#steps);
+    const report = describePlan(member, this.#steps);
     // A restored etcd knows the others only by their ids until they have started.
     const names = new Map(this.#restored.others.map(({ id, name }) => [formatId(id), name]));
-    return { ...report, absent: report.absent.map((one) => names.get(one) ?? one) };
+    return { ...report, absentNames: report.absentNames.map((name) => names.get(name) ?? name) };
   }
 
   /** Records the restore, so that `doctor` can print the command that finishes it. */
   #record(): void {
-    const { path, gone, allowsLowerRevision } = this.#options;
+    const { path, gone = [], allowLowerRevision: allowsLowerRevision = false } = this.#options;
     const isLocal = isDirectory(path) || isFile(path);
     const install = isLocal ? { path: resolve(path), gone: [...gone], allowsLowerRevision } : undefined;
     this.#member.record({ purpose: 'install', clusterId: this.#restored.clusterId, install });
@@ -166,8 +172,8 @@ class Installation {
     const { facts } = this.#member.model;
     const place = dataPlaceOf(this.#member.host);
     assertNotOfSameCluster(place, this.#restored);
-    assertPeersReady(facts, this.#restored, this.#options.gone);
-    if (!this.#options.allowsLowerRevision)
+    assertPeersReady(facts, this.#restored, this.#options.gone ?? []);
+    if (!this.#options.allowLowerRevision)
       assertRevisionHolds(await readOldData(place, this.#context), this.#restored);
   }
 

@@ -6,7 +6,7 @@ import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isThere } from '../../base/fs/directory.ts';
 import { lockExclusive } from '../../base/fs/lock.ts';
-import { RefusedError, ToolError } from '../../errors.ts';
+import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { findUntrustedPath } from '../../host/access.ts';
 import { findKubectl, listApiServers, probeApiServer, restartApiServer } from '../../host/api-server.ts';
 import type { StopRecord } from '../../host/doctor/facts.ts';
@@ -25,11 +25,15 @@ import { readMachine } from '../../host/machine.ts';
 import { apiServerOf } from '../../host/readers/static-pod.ts';
 import { holdCommands, runServiceCommands, startCommands } from '../../host/service.ts';
 import type { Context } from '../../context.ts';
-import { type DiagnosisOptions, findDiagnosedHost } from '../doctor/doctor.ts';
+import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../doctor/diagnose.ts';
+import type { DoctorOptions } from '../doctor/types.ts';
 import { moveDataAside } from './exchange.ts';
 import { makeParents, writeFiles } from './host-files.ts';
+import type { MemberChangeOptions, MemberOutcome, MemberStep } from './types.ts';
 
 const POLL_MS = 500;
+const TIMEOUT_MS = 5000;
+const DEADLINE_MS = 600_000;
 /** The kubelet can still start a container just after its manifest has left. */
 const POD_SETTLE_MS = 3000;
 /** Just after a stop, the peers can still list their connections to this member, or be in an election. */
@@ -48,22 +52,6 @@ export const refusal = (verb: string, reason: string, hint: string): RefusedErro
 /** Returns the error `member.refused` for a need of the gate. */
 export const gateRefusal = (verb: string, { need, reason }: UnmetNeed): RefusedError =>
   refusal(verb, reason, NEED_ADVICE[need]);
-
-export interface MemberStep<Id extends string = string> {
-  id: Id;
-  text: string;
-}
-
-/** The options of each command that changes the member of this host. */
-export interface MemberCommandOptions<Plan> extends DiagnosisOptions {
-  isDryRun: boolean;
-  /** Time limit of all steps together, in milliseconds. */
-  deadlineMs: number;
-  /** Receives the plan before any change, and throws to decline it. Returns whether it has waited for an answer. */
-  confirm(plan: Plan): Promise<boolean>;
-  /** Receives each step when it begins. */
-  onStep(step: MemberStep): void;
-}
 
 export interface MemberOperation<Plan> {
   /** Keeps other `member` commands out until the result is disposed. */
@@ -85,20 +73,36 @@ export async function lockOutOthers(directory: string): Promise<Disposable> {
   }
 }
 
+/** Throws `usage` if there is no way to confirm the plan, and `declined` unless the callback returns true. */
+async function confirm<Plan>(plan: Plan, { onConfirm }: MemberChangeOptions<Plan>): Promise<void> {
+  if (!onConfirm)
+    throw new UsageError('usage', 'nothing was changed: the plan is not confirmed', {
+      hint: 'pass the option yes or onConfirm',
+    });
+  // A caller in JavaScript may return an answer such as 'no'.
+  const answer: unknown = await onConfirm(plan);
+  if (answer !== true) throw new RefusedError('declined', 'nothing was changed');
+}
+
 /** Locks, plans, asks and runs. Returns the plan if there is nothing to run. */
 export async function carryOut<Plan extends { steps: readonly MemberStep[] }>(
   operation: MemberOperation<Plan>,
-  options: MemberCommandOptions<Plan>,
+  options: MemberChangeOptions<Plan>,
   { signal }: Context,
-): Promise<Plan> {
-  using _ = options.isDryRun ? undefined : await operation.lock();
+): Promise<Plan & MemberOutcome> {
+  const { dryRun = false } = options;
+  using _ = dryRun ? undefined : await operation.lock();
   const plan = await operation.plan();
-  if (plan.steps.length === 0 || options.isDryRun) return plan;
-  // The cluster can have changed while the operator read the plan.
-  const current = (await options.confirm(plan)) ? await operation.plan() : plan;
-  if (current.steps.length === 0) return current;
+  if (plan.steps.length === 0 || dryRun) return { ...plan, dryRun, changed: false };
+  options.onPlan?.(plan);
+  if (!options.yes) {
+    await confirm(plan, options);
+    // The cluster can have changed while the operator read the plan.
+    const current = await operation.plan();
+    if (current.steps.length === 0) return { ...current, dryRun, changed: false };
+  }
   try {
-    return await operation.run();
+    return { ...(await operation.run()), dryRun, changed: true };
   } catch (error) {
     // Ctrl-C also ends a running systemctl, and the other errors of an interruption say that nothing was changed.
     if (!signal?.aborted) throw error;
@@ -116,7 +120,8 @@ export class LocalMember {
   readonly #context: Context;
   #endMs = Infinity;
 
-  constructor(options: DiagnosisOptions, context: Context) {
+  constructor(given: Omit<DoctorOptions, 'facts'>, context: Context) {
+    const options = readDiagnosisOptions(given, TIMEOUT_MS, context);
     this.host = findDiagnosedHost(options);
     const installation = selectorOf({ ...this.host, dataDir: dataDirOf(this.host) });
     this.#options = this.host.isSelected ? { ...options, installation } : options;
@@ -127,6 +132,11 @@ export class LocalMember {
   reload(): Host {
     this.host = findDiagnosedHost(this.#options);
     return this.host;
+  }
+
+  /** Time limit of each request to a member. */
+  get timeoutMs(): number {
+    return this.#options.timeoutMs;
   }
 
   get #mayControl(): boolean {
@@ -166,8 +176,9 @@ export class LocalMember {
     return dataPlaceOf(this.host);
   }
 
-  setDeadline(durationMs: number): void {
-    this.#endMs = Date.now() + durationMs;
+  /** Limits the time of all further steps. 0 is no limit. */
+  setDeadline(durationMs = DEADLINE_MS): void {
+    this.#endMs = Date.now() + (durationMs || Infinity);
   }
 
   /** Gathers new facts. The peers that were found stay known, although a stopped member gets no calls from them. */

@@ -2,6 +2,7 @@
 import { UsageError } from '../../errors.ts';
 import { findUnmetNeed, type UnmetNeed, WAIVABLE_NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, isAwaited, nameOfPeer } from '../../host/doctor/model.ts';
+import type { MemberReplaceOptions } from './types.ts';
 
 export type ReplaceStepId =
   | 'stop'
@@ -14,12 +15,7 @@ export type ReplaceStepId =
   | 'restart-api'
   | 'promote';
 
-export interface ReplaceChoices {
-  /** The name of another member, whose data wins. This member is then replaced even if it serves, or has other writes. */
-  copyFrom?: string | undefined;
-  /** Whether the new member stays a learner. */
-  staysLearner: boolean;
-}
+type ReplaceChoices = Pick<MemberReplaceOptions, 'copyFrom' | 'standby'>;
 
 /** Returns whether the data on this host is that of a member which has joined, and has no vote or no first start yet. */
 function hasJoined({ facts: { store }, entry, data, doubts }: ClusterModel): boolean {
@@ -30,10 +26,10 @@ function hasJoined({ facts: { store }, entry, data, doubts }: ClusterModel): boo
 /** Returns whether the member serves in its cluster, and nothing speaks against its data. */
 export function isSound(
   { facts, data, doubts, entry }: ClusterModel,
-  { staysLearner }: ReplaceChoices,
+  { standby = false }: ReplaceChoices,
 ): boolean {
   const serves = entry?.isLearner
-    ? staysLearner && entry.hasStarted && hasLeader(facts)
+    ? standby && entry.hasStarted && hasLeader(facts)
     : facts.status?.reads === true;
   const isDoubted = doubts.self.length + doubts.ahead.length > 0;
   return serves && data === 'own' && !facts.store.damage && !facts.store.isUnsaved && !isDoubted;
@@ -41,7 +37,7 @@ export function isSound(
 
 /** By default, a cluster admits one learner at a time. Beside another one, the member joins with a vote. */
 export const joinsAsLearner = ({ members, entry }: ClusterModel): boolean =>
-  members.every((one) => !one.isLearner || one === entry);
+  members.every((member) => !member.isLearner || member === entry);
 
 /** Returns the steps that remain. The settings change before the data moves, so that no start in between can found a cluster. */
 export function planReplacement(model: ClusterModel, choices: ReplaceChoices): ReplaceStepId[] {
@@ -58,7 +54,7 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
     'move-leader': !hasJoined(model) && model.serving.some((peer) => nameOfPeer(peer) === choices.copyFrom),
     start: !hasJoined(model) || !facts.isRunning,
     'restart-api': facts.isOnlyEndpoint && facts.host.kind === 'kubeadm' && facts.host.root === '/',
-    promote: isLearner && !choices.staysLearner,
+    promote: isLearner && !choices.standby,
   };
   return (Object.keys(isNeeded) as ReplaceStepId[]).filter((id) => isNeeded[id]);
 }

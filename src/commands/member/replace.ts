@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import type { Client } from '../../client/client.ts';
 import type { UserLogin } from '../../client/login.ts';
+import { userOf } from '../../client/user.ts';
 import { withClient } from '../../client/with-client.ts';
 import { ToolError } from '../../errors.ts';
 import { parseId } from '../../format/ids.ts';
@@ -26,21 +27,9 @@ import {
 import { editSettings } from '../../host/edit.ts';
 import type { Context } from '../../context.ts';
 import { readForEdit, writeFiles } from './host-files.ts';
-import {
-  carryOut,
-  gateRefusal,
-  LocalMember,
-  type MemberStep,
-  type MemberCommandOptions,
-} from './local-member.ts';
-import {
-  findRefusal,
-  isSound,
-  joinsAsLearner,
-  planReplacement,
-  type ReplaceChoices,
-  type ReplaceStepId,
-} from './replace-plan.ts';
+import { carryOut, gateRefusal, LocalMember } from './local-member.ts';
+import { findRefusal, isSound, joinsAsLearner, planReplacement, type ReplaceStepId } from './replace-plan.ts';
+import type { MemberReplaceOptions, MemberReplacePlan, MemberReplaceResult } from './types.ts';
 
 /** Longest time for which the cluster runs without a member that could still return. An election takes a few seconds. */
 const UNDO_AFTER_MS = 30_000;
@@ -55,31 +44,8 @@ interface ApiMember {
   isLearner: boolean;
 }
 
-/** The plan, and after the run also the result, of `member replace`. */
-export interface ReplaceReport {
-  name: string;
-  /** It is empty if the member is sound. */
-  steps: MemberStep[];
-  /** The names of the voters whose data it gets. */
-  sources: string[];
-  /** The evidence of writes that only this member may have, and that `copyFrom` gives up. */
-  loss: string | undefined;
-  /** The id in hex, and the revision. After a run, they are those of the new member. */
-  memberId: string | undefined;
-  revision: number | undefined;
-  /** The paths under which the old data is kept. */
-  keptPaths: string[];
-  notChecked: string[];
-  /** The active alarms in lower case. */
-  alarms: string[];
-}
-
-export interface ReplaceOptions extends MemberCommandOptions<ReplaceReport>, ReplaceChoices {
-  user: UserLogin | undefined;
-}
-
 /** Throws `member.refused` if the gate forbids it, `member.deadline`, and `host.`, `io.` and `rpc.` errors. */
-export function replaceMember(options: ReplaceOptions, context: Context): Promise<ReplaceReport> {
+export function memberReplace(options: MemberReplaceOptions, context: Context): Promise<MemberReplaceResult> {
   return carryOut(new Replacement(options, context), options, context);
 }
 
@@ -96,11 +62,14 @@ const STEP_TEXTS: Record<ReplaceStepId, (model: ClusterModel) => string> = {
 };
 
 class Replacement {
-  readonly #options: ReplaceOptions;
+  readonly #options: MemberReplaceOptions;
   readonly #context: Context;
   readonly #member: LocalMember;
+  readonly #user: UserLogin | undefined;
 
-  constructor(options: ReplaceOptions, context: Context) {
+  constructor(options: MemberReplaceOptions, context: Context) {
+    const { ETCDCTL_USER: user, ETCDCTL_PASSWORD: password } = context.environment;
+    this.#user = userOf(user || undefined, password || undefined);
     this.#member = new LocalMember(options, context);
     this.#options = options;
     this.#context = context;
@@ -110,7 +79,7 @@ class Replacement {
     return this.#member.lock();
   }
 
-  async plan(): Promise<ReplaceReport> {
+  async plan(): Promise<MemberReplacePlan> {
     const model = await this.#member.look();
     const ids = planReplacement(model, this.#options);
     // A member that seems sound may only not have been compared, so the others must be fit in any case.
@@ -129,14 +98,14 @@ class Replacement {
       // Only the role root may list the users, and change the members.
       await this.#call((client) => client.call('UserList', {}));
     } catch (error) {
-      throw new ToolError('rpc.status', `cannot change the members: ${statusMessageOf(error)}`, {
+      throw new ToolError('rpc.status', `cannot change the members: ${readStatusMessage(error)}`, {
         hint: 'if the cluster has users, export ETCDCTL_USER=root and ETCDCTL_PASSWORD',
       });
     }
   }
 
-  async run(): Promise<ReplaceReport> {
-    this.#member.setDeadline(this.#options.deadlineMs);
+  async run(): Promise<MemberReplacePlan> {
+    this.#member.setDeadline(this.#options.deadline);
     const before = this.#member.model;
     let ids = planReplacement(before, this.#options);
     const { steps } = this.#report(ids);
@@ -151,7 +120,7 @@ class Replacement {
     await this.#runSteps(ids.filter((id) => !REVERSIBLE_STEPS.includes(id)));
     await this.#member.waitFor(() => this.#describeUnfinished());
     await this.#member.waitForApi();
-    return { ...this.#report([]), steps, notChecked: describeUncompared(before) };
+    return { ...this.#report([]), steps, notes: describeUncompared(before) };
   }
 
   async #runSteps(ids: readonly ReplaceStepId[]): Promise<void> {
@@ -167,25 +136,25 @@ class Replacement {
       promote: () => this.#promote(),
     };
     for (const id of ids) {
-      this.#options.onStep({ id, text: STEP_TEXTS[id](this.#member.model) });
+      this.#options.onStep?.({ id, text: STEP_TEXTS[id](this.#member.model) });
       await actions[id]();
     }
   }
 
-  #report(ids: readonly ReplaceStepId[]): ReplaceReport {
+  #report(ids: readonly ReplaceStepId[]): MemberReplacePlan {
     const model = this.#member.model;
     const { facts, serving, entry } = model;
     const alarms = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type));
     return {
       name: facts.settings.name,
+      memberId: entry?.id ?? null,
+      revision: facts.status?.revision ?? null,
       steps: ids.map((id) => ({ id, text: STEP_TEXTS[id](model) })),
-      sources: serving.map(nameOfPeer),
-      loss: (ids.includes('stop') && NEEDS.nothingLost(model)) || undefined,
-      memberId: entry?.id,
-      revision: facts.status?.revision,
+      sourceNames: serving.map(nameOfPeer),
+      loss: (ids.includes('stop') && NEEDS.nothingLost(model)) || null,
       keptPaths: this.#member.keptPaths,
-      notChecked: describeUncompared(model),
-      alarms: [...new Set(alarms)],
+      alarmTypes: [...new Set(alarms)],
+      notes: describeUncompared(model),
     };
   }
 
@@ -195,10 +164,15 @@ class Replacement {
       (a, b) => Number(b.status.role === 'leader') - Number(a.status.role === 'leader'),
     );
     const [endpoint = '', ...fallbacks] = ranked.map(({ status }) => status.clientUrl);
-    const { user, timeoutMs: dialTimeoutMs } = this.#options;
-    const { host } = this.#member;
+    const { host, timeoutMs: dialTimeoutMs } = this.#member;
     return withClient(
-      { ...hostConnectionOf(host, await readPairFiles(host)), endpoint, fallbacks, user, dialTimeoutMs },
+      {
+        ...hostConnectionOf(host, await readPairFiles(host)),
+        endpoint,
+        fallbacks,
+        user: this.#user,
+        dialTimeoutMs,
+      },
       this.#context.signal,
       use,
     );
@@ -213,7 +187,7 @@ class Replacement {
     const attempt = async (client: Client): Promise<undefined> => {
       if (!isDone((await client.call('MemberList', {})).members)) await send(client);
     };
-    return this.#member.waitFor(() => this.#call(attempt).catch(statusMessageOf), { limitMs });
+    return this.#member.waitFor(() => this.#call(attempt).catch(readStatusMessage), { limitMs });
   }
 
   /** Returns the steps after the stop. This member can have taken further writes, and another one can have failed. */
@@ -257,7 +231,7 @@ class Replacement {
 
   #remove(): Promise<void> {
     const id = parseId(this.#member.model.entry!.id)!;
-    const isGone = (members: ApiMember[]): boolean => members.every((one) => one.id !== id);
+    const isGone = (members: ApiMember[]): boolean => members.every((member) => member.id !== id);
     return this.#changeMembers(isGone, (client) => client.call('MemberRemove', { id }), UNDO_AFTER_MS);
   }
 
@@ -265,7 +239,7 @@ class Replacement {
     const { peerUrls } = this.#member.model.facts.settings;
     const request = { peerUrls, isLearner: joinsAsLearner(this.#member.model) };
     const isListed = (members: Array<{ peerUrls: string[] }>): boolean =>
-      members.some((one) => haveCommonUrl(one.peerUrls, peerUrls));
+      members.some((member) => haveCommonUrl(member.peerUrls, peerUrls));
     await this.#changeMembers(isListed, (client) => client.call('MemberAdd', request));
     // etcd exits at its first start if the member that it asks lacks the new entry.
     await this.#member.waitFor(async () => {
@@ -286,7 +260,7 @@ class Replacement {
       const targetId = parseId(entryOfPeer(source)!.id)!;
       return await this.#call((client) => client.call('MoveLeader', { targetId })).then(
         () => undefined,
-        statusMessageOf,
+        readStatusMessage,
       );
     });
   }
@@ -310,7 +284,8 @@ class Replacement {
       );
     });
     const id = parseId(this.#member.model.entry!.id)!;
-    const isVoter = (members: ApiMember[]): boolean => members.some((one) => one.id === id && !one.isLearner);
+    const isVoter = (members: ApiMember[]): boolean =>
+      members.some((member) => member.id === id && !member.isLearner);
     await this.#changeMembers(isVoter, (client) => client.call('MemberPromote', { id }));
   }
 
@@ -321,7 +296,7 @@ class Replacement {
 }
 
 /** Returns the message with which etcd has rejected a call. Throws any other error. */
-function statusMessageOf(error: unknown): string {
+function readStatusMessage(error: unknown): string {
   if (error instanceof ToolError && error.code === 'rpc.status') return error.message;
   throw error;
 }

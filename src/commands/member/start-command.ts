@@ -1,17 +1,30 @@
 /** The `member start` command. */
-import { defineCommand } from '../../ui/command.ts';
-import { PLAN_FLAGS, runControl } from './plan-print.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { openDialogue, PLAN_FLAGS } from './plan-command.ts';
+import { controlPlanText, controlText } from './plan-text.ts';
+import type { MemberControlPlan } from './types.ts';
 
-export const start = defineCommand({
+export const memberStartCommand = defineOperation({
   name: 'member start',
   summary: "Start this host's member, as after member stop",
-  detail:
-    'Works for a static pod, a systemd unit and a Docker container. Run it as root. It refuses with 4 if the data is missing, damaged, or not that of the running peers. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for.',
+  detail: [
+    'Works for a static pod, a systemd unit and a Docker container. Run it as root.',
+    'It refuses with 4 if the data is missing, damaged, or not that of the running peers. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for.',
+  ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: PLAN_FLAGS,
   examples: [['member start', 'check the data, ask, and start the member']],
-  async run(call) {
-    const { startLocalMember } = await import('./control.ts');
-    await runControl(call, 'start', startLocalMember);
+  load: async () => (await import('./control.ts')).memberStart,
+  text: (result) => controlText(result, 'start'),
+  async run(call, { perform, print }) {
+    const dialogue = await openDialogue(call, (plan: MemberControlPlan) => controlPlanText(plan, 'start'));
+    return print(await perform(dialogue));
   },
 });
+
+/**
+ * Starts the etcd of this host, if its data is fit for its cluster.
+ * It needs the option `yes` or `onConfirm`, and never prompts. Throws `declined`, `member.refused`, `member.deadline`,
+ * and `host.` errors.
+ */
+export const memberStart = memberStartCommand.call;

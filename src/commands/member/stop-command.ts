@@ -1,17 +1,30 @@
 /** The `member stop` command. */
-import { defineCommand } from '../../ui/command.ts';
-import { PLAN_FLAGS, runControl } from './plan-print.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { openDialogue, PLAN_FLAGS } from './plan-command.ts';
+import { controlPlanText, controlText } from './plan-text.ts';
+import type { MemberControlPlan } from './types.ts';
 
-export const stop = defineCommand({
+export const memberStopCommand = defineOperation({
   name: 'member stop',
   summary: "Stop this host's member, also for the next reboot",
-  detail:
-    'Works for a static pod, a systemd unit and a Docker container. Run it as root. On kubeadm, it also stops the API server, the controller manager and the scheduler. It goes on even if the cluster loses its quorum, as before a restore. member start and member install undo it.',
+  detail: [
+    'Works for a static pod, a systemd unit and a Docker container. Run it as root.',
+    'On kubeadm, it also stops the API server, the controller manager and the scheduler. It goes on even if the cluster loses its quorum, as before a restore. member start and member install undo it.',
+  ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: PLAN_FLAGS,
   examples: [['member stop', 'show the plan, ask, and stop the member']],
-  async run(call) {
-    const { stopLocalMember } = await import('./control.ts');
-    await runControl(call, 'stop', stopLocalMember);
+  load: async () => (await import('./control.ts')).memberStop,
+  text: (result) => controlText(result, 'stop'),
+  async run(call, { perform, print }) {
+    const dialogue = await openDialogue(call, (plan: MemberControlPlan) => controlPlanText(plan, 'stop'));
+    return print(await perform(dialogue));
   },
 });
+
+/**
+ * Stops the etcd of this host, also for the next reboot, until `memberStart` or `memberInstall`.
+ * It needs the option `yes` or `onConfirm`, and never prompts. Throws `declined`, `member.refused`, `member.deadline`,
+ * and `host.` errors.
+ */
+export const memberStop = memberStopCommand.call;

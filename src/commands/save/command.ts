@@ -1,26 +1,37 @@
 /** The `snapshot save` command. */
-import { fetchEntry, runSave, SAVE_FLAGS, saveEntry } from './options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import { type Flags } from '../../ui/flags.ts';
-import { writeReport } from '../../ui/output.ts';
-import { choosePrinter } from '../../ui/print/printer.ts';
-import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
-import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { UsageError } from '../../errors.ts';
+import { type Flags, flagText } from '../../ui/flags.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { saveText } from './print.ts';
-import { fetchText } from './print-server.ts';
 
 const FLAGS = {
-  ...SAVE_FLAGS,
+  ...CONNECTION_FLAGS,
+  ...HOST_FLAGS,
+  'data-dir': SHARED_FLAGS['data-dir'],
+  'wal-dir': SHARED_FLAGS['wal-dir'],
+  output: {
+    ...SHARED_FLAGS.output,
+    writes: 'stream',
+    text: 'Write the backup to this new file; - is stdout, and .gz is gzip',
+    isRequired: true,
+  },
+  'target-version': SHARED_FLAGS['target-version'],
+  'ignore-cluster-id': SHARED_FLAGS['ignore-cluster-id'],
+  'keep-tail': SHARED_FLAGS['keep-tail'],
+  'accept-loss': { kind: 'boolean', text: 'Save what is left, even if the last writes of the WAL are lost' },
   verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
-type SaveCall = CommandCall<typeof FLAGS>;
-
-export const save = defineCommand({
+export const saveCommand = defineOperation({
   name: 'snapshot save',
   summary: 'Save a backup from a running server or a stopped member',
-  detail:
-    'With --output, the argument is the data directory of a stopped member. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved. The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then. The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would. If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
+  detail: [
+    'With --output, the argument is the data directory of a stopped member. Without it, the argument names the backup, as with etcdctl. Without --endpoints and a directory, the etcd of this host is saved.',
+    'The backup appears only after it has been verified; for stdout, it is staged in TMPDIR until then.',
+    'The database of a stopped member lags behind its WAL, so a plain copy of member/snap/db loses the last acknowledged writes. This command checks every WAL record and applies it as a server would.',
+    'If the cluster has other voting members, the last writes may not be known to be committed; the command then needs --keep-tail or --accept-loss. The data directory is not changed.',
+  ],
   operands: { usage: '[dir|output]', min: 0, max: 1, flags: ['output', 'data-dir'], upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -32,20 +43,23 @@ export const save = defineCommand({
       'save a member whose WAL is on a separate disk',
     ],
   ],
-  run,
+  load: async () => (await import('./save.ts')).save,
+  inputs: () => [],
+  text: (result, { flags }) => saveText(result, flags),
+  async run(call, { perform, print }) {
+    const { flags } = call;
+    if (flags.verbose && flags['data-dir'] === undefined)
+      throw new UsageError('usage.arguments', `${flagText('verbose')} requires ${flagText('data-dir')}`);
+    const result = await perform();
+    const { log } = await call.context();
+    if (flags['write-out'] !== 'simple')
+      for (const warning of result.warnings) log.warn({ path: result.path }, warning);
+    return print(result);
+  },
 });
 
-async function run(call: SaveCall): Promise<void> {
-  const print = choosePrinter(call);
-  const isSimple = call.flags['write-out'] === 'simple';
-  const context = await call.context();
-  const report = await runSave(call, context);
-  if ('endpoint' in report) {
-    if (isSimple) writeReport(fetchText(report));
-    else print({ entries: [fetchEntry(report)] });
-  } else if (isSimple) writeVerdicts(call, saveText(report, { isVerbose: call.flags.verbose }));
-  else {
-    for (const warning of report.warnings) context.log.warn({ path: report.path }, warning);
-    print({ entries: [saveEntry(report)] });
-  }
-}
+/**
+ * Saves a backup of the stopped member in `dataDir`, or of a running server. Throws `rpc.status`,
+ * `restore.target-exists`, `CorruptError`, and `recover.loss` unless `acceptLoss` is set.
+ */
+export const save = saveCommand.call;

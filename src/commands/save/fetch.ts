@@ -32,7 +32,7 @@ export interface FetchOptions extends Omit<EndpointOptions, 'fallbacks'> {
   canReplace?: boolean | undefined;
 }
 
-/** The result of `save` from a running server. Sizes are in bytes, and times are in milliseconds. */
+/** A backup that was fetched from a server. */
 export interface FetchReport {
   endpoint: string;
   output: string;
@@ -71,7 +71,7 @@ async function hasWrongDigest(path: string, { sizeBytes, sha256 }: ReceivedBacku
   if (source.size !== sizeBytes) return true;
   using digest = startSha256({ path, length: sizeBytes - TRAILER_SIZE });
   const digests = [await digest.result, readAt(source, sizeBytes - TRAILER_SIZE, TRAILER_SIZE)];
-  return digests.some((one) => compareBytes(one, sha256) !== 0);
+  return digests.some((found) => compareBytes(found, sha256) !== 0);
 }
 
 /** Renames a backup that failed its check, such as to `backup.db.damaged`. Returns the error that names the file. */

@@ -1,41 +1,54 @@
-/** Formats the report of a backup saved from a data directory: applied, rejected and skipped WAL entries. */
-import { humanizeBytes } from '../../base/text/humanize.ts';
+/** The text of `snapshot save`. */
+import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { describeAssumption } from '../../recovery/recover-summary.ts';
-import type { SaveReport } from './save.ts';
 import { BASE_NAMES } from '../../replay/member-replay.ts';
 import { labeledLine as line, tookLine, wrapped } from '../../ui/print/text.ts';
+import type { SaveReplay, SaveResult } from './types.ts';
 
 /** Maximum number of rejected requests printed. The rest are only counted. */
 const SHOWN_REJECTIONS = 10;
 
 const BASES = { ...BASE_NAMES, backup: 'a backup', 'salvaged records': 'the salvaged records' };
 
-/** Returns the text report. */
-export function saveText(report: SaveReport, { isVerbose }: { isVerbose: boolean }): string {
-  const { from, to, lastIndex, rejected } = report;
-  let text = wrapped('', `saved ${report.path} as ${report.output}: ${report.summary}`, 2);
-  for (const warning of report.warnings) text += line('warning', warning);
-  text += line('base', `${BASES[report.base]}, at entry ${from}, revision ${report.revisionBefore}`);
-  text += line(
-    'WAL',
-    to > from
-      ? `entries ${from + 1} to ${to}${isVerbose ? `: ${requestsText(report)}` : ''}`
-      : 'nothing to add',
-  );
-  for (const { index, what, reason } of rejected.slice(0, SHOWN_REJECTIONS))
-    text += line('no effect', `entry ${index} (${what}) failed in the cluster too: ${reason}`);
-  if (rejected.length > SHOWN_REJECTIONS) text += line('', `and ${rejected.length - SHOWN_REJECTIONS} more`);
-  if (lastIndex > to) {
-    const why = 'the WAL does not show that they were committed';
-    text += line('left out', `entries ${to + 1} to ${lastIndex}: ${why}`);
-  }
-  for (const sentence of describeAssumption(report)) text += line('assumed', sentence);
-  const digest = Buffer.from(report.sha256).toString('hex');
-  text += line('backup', `revision ${report.revision}, ${humanizeBytes(report.sizeBytes)}`);
-  text += line('SHA-256', digest);
-  return text + tookLine(report.tookMs);
+export function saveText(result: SaveResult, { verbose }: { verbose: boolean }): string {
+  const source = result.replay ? memberLines(result, result.replay, verbose) : serverLines(result);
+  return source + line('SHA-256', result.sha256) + tookLine(result.tookMs);
 }
 
-function requestsText({ counts }: SaveReport): string {
-  return [...counts].map(([what, count]) => `${count} ${what}`).join(', ');
+function serverLines({
+  endpoint,
+  output,
+  storageVersion,
+  revision,
+  keyCount,
+  sizeBytes,
+}: SaveResult): string {
+  return (
+    `saved ${endpoint} as ${output}\n` +
+    line('server', storageVersion === null ? 'version not reported' : `storage version ${storageVersion}`) +
+    line(
+      'backup',
+      `revision ${revision}, ${plural(keyCount ?? 0, 'key')}, ${humanizeBytes(sizeBytes)}, verified`,
+    )
+  );
+}
+
+function memberLines(result: SaveResult, replay: SaveReplay, verbose: boolean): string {
+  const { baseIndex, appliedIndex, lastIndex, rejected } = replay;
+  let text = wrapped('', `saved ${result.path} as ${result.output}: ${replay.summary}`, 2);
+  for (const warning of result.warnings) text += line('warning', warning);
+  text += line('base', `${BASES[replay.base]}, at entry ${baseIndex}, revision ${replay.baseRevision}`);
+  const requests = replay.requests.map(({ kind, entryCount }) => `${entryCount} ${kind}`).join(', ');
+  const entries = `entries ${baseIndex + 1} to ${appliedIndex}${verbose ? `: ${requests}` : ''}`;
+  text += line('WAL', appliedIndex > baseIndex ? entries : 'nothing to add');
+  for (const { index, kind, reason } of rejected.slice(0, SHOWN_REJECTIONS))
+    text += line('no effect', `entry ${index} (${kind}) failed in the cluster too: ${reason}`);
+  if (rejected.length > SHOWN_REJECTIONS) text += line('', `and ${rejected.length - SHOWN_REJECTIONS} more`);
+  if (lastIndex > appliedIndex) {
+    const why = 'the WAL does not show that they were committed';
+    text += line('left out', `entries ${appliedIndex + 1} to ${lastIndex}: ${why}`);
+  }
+  for (const sentence of describeAssumption({ uncoveredCount: replay.uncoveredCount ?? 0 }))
+    text += line('assumed', sentence);
+  return text + line('backup', `revision ${result.revision}, ${humanizeBytes(result.sizeBytes)}`);
 }

@@ -1,4 +1,4 @@
-/** The report of `doctor`. The types of the library include this file, so it must not import the schema of the facts. */
+/** The parts of a diagnosis. */
 import type { ShellText } from '../../base/text/shell.ts';
 import type { CauseId } from './causes.ts';
 
@@ -41,5 +41,4 @@ export interface DoctorReport {
   memberCount: number;
   /** A sentence for each check that did not run. */
   notChecked: string[];
-  facts: { isRunning: boolean; unobserved?: string | undefined; lastError?: string | undefined };
 }

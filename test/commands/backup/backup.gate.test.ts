@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { ToolError } from '../../../src/errors.ts';
 import { type Context, plainContext } from '../../../src/context.ts';
 import { isNamedAsBackup } from '../../../src/input/layouts.ts';
-import { type BackupOptions, type BackupReport, takeBackup } from '../../../src/commands/backup/backup.ts';
+import { backup, type BackupOptions, type BackupResult } from '../../../src/commands/backup/backup.ts';
 import { doubtAboutNewest, formatBackupName } from '../../../src/input/backup-name.ts';
 import { verifySnapshot } from '../../../src/commands/verify/verify.ts';
 import { plantMember } from '../../check/directories.ts';
@@ -19,11 +19,15 @@ import { HANG_MS } from '../../support/tier.ts';
 function run(
   { endpoint }: BackupSource,
   destination: string,
-  options: Partial<BackupOptions> = {},
+  { fallbacks = [], ...options }: BackupOptions & { fallbacks?: string[] } = {},
   over: Partial<Context> = {},
-): Promise<BackupReport> {
+): Promise<BackupResult> {
   const context = plainContext({ disk: hastyDisk(), networkTimeoutMs: 0, ...over });
-  return takeBackup({ endpoint, destination, keep: 1, dialTimeoutMs: HANG_MS, ...options }, context);
+  return backup(
+    destination,
+    { endpoints: [endpoint, ...fallbacks], keep: 1, dialTimeout: HANG_MS, ...options },
+    context,
+  );
 }
 
 const nameOf = (clusterId: bigint, timeMs = 0): string =>
@@ -35,15 +39,15 @@ test('keeps the newest backups of the cluster, and every file that it did not na
   const folder = writeFiles(scratch(t), Object.fromEntries(others.map((name) => [name, Buffer.alloc(1)])));
   const names: string[] = [];
   for (source.revision = 8; source.revision <= 10; source.revision++)
-    names.push(basename((await run(source, folder, { keep: 2 })).path));
+    names.push(basename((await run(source, folder, { keep: 2 })).output));
   assert.deepEqual(readdirSync(folder), [...others, ...names.slice(1)].sort());
   assert.ok(isNamedAsBackup(names[2]!));
   assert.equal(statSync(join(folder, names[2]!)).mode & 0o777, 0o600);
 });
 
 test('encrypts, and reads the result back without the secret key', async (t) => {
-  const { path } = await run(await startBackupSource(t), join(scratch(t), 'a', 'b'), {
-    recipients: [RECIPIENT],
+  const { output: path } = await run(await startBackupSource(t), join(scratch(t), 'a', 'b'), {
+    encryptTo: [RECIPIENT],
   });
   assert.equal((await verifySnapshot(path, {}, plainContext())).verdict, 'UNCHECKED');
   assert.equal((await verifySnapshot(path, {}, plainContext({ identities: [IDENTITY] }))).verdict, 'GOOD');
@@ -52,7 +56,7 @@ test('encrypts, and reads the result back without the secret key', async (t) => 
 test('rejects a secret key as a recipient without repeating it, and a data directory', async (t) => {
   const source = await startBackupSource(t);
   const folder = scratch(t);
-  await assert.rejects(run(source, folder, { recipients: [IDENTITY] }), {
+  await assert.rejects(run(source, folder, { encryptTo: [IDENTITY] }), {
     message: 'recipient 1 is not a public key of age',
   });
   plantMember(folder);
@@ -67,23 +71,23 @@ test('keeps the last full backup for 3N runs after a wipe, while the cluster gro
   const full = await run(source, folder, { keep });
   source.revision = 3;
   const wiped = await run(source, folder, { keep });
-  assert.equal(wiped.failure?.code, 'backup.regressed');
+  assert.equal(wiped.failure, 'backup.regressed');
   const later: string[] = [];
   while (later.length < 3 * keep) {
     source.revision += 2;
-    const { path, failure, warnings } = await run(source, folder, { keep });
-    assert.equal(failure, undefined);
-    assert.ok(warnings.join().includes(`${full.path} and ${wiped.path} are kept`));
+    const { output: path, failure, warnings } = await run(source, folder, { keep });
+    assert.equal(failure, null);
+    assert.ok(warnings.join().includes(`${full.output} and ${wiped.output} are kept`));
     later.push(path);
   }
   const paths = readdirSync(folder).map((name) => join(folder, name));
-  assert.deepEqual(paths, [full.path, wiped.path, ...later.slice(-keep)]);
+  assert.deepEqual(paths, [full.output, wiped.output, ...later.slice(-keep)]);
 });
 
 test('warns of a stored backup with a later time', async (t) => {
   const folder = writeFiles(scratch(t), { [nameOf(7n, Date.UTC(2999, 0))]: Buffer.alloc(600) });
   const { warnings, failure, keptCount } = await run(await startBackupSource(t), folder);
-  assert.deepEqual([failure, keptCount], [undefined, 2]);
+  assert.deepEqual([failure, keptCount], [null, 2]);
   assert.match(warnings.join(), /check the clock/);
 });
 
@@ -109,7 +113,7 @@ test('doubts the newest backup if its cluster has replaced one with a higher rev
 
 test('stores a backup on a file system that refuses chmod', async (t) => {
   const disk = { ...hastyDisk(), setMode: () => assert.fail('chmod was called') };
-  assert.equal((await run(await startBackupSource(t), scratch(t), {}, { disk })).failure, undefined);
+  assert.equal((await run(await startBackupSource(t), scratch(t), {}, { disk })).failure, null);
 });
 
 test('passes over a member without a leader, and one with a damaged database', async (t) => {
@@ -161,7 +165,10 @@ test('passes over a member that has started a cluster of its own, and warns if i
     await startBackupSource(t),
   ];
   const folder = scratch(t);
-  assert.equal((await run(wiped, folder, { fallbacks: [old.endpoint] })).clusterId, old.clusterId);
+  assert.equal(
+    (await run(wiped, folder, { fallbacks: [old.endpoint] })).clusterId,
+    old.clusterId.toString(16),
+  );
   assert.match((await run(wiped, folder)).warnings.join(), /it may be new or wiped/);
 });
 
@@ -187,7 +194,7 @@ test('a job that another one overtakes neither removes its backup nor reports a 
     Object.assign(source, { revision: 6, beforeSending: async () => {} });
     return run(source, folder);
   };
-  assert.equal((await run(source, folder)).failure, undefined);
+  assert.equal((await run(source, folder)).failure, null);
   assert.deepEqual(
     (await verifyAll([folder])).backups.map(({ revision }) => revision).sort((a, b) => a! - b!),
     [5, 6],
@@ -198,7 +205,7 @@ for (const kind of ['fail once', 'fill up', 'go dead'] as const) {
   test(`loses no backup and leaves no partial one if the disk starts to ${kind} at any step`, async (t) => {
     const source = await startBackupSource(t);
     const [before, root] = [scratch(t), scratch(t)];
-    const old = basename((await run(source, before)).path);
+    const old = basename((await run(source, before)).output);
     for (let at = 1, callCount = Infinity; at <= callCount; at++) {
       const folder = join(root, String(at));
       cpSync(before, folder, { recursive: true });
@@ -234,7 +241,7 @@ test('loses no backup in a bucket if the credentials expire at any request', asy
   for (let at = 1; at <= count + 1; at++) {
     stub.intercept = (_, response) => stub.requests.length >= at && sendError(response, 400, 'ExpiredToken');
     const result = await run(source, 's3://bucket/etcd').catch((error: ToolError) => ({ failure: error }));
-    assert.equal(stub.objects.has(old![0]), result.failure !== undefined, String(at));
+    assert.equal(stub.objects.has(old![0]), result.failure !== null, String(at));
     stub.intercept = () => false;
     assert.equal((await verifyAll(['s3://bucket/etcd/'])).outcome, 'good');
     stub.requests.length = 0;
@@ -246,7 +253,7 @@ test('loses no backup in a bucket if the credentials expire at any request', asy
 test('removes an object that the server has changed, and prunes nothing', async (t) => {
   const source = await startBackupSource(t);
   const stub = await S3Stub.start(t);
-  const { path } = await run(source, 's3://bucket/');
+  const { output: path } = await run(source, 's3://bucket/');
   stub.intercept = ({ key }) => stub.objects.get(key)?.fill(0, 100, 110) === null;
   await assert.rejects(run(source, 's3://bucket/'), { code: 'backup.stored' });
   assert.deepEqual([...stub.objects.keys()], [basename(path)]);
@@ -282,6 +289,6 @@ test('removes the leftovers of its own killed jobs after a day', async (t) => {
 
   const hidden = names.map((name) => `.${name}.etcdkit-1-0123abcd`);
   const folder = writeFiles(scratch(t), Object.fromEntries(hidden.map((name) => [name, Buffer.alloc(1)])));
-  const { path } = await run(source, folder);
+  const { output: path } = await run(source, folder);
   assert.deepEqual(readdirSync(folder), [...hidden.slice(1), basename(path)].sort());
 });

@@ -233,7 +233,7 @@ test('creates the same bundle from loose files as from their directory', async (
     hint: 'to bundle it with its damage, add --accept-loss',
   });
   const accepted = join(folder, 'four.tar.gz');
-  const { manifest } = await bundle('', accepted, { paths: others, acceptsLoss: true });
+  const { manifest } = await bundle('', accepted, { paths: others, acceptLoss: true });
   assert.deepEqual(manifest.damage, [{ code: 'log.start', message: problem }]);
   const backup = fixture('snap/snap-3.6.db');
   await assert.rejects(bundle('', output, { paths: [backup, segment] }), {
@@ -256,7 +256,7 @@ test('rejects a damaged input, or records the damage in the manifest', async (t)
   writeFileSync(path, backup);
   await assert.rejects(bundle(path, output), { name: 'CorruptError', message: /^key 8 of page 4/ });
   assert.deepEqual(readdirSync(folder), ['damaged.db']);
-  const { manifest } = await bundle(path, output, { acceptsLoss: true });
+  const { manifest } = await bundle(path, output, { acceptLoss: true });
   assert.ok(manifest.damage.some(({ code }) => code === 'backup.digest'));
   assert.ok(unpack(output, folder).files.get('snapshot.db')!.equals(backup));
 

@@ -3,12 +3,11 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { doctorText } from '../../../src/commands/doctor/print.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { doctor } from '../../../src/index.ts';
 import { Authority } from '../../support/authority.ts';
 import { runCommand } from '../../support/command.ts';
-import { diagnoseRoot, examine, MANIFEST, pod, unit } from '../../support/doctor-facts.ts';
+import { diagnosisText, diagnoseRoot, examine, MANIFEST, pod, unit } from '../../support/doctor-facts.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { hostTree, podManifest } from '../../support/host-trees.ts';
 import { scratch } from '../../support/scratch.ts';
@@ -54,7 +53,7 @@ for (const [files, proof] of BAD_SETTINGS)
     const report = await examine(t, files);
     assert.equal(report.cause?.id, 'bad-setting');
     assert.match(report.cause!.proof.join(), proof);
-    assert.doesNotMatch(doctorText(report) + JSON.stringify(report), new RegExp(SECRET));
+    assert.doesNotMatch(diagnosisText(report) + JSON.stringify(report), new RegExp(SECRET));
   });
 
 test('names a flag that YAML has appended to the path above it', async (t) => {
@@ -182,10 +181,10 @@ for (const kind of ['k3s', 'rke2'])
     };
     assert.equal((await examine(t, await filesWith(60))).cause, undefined);
     assert.match(
-      doctorText(await examine(t, await filesWith(10))),
+      diagnosisText(await examine(t, await filesWith(10))),
       /WARNING: a certificate expires within 30 days/,
     );
-    assert.match(doctorText(await examine(t, await filesWith(-1))), /has expired[^]*certificate\s+rotate/);
+    assert.match(diagnosisText(await examine(t, await filesWith(-1))), /has expired[^]*certificate\s+rotate/);
   });
 
 for (const kind of ['k3s', 'rke2'])

@@ -3,15 +3,11 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { prefixEnd } from '../../../src/base/bytes/order.ts';
 import { Client } from '../../../src/client/client.ts';
 import { decodeKeyValue, prefixRange } from '../../../src/client/kv.ts';
 import { plainContext } from '../../../src/context.ts';
-import {
-  restoreKeys,
-  type RestoreKeysOptions,
-  type RestoreKeysReport,
-} from '../../../src/commands/kv-restore/kv-restore.ts';
+import { kvRestore } from '../../../src/commands/kv-restore/kv-restore.ts';
+import type { KvRestoreOptions, KvRestoreResult } from '../../../src/commands/kv-restore/types.ts';
 import { runProgram } from '../../cli/program.ts';
 import { buildDatabase, put } from '../../store/database-builder.ts';
 import { type CommandResult, runCommand } from '../../support/command.ts';
@@ -84,23 +80,18 @@ class Keys {
   }
 
   /** Restores in this process. `afterBatch` runs after each batch of writes, and so before the final read. */
-  restore(over: Partial<RestoreKeysOptions> = {}, afterBatch = (): void => {}): Promise<RestoreKeysReport> {
-    const from = Buffer.from(this.prefix);
-    const options = { range: { from, to: prefixEnd(from) }, server: { endpoint }, record: this.record };
+  restore(over: Partial<KvRestoreOptions> = {}, afterBatch = (): void => {}): Promise<KvRestoreResult> {
+    const options = { prefix: true, endpoints: [endpoint], record: this.record };
     const context = plainContext({
       progress: (label) => (label === 'restoring keys' ? afterBatch : () => {}),
     });
-    return restoreKeys(
-      this.backup,
-      { ...options, guard: 'absent', leases: undefined, isDryRun: false, ...over },
-      context,
-    );
+    return kvRestore(this.backup, this.prefix, { ...options, ...over }, context);
   }
 }
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
-const missesOf = ({ missed }: RestoreKeysReport): string[] =>
-  missed.map(({ key, reason }) => `${text(key).split('/').at(-1)} ${reason}`);
+const missesOf = ({ missedKeys }: KvRestoreResult): string[] =>
+  missedKeys.map(({ key, reason }) => `${key.split('/').at(-1)} ${reason}`);
 const lastLine = (output: string): string => output.trimEnd().split('\n').at(-1)!;
 
 /** Acts as another client. It is synchronous, so that it can run between two steps of a restore. */
@@ -144,25 +135,22 @@ test('the command that a dry run prints protects every change since the review',
 test('does not create a key that the reviewed preview showed as kept', async () => {
   const keys = new Keys({ created: 'backup', deleted: 'backup', kept: 'backup' });
   await keys.set('deleted', 'live');
-  const previewRevision = await keys.set('kept', 'live');
+  const previewRev = await keys.set('kept', 'live');
   await keys.set('deleted');
   await keys.set('created', 'later');
-  assert.deepEqual(missesOf(await keys.restore({ previewRevision })), [
-    'created conflict',
-    'deleted conflict',
-  ]);
+  assert.deepEqual(missesOf(await keys.restore({ previewRev })), ['created conflict', 'deleted conflict']);
   assert.deepEqual(await keys.live(), { created: 'later', kept: 'live' });
 });
 
 test('writes nothing if the guard has no usable revision', async () => {
   const keys = new Keys({ a: 'backup' });
-  const previewRevision = await keys.set('a', 'live');
+  const previewRev = await keys.set('a', 'live');
   const revision = await keys.set('a');
   await client.call('Compact', { revision: BigInt(revision) });
-  await assert.rejects(keys.restore({ guard: 'unchanged' }), { code: 'usage', hint: /--dry-run/ });
-  await assert.rejects(keys.restore({ guard: 'any', previewRevision }), { code: 'usage' });
-  await assert.rejects(keys.restore({ previewRevision }), { code: 'kv.preview', message: /compacted/ });
-  await assert.rejects(keys.restore({ previewRevision: revision + 1 }), { code: 'kv.preview' });
+  await assert.rejects(keys.restore({ if: 'unchanged' }), { code: 'usage', hint: /--dry-run/ });
+  await assert.rejects(keys.restore({ if: 'any', previewRev }), { code: 'usage' });
+  await assert.rejects(keys.restore({ previewRev }), { code: 'kv.preview', message: /compacted/ });
+  await assert.rejects(keys.restore({ previewRev: revision + 1 }), { code: 'kv.preview' });
   assert.deepEqual(await keys.live(), {});
   assert.ok(!existsSync(keys.record));
 });
@@ -174,8 +162,8 @@ test('prints no password in the command of a dry run', async () => {
     ['--user', 'root', '--password', 'secret'],
   ]) {
     const { stdout } = await keys.run('--dry-run', '-w', 'json', ...login);
-    const { command, previewRevision } = JSON.parse(stdout) as { command: string; previewRevision: number };
-    assert.ok(command.endsWith(`--user root --preview-rev ${previewRevision}`), command);
+    const { next, previewRev } = JSON.parse(stdout) as KvRestoreResult;
+    assert.ok(next[0]!.endsWith(`--user root --preview-rev ${previewRev}`), next[0]);
     assert.doesNotMatch(stdout, /secret/);
   }
 });
@@ -189,8 +177,8 @@ test('writes keys again that an interrupted run recorded and a client deleted', 
   );
   assert.match(readFileSync(keys.record, 'utf8'), /\/k0"/);
   await keys.set('k0');
-  const { writtenCount, equalCount, missed } = await keys.restore();
-  assert.deepEqual([writtenCount, equalCount, missed], [9, 40, []]);
+  const { writtenCount, equalCount, missedKeys } = await keys.restore();
+  assert.deepEqual([writtenCount, equalCount, missedKeys], [9, 40, []]);
   assert.deepEqual(await keys.live(), pairs);
 });
 
@@ -218,10 +206,10 @@ test('reports keys whose new lease has ended before the final read', async () =>
     for (const [, id] of readFileSync(record, 'utf8').matchAll(/"replacedBy":"(\w+)"/g))
       ctl('lease', 'revoke', id!);
   };
-  const range = { from: Buffer.from('leased'), to: prefixEnd(Buffer.from('leased')) };
-  const report = await restoreKeys(
+  const report = await kvRestore(
     fixture('snap/snap-3.6.db'),
-    { range, server: { endpoint }, record, guard: 'absent', leases: 'recreate', isDryRun: false },
+    'leased',
+    { prefix: true, endpoints: [endpoint], record, leases: 'recreate' },
     plainContext({ progress: (label) => (label === 'restoring keys' ? revoke : () => {}) }),
   );
   assert.deepEqual(missesOf(report), ['leased1 expired', 'leased2 expired']);
@@ -245,7 +233,7 @@ test('writes the keys after an oversized value, and sends that as a put with --i
   assert.equal(guarded.exitCode, 1);
   assert.match(guarded.stdout, /too large +2 keys.*\n.*\/a"\n.*\/b"\n.*--if any\nPARTIAL/);
   assert.deepEqual(await keys.live(), { c: 'small' });
-  assert.deepEqual(missesOf(await keys.restore({ guard: 'any' })), ['b too-large']);
+  assert.deepEqual(missesOf(await keys.restore({ if: 'any' })), ['b too-large']);
   assert.deepEqual(await keys.live(), { a: pairs.a, c: 'small' });
 });
 
@@ -275,12 +263,13 @@ test('reports how it read the WAL of a member', async () => {
 });
 
 test('takes a key with an equal value off its lease if leases are dropped, and back onto one', async () => {
-  const range = { from: Buffer.from('leased'), to: prefixEnd(Buffer.from('leased')) };
   const counts: number[] = [];
   for (const leases of ['recreate', 'drop', 'drop', 'recreate'] as const) {
     const record = join(folder, `dropped-${counts.length}.jsonl`);
-    const options = { range, server: { endpoint }, record, guard: 'any', leases, isDryRun: false } as const;
-    counts.push((await restoreKeys(fixture('snap/snap-3.6.db'), options, plainContext())).writtenCount);
+    const options = { prefix: true, endpoints: [endpoint], record, if: 'any', leases } as const;
+    counts.push(
+      (await kvRestore(fixture('snap/snap-3.6.db'), 'leased', options, plainContext())).writtenCount,
+    );
   }
   assert.deepEqual(counts, [2, 2, 0, 2]);
 });

@@ -11,7 +11,7 @@ import { listSegments } from '../../../src/format/wal/reader.ts';
 import { plainContext } from '../../../src/context.ts';
 import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { saveSnapshot } from '../../../src/commands/save/save.ts';
+import { saveSnapshot } from '../../../src/commands/save/stopped-member.ts';
 import { snapshotStatus } from '../../../src/commands/status/status.ts';
 import { filesIn } from '../../check/directories.ts';
 import { hurry } from '../../check/writer.ts';
@@ -55,9 +55,12 @@ test('includes entries that are only in the WAL, and does not change the directo
   const before = treeOf(dataDir);
   const report = await saveSnapshot({ dataDir, output }, context);
   assert.deepEqual(treeOf(dataDir), before);
-  assert.deepEqual([report.from, report.to, report.lastIndex], [33, 36, 36]);
-  assert.deepEqual([report.revisionBefore, report.revision], [19, 22]);
-  assert.deepEqual([...report.counts], [['put', 3]]);
+  assert.deepEqual(
+    [report.replay.baseIndex, report.replay.appliedIndex, report.replay.lastIndex],
+    [33, 36, 36],
+  );
+  assert.deepEqual([report.replay.baseRevision, report.revision], [19, 22]);
+  assert.deepEqual(report.replay.requests, [{ kind: 'put', entryCount: 3 }]);
 
   const { verdict, facts } = await verify(output);
   assert.deepEqual([verdict, facts['revision'], facts['consistentIndex']], ['GOOD', 22, 36]);
@@ -72,10 +75,10 @@ test('leaves a write that may not be committed to the operator', async (t) => {
   });
   appendPuts(dataDir, ['x', 'y', 'z'], 35);
   await assert.rejects(saveSnapshot({ dataDir, output }, context), { code: 'recover.loss' });
-  const report = await saveSnapshot({ dataDir, output, acceptsLoss: true }, context);
-  assert.deepEqual([report.to, report.lastIndex, report.revision], [35, 36, 21]);
+  const report = await saveSnapshot({ dataDir, output, acceptLoss: true }, context);
+  assert.deepEqual([report.replay.appliedIndex, report.replay.lastIndex, report.revision], [35, 36, 21]);
   const whole = await saveSnapshot({ dataDir, output: `${output}.all`, keepTail: true }, context);
-  assert.deepEqual([whole.to, whole.revision], [36, 22]);
+  assert.deepEqual([whole.replay.appliedIndex, whole.revision], [36, 22]);
 });
 
 test('counts a change without a revision as a write, like restore', async (t) => {
@@ -159,8 +162,8 @@ test('saves what is left of a damaged WAL only if the loss is accepted', async (
   writeFileSync(segment, bytes);
   const options = { dataDir, output: join(scratch(t), 'b.db') };
   await assert.rejects(saveSnapshot(options, plainContext()), CorruptError);
-  const { verdict, revision } = await saveSnapshot({ ...options, acceptsLoss: true }, plainContext());
-  assert.ok(verdict === 'PARTIAL' && revision > 6);
+  const { verdict, revision } = await saveSnapshot({ ...options, acceptLoss: true }, plainContext());
+  assert.ok(verdict === 'partial' && revision > 6);
   assert.equal((await verify(options.output, {})).origin?.isLossy, true);
 });
 

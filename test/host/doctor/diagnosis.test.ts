@@ -6,13 +6,13 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { doctorText } from '../../../src/commands/doctor/print.ts';
 import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
 import { type DoctorFacts, parseFacts } from '../../../src/host/doctor/facts.ts';
 import { NEEDS, type NeedName } from '../../../src/host/doctor/gate.ts';
 import { LAWS, modelOf } from '../../../src/host/doctor/model.ts';
 import { findRefusal, planReplacement } from '../../../src/commands/member/replace-plan.ts';
 import { projectRoot } from '../../support/project.ts';
+import { diagnosisText } from '../../support/doctor-facts.ts';
 
 const FOLDER = join(projectRoot(), 'test/host/doctor/states');
 const STATES = readdirSync(FOLDER)
@@ -22,7 +22,7 @@ const STATES = readdirSync(FOLDER)
 
 /** Returns the steps of `member replace`, or the need at which it refuses. */
 function replacementOf(facts: DoctorFacts): string {
-  const [model, choices] = [modelOf(facts), { staysLearner: false }];
+  const [model, choices] = [modelOf(facts), { standby: false }];
   const steps = planReplacement(model, choices);
   const refusal = findRefusal(model, choices);
   return refusal ? `refused (${refusal.need})` : steps.join(', ') || 'nothing to do';
@@ -30,7 +30,7 @@ function replacementOf(facts: DoctorFacts): string {
 
 for (const { name, facts } of STATES)
   test(`prints the expected text for ${name}`, () => {
-    const text = `${doctorText(diagnose(facts))}----\nmember replace: ${replacementOf(facts)}\n`;
+    const text = `${diagnosisText(diagnose(facts))}----\nmember replace: ${replacementOf(facts)}\n`;
     const path = join(FOLDER, `${name}.txt`);
     if (process.env['ETCDKIT_GOLDEN'] === 'write') writeFileSync(path, text);
     assert.equal(text, readFileSync(path, 'utf8'));
@@ -67,7 +67,7 @@ test('lets no text of the facts become a command, or a part of one', () => {
     const changed: unknown = JSON.parse(json, (key, value: unknown) =>
       typeof value === 'string' && textFields.test(key) && !isId(value) ? hostile + value : value,
     );
-    const lines = doctorText(diagnose(parseFacts(JSON.stringify(changed), name))).split('\n');
+    const lines = diagnosisText(diagnose(parseFacts(JSON.stringify(changed), name))).split('\n');
     for (const line of lines.filter((one) => /^ {5}\S/.test(one))) {
       assert.match(
         line,

@@ -9,9 +9,9 @@ export const healthy: Scenario = {
   async run(cluster, operator) {
     await cluster.assertIntact();
     for (const host of cluster.hosts) {
-      const { verdict, warnings } = await operator.diagnose(host);
-      assert.equal(verdict, 'HEALTHY');
-      assert.deepEqual(warnings, []);
+      const { verdict, risks } = await operator.diagnose(host);
+      assert.equal(verdict, 'healthy');
+      assert.deepEqual(risks, []);
     }
   },
 };
@@ -94,7 +94,7 @@ export const powerCut: Scenario = {
     await Promise.all(hosts.map((host) => operator.enter(host, 'wait_until is_serving')));
     for (const host of hosts) {
       const { verdict } = await operator.diagnose(host);
-      assert.notEqual(verdict, 'UNDECIDED');
+      assert.notEqual(verdict, 'undecided');
     }
     await operator.follow(...hosts);
   },

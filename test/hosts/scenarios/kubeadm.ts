@@ -105,8 +105,8 @@ const rewrittenManifest: Scenario = {
       assert.equal(await h1.run('find /etc/kubernetes/stopped /var/lib/etcdkit -type f'), '');
     };
     await stopAndRewrite('first');
-    const { warnings } = await operator.diagnose(h1);
-    assert.ok(warnings.some(({ id }) => id === 'stop-leftovers'));
+    const { risks } = await operator.diagnose(h1);
+    assert.ok(risks.some(({ id }) => id === 'stop-leftovers'));
     await expectStart('first');
     await stopAndRewrite('second');
     await h1.run('mv "$SETTINGS" /etc/kubernetes/; wait_until is_down');

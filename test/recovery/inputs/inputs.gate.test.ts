@@ -12,7 +12,7 @@ import type { EditChanges } from '../../../src/commands/edit/changes.ts';
 import type { RecoverReport } from '../../../src/recovery/recover-summary.ts';
 import { recover } from '../../../src/recovery/recover.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { saveSnapshot } from '../../../src/commands/save/save.ts';
+import { saveSnapshot } from '../../../src/commands/save/stopped-member.ts';
 import { filesIn } from '../../check/directories.ts';
 import { put } from '../../store/apply/state-machine.ts';
 import { MEMBER, sealed } from '../../store/database-builder.ts';

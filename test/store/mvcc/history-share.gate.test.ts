@@ -7,7 +7,7 @@ import { verify } from '../../../src/check/verify.ts';
 import { plainContext } from '../../../src/context.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { saveSnapshot } from '../../../src/commands/save/save.ts';
+import { saveSnapshot } from '../../../src/commands/save/stopped-member.ts';
 import { grant, put, remove, type Request } from '../apply/state-machine.ts';
 import { sealed } from '../database-builder.ts';
 import { identityOf, liveAt, versionsIn } from '../../support/recovery-truth.ts';

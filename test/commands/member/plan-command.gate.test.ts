@@ -19,16 +19,17 @@ function writeProgram(t: TestContext, body: string): string {
   const directory = scratch(t);
   const source = `
     import { once } from 'node:events';
-    import { PLAN_FLAGS, planOptionsOf } from ${moduleOf('commands/member/plan-print.js')};
+    import { openDialogue } from ${moduleOf('commands/member/plan-command.js')};
+    import { carryOut } from ${moduleOf('commands/member/local-member.js')};
     import { makeContext } from ${moduleOf('ui/process-context.js')};
     import { writeError, writeReport } from ${moduleOf('ui/output.js')};
     import { inspectVolumes } from ${moduleOf('host/docker.js')};
     import { runServiceCommands } from ${moduleOf('host/service.js')};
-    import { flagValues } from ${moduleOf('ui/flags.js')};
     const context = makeContext({ flags: {}, style: {}, caller: '' });
-    function confirm(yes) {
-      const call = { flags: { ...flagValues(PLAN_FLAGS, []), yes }, given: new Map(), environment: {} };
-      return planOptionsOf(call, context, () => 'plan').confirm();
+    async function confirm(yes) {
+      const dialogue = await openDialogue({ flags: { yes }, context: () => context }, () => 'plan');
+      const plan = () => ({ steps: [{}] });
+      await carryOut({ lock() {}, plan, run: plan }, { yes, ...dialogue }, context);
     }
     async function awaitHangup() {
       const timer = setInterval(() => {}, 1000);

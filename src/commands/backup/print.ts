@@ -1,0 +1,34 @@
+/** The text and the metrics of `backup`. */
+import { escapeControls } from '../../base/text/go-text.ts';
+import { humanizeBytes, plural } from '../../base/text/humanize.ts';
+import type { Gauge } from '../../ui/print/metrics.ts';
+import { labeledLine } from '../../ui/print/text.ts';
+import type { BackupResult } from './backup.ts';
+
+export function backupText(result: BackupResult): string {
+  const { output, endpoint, revision, keyCount, sizeBytes, prunedPaths, keptCount, tookMs } = result;
+  const content = `revision ${revision}, ${plural(keyCount, 'key')}, ${humanizeBytes(sizeBytes)}`;
+  return [
+    `stored ${escapeControls(output)}\n`,
+    labeledLine('backup', `${content}, verified and read back`),
+    labeledLine('from', `${endpoint}, cluster ${result.clusterId}`),
+    ...prunedPaths.map((path) => labeledLine('removed', path)),
+    labeledLine('kept', `${plural(keptCount, 'backup')} of this cluster`),
+    labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`),
+  ].join('');
+}
+
+/** `result` is undefined if no good backup was stored. */
+export function backupGauges(result: BackupResult | undefined): Gauge[] {
+  const hasRegressed = result && result.failure === 'backup.regressed';
+  return [
+    ['etcdkit_backup_job_success', 'Whether the job passed.', result !== undefined && !result.failure],
+    ['etcdkit_backup_job_timestamp_seconds', 'Time at which the job ended.', Math.floor(Date.now() / 1000)],
+    ['etcdkit_backup_job_duration_seconds', 'Duration of the job.', result && result.tookMs / 1000],
+    ['etcdkit_backup_job_size_bytes', 'Size of the stored backup.', result?.sizeBytes],
+    ['etcdkit_backup_job_revision', 'Revision of the stored backup.', result?.revision],
+    ['etcdkit_backup_job_regressed', 'Whether the revision or the key count fell.', hasRegressed],
+    ['etcdkit_backup_job_kept', 'Number of backups of the cluster that remain.', result?.keptCount],
+    ['etcdkit_backup_job_pruned', 'Number of backups that the job removed.', result?.prunedPaths.length],
+  ];
+}

@@ -1,0 +1,85 @@
+/** The options and the result of `doctor`. The types of the library include this file, so it must not import the schema of the facts. */
+import type { CauseId } from '../../host/doctor/causes.ts';
+import type { HostOptions } from '../../ui/host-flags.ts';
+import type { RunOptions } from '../../ui/options.ts';
+
+/** The options for observing this host and its peers. */
+export interface ExamineOptions extends RunOptions, HostOptions {
+  /** Peer URLs to ask besides those in the data and the settings. */
+  peer?: readonly string[] | undefined;
+  /** Milliseconds to wait for each answer of a member: 2 s for `doctor`, otherwise 5 s by default. 0 waits forever. */
+  timeout?: number | undefined;
+}
+
+/** The options of `doctor`. */
+export interface DoctorOptions extends ExamineOptions {
+  /** Compares the hashes of the members, if the quorum can spare one. */
+  compare?: boolean | undefined;
+  /** File with an earlier result as JSON. Its facts are diagnosed instead of this host. */
+  facts?: string | undefined;
+}
+
+/** The result of `doctor`. */
+export interface DoctorResult {
+  /**
+   * `healthy`: a read through the quorum has succeeded. `cause-found`: `cause` explains the fault. `undecided`: there
+   * was no such read, and no check shows why.
+   */
+  verdict: 'healthy' | 'cause-found' | 'undecided';
+  /** The first cause to remove. */
+  cause: DoctorCause | null;
+  /** The faults that do not stop etcd now. The text prints them as warnings. */
+  risks: DoctorCause[];
+  /** The steps that are safe now, in order. */
+  steps: DoctorStep[];
+  /** This member, and then its peers. */
+  members: DoctorMember[];
+  /** Number of members in the cluster. */
+  memberCount: number | null;
+  /** Whether etcd runs. Null if its process could not be observed. */
+  running: boolean | null;
+  /** The last error in the log of etcd. */
+  lastError: string | null;
+  /** A sentence for each check that did not run. */
+  notes: string[];
+  /** The observations, without secrets. They are a stored format for a replay, with names of their own. */
+  facts: object;
+}
+
+/** A fault that `doctor` has found. */
+export interface DoctorCause {
+  /** A stable id. */
+  id: CauseId;
+  /** The fault in words. The wording may change. */
+  summary: string;
+  /** The evidence, one fact for each line. */
+  proof: string[];
+  /** The remedy of a risk, or the dangerous remedy of a cause. */
+  advice: string | null;
+}
+
+/** A step of the remedy. */
+export interface DoctorStep {
+  /** The step in words. */
+  text: string;
+  /** Shell commands, each of which needs the success of the one before. Without any, the step is done by hand. */
+  commands: string[];
+}
+
+/** A member as this host sees it. */
+export interface DoctorMember {
+  /** Name of the member. */
+  name: string;
+  /** Whether it is the member of this host. */
+  local: boolean;
+  /** The role or the condition, such as `leader`, `no leader` or `not running`. */
+  state: string;
+  /** The reason why it does not answer or serve. */
+  problem: string | null;
+  /** Id of its cluster. */
+  clusterId: string | null;
+  /** Its revision. */
+  revision: number | null;
+  /** The hash of its keys, if the members were compared. */
+  hashKv: number | null;
+}

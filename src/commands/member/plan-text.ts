@@ -1,0 +1,71 @@
+/** The text of the plans and the results of the commands that change the member of this host. */
+import { joinWithAnd } from '../../base/text/humanize.ts';
+import { labeledLine, wrapped } from '../../ui/print/text.ts';
+import type {
+  MemberControlPlan,
+  MemberOutcome,
+  MemberReplacePlan,
+  MemberReplaceResult,
+  MemberStep,
+} from './types.ts';
+
+const UNCHANGED = 'Nothing was changed.\n';
+
+const numberedSteps = (steps: readonly MemberStep[]): string =>
+  steps.map(({ text }, at) => wrapped(`  ${at + 1}. `, text)).join('');
+
+const keptDataText = (paths: readonly string[]): string =>
+  paths.map((path) => labeledLine('old data', `${path}; remove it when you no longer need it`)).join('');
+
+const notesText = (notes: readonly string[]): string =>
+  notes.map((note) => labeledLine('note', note)).join('');
+
+export function controlPlanText({ name, steps, notes }: MemberControlPlan, verb: string): string {
+  return wrapped('', `Plan to ${verb} ${name}:`) + numberedSteps(steps) + notesText(notes);
+}
+
+/** Returns the result of `member stop`, `member start` or `member install`. */
+export function controlText(result: MemberControlPlan & MemberOutcome, verb: string): string {
+  if (result.steps.length === 0) return wrapped('', stateText(result)) + notesText(result.notes);
+  if (result.dryRun) return controlPlanText(result, verb) + UNCHANGED;
+  return wrapped('', stateText(result)) + keptDataText(result.keptPaths);
+}
+
+function stateText({ name, state, absentNames: absent, revision }: MemberControlPlan): string {
+  const texts = {
+    installed: `is installed${revision === null ? '' : ` at revision ${revision}`}; start etcd when all members are installed`,
+    stopped: 'is stopped, also after a reboot; etcdkit member start undoes that',
+    waiting: `runs, and waits for ${joinWithAnd(absent)}. When they run, check it with: etcdkit member start`,
+    running: 'runs, but has served no read',
+    serving: `serves at revision ${revision}${absent.length > 0 ? `, so far without ${joinWithAnd(absent)}` : ''}`,
+  };
+  return `${name} ${texts[state]}`;
+}
+
+export function replacePlanText({ name, sourceNames, steps, loss, notes }: MemberReplacePlan): string {
+  return [
+    wrapped('', `Plan to replace ${name} with the data of ${joinWithAnd(sourceNames) || 'its cluster'}:`),
+    numberedSteps(steps),
+    loss === null ? '' : labeledLine('loss', `writes of this member may be given up: ${loss}`),
+    notesText(notes),
+  ].join('');
+}
+
+export function replaceText(result: MemberReplaceResult): string {
+  const { name, memberId, revision } = result;
+  if (result.steps.length === 0) {
+    const remedy = 'To replace it anyway, add --copy-from with the name of another member.';
+    return (
+      wrapped('', `${name} serves in its cluster, so nothing was changed. ${remedy}`) +
+      notesText(result.notes)
+    );
+  }
+  if (result.dryRun) return replacePlanText(result) + UNCHANGED;
+  return [
+    wrapped('', `${name} is replaced: it serves as member ${memberId}, at revision ${revision}`),
+    keptDataText(result.keptPaths),
+    ...result.alarmTypes.map((type) =>
+      labeledLine('alarm', `${type.toUpperCase()} is still active; run: etcdkit doctor`),
+    ),
+  ].join('');
+}

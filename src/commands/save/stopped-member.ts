@@ -1,0 +1,130 @@
+/**
+ * `snapshot save` from the directory of a stopped member: writes a backup of the database with the WAL applied. A
+ * plain copy of `member/snap/db` loses the last acknowledged writes.
+ */
+import { Pacer } from '../../base/work/pacer.ts';
+import { RefusedError, type ToolError, UsageError } from '../../errors.ts';
+import type { Context } from '../../context.ts';
+import { type OpenedInput, openInput } from '../../input/input.ts';
+import { runningMember } from '../../datadir/assert-stopped.ts';
+import { describePeers } from '../../datadir/membership.ts';
+import { isDataError, openBase } from '../../replay/base.ts';
+import { DISPUTED_REMEDY } from '../../replay/member-replay.ts';
+import { OutputFile } from '../../output/file.ts';
+import {
+  describeFirstLoss,
+  describeLosses,
+  type KnownLosses,
+  describeVerdict,
+  lacksOnlyTail,
+} from '../../recovery/recover-summary.ts';
+import { openRecovery } from '../../recovery/recover.ts';
+import type { SaveOptions, SaveReplay, SaveResult } from './types.ts';
+
+/** The result of `save` for a stopped member. */
+export type SavedMember = SaveResult & { replay: SaveReplay };
+
+/**
+ * Saves a backup. Returns after it is verified and committed. The directory is not changed. Throws `recover.loss` as
+ * soon as the verdict is certain to be PARTIAL, unless `acceptLoss` is set.
+ */
+export async function saveSnapshot(
+  options: SaveOptions & { dataDir: string },
+  context: Context,
+): Promise<SavedMember> {
+  context.expectPhases?.(3);
+  using input = await openInput(options.dataDir, options, context);
+  input.assertSound();
+  const began = performance.now();
+  const { name: dataDir, files } = input;
+  const { output } = options;
+  if (files.walDir === undefined) {
+    throw new UsageError('kind.unknown', `${dataDir} is a file, not the data directory of a member`, {
+      hint: 'pass the directory that contains member/',
+    });
+  }
+  const file = new OutputFile(output, { inputs: [dataDir, files.walDir] }, context);
+  if (input.isLocked()) throw runningMember(files.database);
+  const refusal = options.acceptLoss ? undefined : (known: KnownLosses) => lossError(known, dataDir);
+  using recovery = await openRecovery([input], { ...options, refusal }, context).catch(
+    async (error: unknown) => {
+      if (!isDamage(error) || options.acceptLoss) throw error;
+      const damage = await findDamage(input, options);
+      // A missing file alone does not tell the operator that anything can be saved.
+      const isLessUseful = error.code === 'recover.loss' && damage?.code === 'io.not-found';
+      throw damage && !isLessUseful ? damage : error;
+    },
+  );
+  const { report } = recovery;
+  const written = await file.write(async (staged) => {
+    // An exact result is like the backup of a running member, and needs no origin record.
+    const backup = await recovery.write(staged, recovery.isExact ? undefined : 'save');
+    recovery.assertUnchanged();
+    return backup;
+  });
+  return {
+    path: dataDir,
+    endpoint: null,
+    output,
+    verdict: report.verdict === 'CONSISTENT' ? 'consistent' : 'partial',
+    revision: report.revision,
+    keyCount: null,
+    storageVersion: null,
+    sizeBytes: written.sizeBytes,
+    hash: written.hash,
+    sha256: Buffer.from(written.sha256).toString('hex'),
+    replay: summarizeReplay(recovery),
+    warnings: [...report.warnings, ...describeLosses(report), ...describePeers(recovery.memberCount)],
+    tookMs: Math.round(performance.now() - began),
+  };
+}
+
+function summarizeReplay({ report, lastIndex }: Awaited<ReturnType<typeof openRecovery>>): SaveReplay {
+  const { base, replay, walEnds } = report;
+  return {
+    summary: describeVerdict(report),
+    base: base.kind,
+    baseIndex: replay?.from ?? base.index ?? 0,
+    baseRevision: base.revision,
+    appliedIndex: replay?.to ?? base.index ?? 0,
+    lastIndex,
+    requests: [...(replay?.counts ?? [])].map(([kind, entryCount]) => ({ kind, entryCount })),
+    rejected: (replay?.rejected ?? []).map(({ index, what, reason }) => ({ index, kind: what, reason })),
+    walEnds: walEnds
+      ? {
+          endedCount: walEnds.endedCount,
+          voterCount: walEnds.voterCount,
+          commitIndex: walEnds.committedIndex ?? null,
+        }
+      : null,
+    limits: [...report.limits],
+    uncoveredCount: report.uncoveredCount ?? null,
+  };
+}
+
+/** Returns whether the files themselves prevent the replay. */
+function isDamage(error: unknown): error is ToolError {
+  return isDataError(error) && error.code !== 'agreement.cluster' && error.code !== 'backup.changing';
+}
+
+/** Returns the error that any other command reports for the directory, so that damage has one code and exit status. */
+async function findDamage(
+  { files, context }: OpenedInput,
+  { ignoreClusterId }: Pick<SaveOptions, 'ignoreClusterId'>,
+): Promise<ToolError | undefined> {
+  try {
+    (await openBase(files, { ignoreClusterId, pacer: new Pacer({ signal: context.signal }) })).close();
+    return undefined;
+  } catch (error) {
+    if (!isDamage(error)) throw error;
+    return error;
+  }
+}
+
+function lossError(judged: KnownLosses, dataDir: string): RefusedError {
+  const isGuessed = judged.base.kind === 'database' && judged.losses.some(({ kind }) => kind === 'entries');
+  const remedy = isGuessed ? `${DISPUTED_REMEDY}, or pass --accept-loss` : '--accept-loss saves what is left';
+  return new RefusedError('recover.loss', `saving ${dataDir} can lose data: ${describeFirstLoss(judged)}`, {
+    hint: lacksOnlyTail(judged) ? 'pass --keep-tail' : remedy,
+  });
+}

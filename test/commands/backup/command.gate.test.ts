@@ -1,0 +1,17 @@
+import { test } from 'node:test';
+import { backupCommand } from '../../../src/commands/backup/command.ts';
+import { flagEffectTests } from '../../support/flag-effects.ts';
+import { connectionEffects, hostEffects, plantDisk } from '../../support/shared-effects.ts';
+
+const TESTS = flagEffectTests(
+  backupCommand,
+  {
+    ...connectionEffects('backup backups'),
+    ...hostEffects('backup backups'),
+    keep: 'commands/backup/backup.gate.test.ts',
+    'encrypt-to': ['backup backups --endpoints 127.0.0.1:0', '--encrypt-to wrong', /not a public key/],
+    output: ['backup backups -w prometheus', '-o job.prom', /^file job\.prom$/m],
+  },
+  { prepare: plantDisk },
+);
+for (const [title, run] of TESTS) test(title, run);
