@@ -13,12 +13,12 @@ import {
 import { type AttemptOptions, Attempts, type RequestOptions } from './attempts.ts';
 import type { Channel } from './channel.ts';
 import { keepAlive, type Renewal } from './keep-alive.ts';
-import { type ConnectionOptions, Pool } from './pool.ts';
+import { type PoolOptions, Pool } from './pool.ts';
 import { needsLeader } from './retry.ts';
 import { Watch, type ClientWatchOptions } from './watch.ts';
 
 /** Settings of a {@link Client}. Times are in milliseconds. */
-export interface ClientOptions extends ConnectionOptions {
+export interface ClientOptions extends PoolOptions {
   /**
    * Members of one cluster: `http://host:port`, `https://host:port`, `unix:path`, `unixs:path` or `host:port`. The last
    * form uses TLS if there are TLS settings.

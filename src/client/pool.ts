@@ -24,7 +24,7 @@ const LOGIN_TIMEOUT_MS = 60_000;
 export const PROBE_READ = { key: Uint8Array.of(0), countOnly: true };
 
 /** Connection settings and credentials. */
-export interface ConnectionOptions {
+export interface PoolOptions {
   /** Time limit for one attempt to connect. Defaults to 5 s. */
   dialTimeoutMs?: number | undefined;
   /**
@@ -67,7 +67,7 @@ class Endpoint {
   #opening: Promise<Link> | undefined;
   #probing: Promise<unknown> | undefined;
 
-  constructor(name: string, options: ConnectionOptions, settings: ChannelOptions) {
+  constructor(name: string, options: PoolOptions, settings: ChannelOptions) {
     this.name = name;
     this.#address = addressOf(name, options);
     parseEndpoint(this.#address);
@@ -155,7 +155,7 @@ export class Pool {
   #current: Endpoint;
 
   /** Reads the TLS files and checks the endpoints, but does not connect. */
-  constructor(endpoints: readonly string[], options: ConnectionOptions) {
+  constructor(endpoints: readonly string[], options: PoolOptions) {
     if (endpoints.length === 0) throw new UsageError('usage', 'a client needs at least one endpoint');
     const { caFile, skipsVerify, keepAlive = KEEP_ALIVE, messageSizeMax } = options;
     const ca = caFile === undefined ? undefined : withoutBrokenBlocks(readClientFile(caFile));
@@ -257,7 +257,7 @@ export class Pool {
 }
 
 /** Makes an endpoint without a scheme, and a `unix:` socket, use TLS if there are TLS settings. */
-function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: ConnectionOptions): string {
+function addressOf(endpoint: string, { caFile, certFile, skipsVerify }: PoolOptions): string {
   const isSecure = caFile !== undefined || certFile !== undefined || skipsVerify === true;
   if (isSecure && endpoint.startsWith('unix:')) return endpoint.replace('unix', 'unixs');
   return /^[a-z]+:\/\/|^unixs?:/i.test(endpoint) || !isSecure ? endpoint : `https://${endpoint}`;
