@@ -61,10 +61,19 @@ export function writeResult<Result, Call extends Pick<CommandCall, 'flags' | 'st
 function deriveEntries(result: object, format: Format): ReportEntry[] {
   const entry = toEntry(result);
   if (format === 'fields') return [entry];
-  return entry.map(({ field = '', value }) => [
-    { column: 'field', value: field },
-    { column: 'value', value: plainText(value) },
-  ]);
+  return entry.flatMap(({ field = '', value }) => listRows(field, value));
+}
+
+/** Returns the rows of a value. An object, or a list with objects, has one for each part, such as `parts.0.name`. */
+function listRows(field: string, value: ReportValue): ReportEntry[] {
+  if ([value].flat().some((item) => typeof item === 'object' && item !== null))
+    return toEntry(value as object).flatMap((part) => listRows(`${field}.${part.field}`, part.value));
+  return [
+    [
+      { column: 'field', value: field },
+      { column: 'value', value: plainText(value) },
+    ],
+  ];
 }
 
 /** Returns the requested output format. Throws `usage.format` for an unknown format. */
