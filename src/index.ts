@@ -4,7 +4,6 @@ export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export type { DamageOptions, ProgressEvent, RunOptions } from './ui/options.ts';
 export type { ConnectionOptions } from './ui/connection-flags.ts';
 export type { HostOptions, OptionalHostOptions } from './ui/host-flags.ts';
-export type { StoredKey } from './ui/stored-key.ts';
 
 export { backup } from './commands/backup/command.ts';
 export type { BackupOptions, BackupResult } from './commands/backup/backup.ts';
@@ -19,9 +18,11 @@ export { convert } from './commands/convert/command.ts';
 export type { ConvertOptions, ConvertResult } from './commands/convert/convert.ts';
 export { defrag } from './commands/defrag/command.ts';
 export type { DefragOptions, DefragResult } from './commands/defrag/defrag.ts';
-export { diff, type ChangedKey, type DiffOptions } from './commands/diff/options.ts';
 export { doctor } from './commands/doctor/command.ts';
 export type { DoctorOptions, DoctorResult } from './commands/doctor/types.ts';
+export { diff } from './commands/diff/command.ts';
+export type { DiffOptions } from './commands/diff/diff.ts';
+export type { DiffGroup, DiffItem, DiffResult, DiffSide, DiffVersion } from './commands/diff/result.ts';
 export { drill } from './commands/drill/command.ts';
 export type { DrillOptions, DrillResult } from './commands/drill/drill.ts';
 export { du } from './commands/du/command.ts';
@@ -33,8 +34,6 @@ export type { HashkvOptions, HashkvResult } from './commands/hashkv/hashkv.ts';
 export { k8sDeleted, type K8sDeletedOptions } from './commands/k8s/deleted-options.ts';
 export { k8sExtract, type K8sExtractOptions, type K8sExtractResult } from './commands/k8s/extract-options.ts';
 export { k8sGet, type K8sGetOptions, type KubeObject } from './commands/k8s/get-options.ts';
-export { kvEvents, type KeyEvent, type KvEventsOptions } from './commands/kv/events-options.ts';
-export { kvGet, type KvGetOptions } from './commands/kv/get-options.ts';
 export { kvRestore } from './commands/kv-restore/command.ts';
 export type { KvRestoreOptions, KvRestorePreview, KvRestoreResult } from './commands/kv-restore/types.ts';
 export { memberInstall } from './commands/member/install-command.ts';
@@ -54,6 +53,16 @@ export type {
   MemberStopOptions,
   MemberStopResult,
 } from './commands/member/types.ts';
+export { type KeyEvent, kvEvents } from './commands/kv/events-command.ts';
+export type { KvEventsOptions } from './commands/kv/events.ts';
+export { kvGet } from './commands/kv/get-command.ts';
+export type { KvGetOptions } from './commands/kv/get.ts';
+export { kvHistory } from './commands/kv/history-command.ts';
+export type { KvHistoryItem, KvHistoryOptions } from './commands/kv/history.ts';
+export { kvLs } from './commands/kv/ls-command.ts';
+export type { KvLsItem, KvLsOptions } from './commands/kv/ls.ts';
+export type { StoredKey } from './commands/kv/stored-key.ts';
+export type { BinaryChange, ValueChangeJson } from './commands/kv/value-change-json.ts';
 export { migrate } from './commands/migrate/command.ts';
 export type { MigrateOptions, MigrateResult } from './commands/migrate/migrate.ts';
 export { recover } from './commands/recover/command.ts';

@@ -15,3 +15,18 @@ export function keyText(key: string): string {
   }
   return showBytes(bytes);
 }
+
+/** A key in JSON. */
+export interface KeyJson {
+  /** The key as text. A binary key is shown in hex, and may be cut off. */
+  key: string;
+  /** The exact bytes of a binary key, in base64. */
+  keyBase64: string | null;
+}
+
+/** Returns the JSON fields of `key`, a `latin1` string. */
+export function keyJson(key: string): KeyJson {
+  const text = keyText(key);
+  const bytes = Buffer.from(key, 'latin1');
+  return { key: text, keyBase64: bytes.equals(Buffer.from(text)) ? null : bytes.toString('base64') };
+}

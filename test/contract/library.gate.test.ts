@@ -30,7 +30,9 @@ function isOpen(path: string): boolean {
 
 const LISTS: Record<string, (path: string) => AsyncIterable<unknown>> = {
   kvGet: (path) => kvGet(path, '', { prefix: true }),
-  kvEvents: (path) => kvEvents(path, '', { prefix: true }),
+  kvEvents: (path) => kvEvents(path),
+  kvHistory: (path) => library.kvHistory(path, '', { prefix: true, diff: true }),
+  kvLs: (path) => library.kvLs(path, { depth: 0 }),
   diff: (path) => diff(`${path}@312`, path),
   k8sGet: (path) => k8sGet(path, { kind: 'pods,ns' }),
 };
@@ -73,7 +75,7 @@ test('passes damage to onFinding instead of throwing it', async (t) => {
 test('yields values that stay valid, and the same ones as keys and as events', async () => {
   const path = fixture('snap/snap-3.6.db');
   const [live] = await collect(kvGet(path, 'afterc'));
-  const events = await collect(kvEvents(path, 'afterc'));
+  const events = await collect(kvEvents(path, { key: 'afterc' }));
   assert.deepEqual(
     events.map(({ kv, previous }) => [kv.value.toString(), previous?.value.toString()]),
     [

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
-import { diffStates } from '../../src/commands/diff/diff.ts';
-import { readHistory } from '../../src/commands/kv/history.ts';
+import { diff } from '../../src/commands/diff/diff.ts';
+import { kvHistory } from '../../src/commands/kv/history.ts';
 import { damage, describeEdit, randomFor } from '../support/mutate.ts';
 import { scratch } from '../support/scratch.ts';
 import { rounds, SEED } from '../support/tier.ts';
@@ -25,24 +25,13 @@ describe('compares damaged databases', () => {
   after(() => watchdog.stop());
 
   const [sound, path] = ['sound.db', 'damaged.db'].map((name) => join(directory, name)) as [string, string];
-  const all = { range: {}, revision: 0, from: 0, to: Infinity, walDir: undefined };
 
   /** Returns the number of findings and changes. */
   async function compare(): Promise<{ findings: number; changes: number }> {
     const seen = { findings: 0, changes: 0 };
-    const report = (): void => void seen.findings++;
-    const grouping = { by: 'prefix', depth: 2, registryPrefix: '/registry' } as const;
-    const options = {
-      prefix: new Uint8Array(),
-      isLeaseIgnored: false,
-      hasValues: true,
-      grouping,
-      groupsMax: 10,
-    };
-    const sink = { begin: () => {}, add: () => ++seen.changes > 0 };
-    const sides = { before: { name: sound, report }, after: { name: path, report } };
-    await diffStates({ ...options, ...sides }, sink, plainContext());
-    await readHistory(path, { ...all, hasDiff: true, report }, plainContext(), () => true);
+    const onFinding = (): void => void seen.findings++;
+    await diff(sound, path, { values: true, onFinding, onItem: () => ++seen.changes > 0 }, plainContext());
+    await kvHistory(path, '', { prefix: true, diff: true, onFinding, onItem: () => true }, plainContext());
     return seen;
   }
 

@@ -1,4 +1,6 @@
 /** Kubernetes objects in the fixtures, and their expected decoding by Kubernetes' Go types. */
+import { copyFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { type JsonObject, parseJson } from '../../src/format/proto/json-ids.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
@@ -10,6 +12,11 @@ export const KUBERNETES_DATABASES = ['k8s-small', 'k8s-small-after'] as const;
 
 export function kubernetesDatabase(name: (typeof KUBERNETES_DATABASES)[number]): string {
   return unpacked(`kubernetes/${name}-3.6.db.gz`, `${name}-3.6.db`);
+}
+
+/** Puts the database after the deletion into a directory, as `cluster.db`. */
+export function copyCluster(directory: string): void {
+  copyFileSync(kubernetesDatabase('k8s-small-after'), join(directory, 'cluster.db'));
 }
 
 /** A row of `keys` in the expected file. Lease ids are strings. */

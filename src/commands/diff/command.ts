@@ -1,40 +1,45 @@
 /** The `diff` command. */
 import { UsageError } from '../../errors.ts';
-import { DIFF_FLAGS, readDiffSides } from './options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
-import { writeError } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { defineListing } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { DiffPrinter, type Listing } from './print.ts';
+import { toDiffItem } from './result.ts';
 
 const FLAGS = {
-  ...DIFF_FLAGS,
-  all: { kind: 'boolean', text: 'List every changed key, however many there are' },
+  under: { kind: 'text', text: 'Compare only keys with this prefix' },
+  until: { ...SHARED_FLAGS.until, text: 'Read <before> at a revision, index:N, before-delete:KEY or a time' },
+  'encryption-config': SHARED_FLAGS['encryption-config'],
+  'ignore-lease': { kind: 'boolean', text: 'Treat keys that differ only in their lease as equal' },
+  all: { kind: 'boolean', isCommandOnly: true, text: 'List every changed key, however many there are' },
   values: { kind: 'boolean', text: 'List every changed key with the differences between its values' },
   by: {
     kind: 'choice',
     words: ['prefix', 'kind', 'namespace'],
     default: 'prefix',
+    isCommandOnly: true,
     text: 'Count keys by this grouping; kind and namespace apply to Kubernetes',
   },
   depth: {
     kind: 'integer',
     min: 0,
+    isCommandOnly: true,
     text: 'Count keys by prefixes of this many path segments; 0 means no limit',
   },
-  'registry-prefix': SHARED_FLAGS['registry-prefix'],
+  'registry-prefix': { ...SHARED_FLAGS['registry-prefix'], isCommandOnly: true },
 } as const satisfies Flags;
 
-type DiffCall = CommandCall<typeof FLAGS>;
+const DEPTH = 2;
 
-export const diff = defineCommand({
+export const diffCommand = defineListing({
   name: 'diff',
   summary: 'Show the differences between two backups or two revisions',
-  detail:
-    'Accepts backups, databases and data directories; FILE@REVISION selects an earlier revision. Lists added (+), removed (-) and changed (~) keys, or counts them by prefix if there are many. A key rewritten with the same value is unchanged. For Kubernetes objects, metadata.managedFields is shown only if nothing else changed. Exits with 0 if the inputs are equal, 1 if they differ, 2 on failure and 3 on damage.',
+  detail: [
+    'Accepts backups, databases and data directories; FILE@REVISION selects an earlier revision.',
+    'Lists added (+), removed (-) and changed (~) keys, or counts them by prefix if there are many. A key rewritten with the same value is unchanged. For Kubernetes objects, metadata.managedFields is shown only if nothing else changed.',
+    'Exits with 0 if the inputs are equal, 1 if they differ, 2 on failure and 3 on damage.',
+  ],
   operands: { usage: '<before> <after>', min: 2, max: 2, upstream: 'own' },
   flags: FLAGS,
   isComparison: true,
@@ -45,45 +50,22 @@ export const diff = defineCommand({
     ['diff backup.db /var/lib/etcd --under /registry/secrets/', 'compare only the keys under a prefix'],
     ['diff a.db b.db -w jsonl', 'print one JSON line per key'],
   ],
-  run,
+  load: async () => (await import('./diff.ts')).diff,
+  inputs: ({ operands }) => operands,
+  skipsDamage: true,
+  toItem: toDiffItem,
+  printer(call) {
+    const { by, depth = DEPTH, values, 'registry-prefix': registryPrefix } = call.flags;
+    const grouping = { by, depth, registryPrefix };
+    return new DiffPrinter(call, { listing: chooseListing(call), hasValues: values, grouping });
+  },
 });
 
-const DEPTH = 2;
-/** Number of groups in text output. Other formats print up to `GROUPS_MAX`. */
-const SHOWN_GROUPS = 30;
-const GROUPS_MAX = 10_000;
-
-async function run(call: DiffCall): Promise<ExitStatus> {
-  const { flags, operands } = call;
-  const listing = listingOf(call);
-  const printer = new DiffPrinter(call, { listing, hasValues: flags.values, by: flags.by });
-  const damages = [new DamageReport(), new DamageReport()] as const;
-  const context = await call.context();
-  const before = { name: operands[0]!, report: damages[0].sink };
-  const after = { name: operands[1]!, report: damages[1].sink };
-  const { diffStates } = await import('./diff.ts');
-  const report = await diffStates(
-    {
-      ...readDiffSides([before, after], call, context),
-      hasValues: flags.values,
-      grouping: { by: flags.by, depth: flags.depth ?? DEPTH, registryPrefix: flags['registry-prefix'] },
-      groupsMax: formatOf(call) === 'simple' ? SHOWN_GROUPS : GROUPS_MAX,
-    },
-    printer,
-    context,
-  );
-  printer.end(report);
-  const { parseSide } = await import('./sides.ts');
-  const endings = damages.map((damage, side) => damage.finish(parseSide(operands[side]!).path));
-  if (endings.includes('damage')) {
-    writeError('  hint: damage can cause false differences or hide real ones\n');
-    return 'damage';
-  }
-  return report.added + report.removed + report.changed > 0 ? 'different' : 'good';
-}
+/** Yields the keys that differ, in byte order. An input may be `FILE@REVISION`. Throws like `kvGet`. */
+export const diff = diffCommand.call;
 
 /** Returns the listing mode that the flags select. Throws `usage` for conflicting flags. */
-function listingOf({ flags, given }: DiffCall): Listing {
+function chooseListing({ flags, given }: CommandCall<typeof FLAGS>): Listing {
   const counting = (['by', 'depth', 'registry-prefix'] as const).filter((name) => given.has(name));
   const keys = (['all', 'values'] as const).find((name) => flags[name]);
   const refuse = (name: string, why: string): never => {

@@ -4,29 +4,29 @@
  */
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
+import type { FindingSink } from '../../errors.ts';
 import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
-import { ValueReader } from '../kv/value-reader.ts';
-import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
+import type { ItemOptions } from '../../ui/operation.ts';
+import type { DamageOptions, RunOptions } from '../../ui/options.ts';
+import { type DecryptionOptions, toStateOptions } from '../kv/read.ts';
 import { firstDifference, type StoredValue } from '../kv/value-diff/stored.ts';
 import type { ValueChange } from '../kv/value-diff/values.ts';
-import {
-  type ChangeKind,
-  type ChangeCounts,
-  GroupCounts,
-  type GroupReport,
-  noChanges,
-} from './group-counts.ts';
+import { ValueReader } from '../kv/value-reader.ts';
+import { type ChangeCounts, type ChangeKind, noChanges } from './group-counts.ts';
 import type { MatchedKey } from './pairs.ts';
-import { readSides, type Side, type SidesOptions } from './sides.ts';
+import { readSides, type Side, type SideOptions } from './sides.ts';
 
-export interface DiffOptions extends SidesOptions {
-  isLeaseIgnored: boolean;
-  /** Whether to report the differences within changed values. */
-  hasValues: boolean;
-  /** Grouping for the change counts. At most `groupsMax` groups are listed. */
-  grouping: GroupingOptions;
-  groupsMax: number;
+/** The options of `diff`. */
+export interface DiffOptions extends RunOptions, DamageOptions, DecryptionOptions {
+  /** Compares only the keys with this prefix. */
+  under?: string | undefined;
+  /** Point at which the first input is read: a revision, `index:N`, `before-delete:KEY` or a time. */
+  until?: string | number | Date | undefined;
+  /** Treats keys that differ only in their lease as equal. */
+  ignoreLease?: boolean | undefined;
+  /** Reports the differences within each changed value. */
+  values?: boolean | undefined;
 }
 
 /** A key that exists in only one state, or whose value or lease differs. */
@@ -45,11 +45,13 @@ export interface ComparedState {
   revision: number;
 }
 
-export interface DiffSink {
-  /** Called once, before the first change. */
-  begin(before: ComparedState, after: ComparedState): void;
-  /** Receives each change in key order. Returns false to stop. */
-  add(change: KeyDifference): boolean | Promise<boolean>;
+export interface DiffListing extends DiffOptions, ItemOptions<KeyDifference> {
+  printer?: {
+    /** Receivers of the findings of each input. They replace `onFinding`. */
+    findingSinks: readonly FindingSink[];
+    /** Called once, before the first change. */
+    begin(before: ComparedState, after: ComparedState): void;
+  };
 }
 
 export interface DiffReport extends ChangeCounts {
@@ -60,26 +62,40 @@ export interface DiffReport extends ChangeCounts {
   same: number;
   /** Number of `same` keys whose modification revision differs. */
   rewritten: number;
-  groups: GroupReport;
 }
 
 /** Number of keys processed between two checks of whether it is time to yield to the event loop. */
 const KEYS_A_LOOK = 256;
 
-/** Compares two states and passes each change to `sink`. Throws the same errors as `readState`. */
+/** Passes on each change in key order. Throws the same errors as `readState`. */
+export async function diff(
+  before: string,
+  after: string,
+  options: DiffListing,
+  context: Context,
+): Promise<DiffReport> {
+  const state = toStateOptions(options, context);
+  const [first = state.report, second = state.report] = options.printer?.findingSinks ?? [];
+  const sides = {
+    before: { ...state, name: before, report: first },
+    after: { ...state, name: after, report: second, until: undefined },
+  };
+  return await diffStates(sides, options, context);
+}
+
+/** Like {@link diff}, but each side has its own settings for reading. */
 export async function diffStates(
-  options: DiffOptions,
-  sink: DiffSink,
+  sides: { before: SideOptions; after: SideOptions },
+  options: DiffListing,
   context: Context,
 ): Promise<DiffReport> {
   context.expectPhases?.(2);
-  const details = options.hasValues ? (await import('../kv/value-diff/values.ts')).diffValues : undefined;
-  return await readSides(options, context, async (before, after, { pairs, untouchedCount }) => {
-    sink.begin(describe(before), describe(after));
-    const changeOf = comparison(before.state, after.state, { ...options, details });
+  const details = options.values ? (await import('../kv/value-diff/values.ts')).diffValues : undefined;
+  const prefix = Buffer.from(options.under ?? '');
+  return await readSides({ ...sides, prefix }, context, async (before, after, { pairs, untouchedCount }) => {
+    options.printer?.begin(describe(before), describe(after));
+    const compareKey = comparison(before.state, after.state, { ignoreLease: options.ignoreLease, details });
     const pacer = new Pacer({ signal: context.signal });
-    const groups = new GroupCounts();
-    const groupOf = chooseGrouping(options.grouping);
     const same = untouchedCount;
     const counts = { before: same, after: same, ...noChanges(), same, rewritten: 0 };
     let count = 0;
@@ -87,25 +103,24 @@ export async function diffStates(
       if (++count % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
       if (pair.before) counts.before++;
       if (pair.after) counts.after++;
-      const change = changeOf(pair);
+      const change = compareKey(pair);
       if (change) {
         counts[change.change]++;
-        groups.add(groupOf((pair.after ?? pair.before)!), change.change);
-        const isWanted = sink.add(change);
+        const isWanted = options.onItem(change);
         if (isWanted !== true && !(await isWanted)) break;
       } else {
         counts.same++;
         if (pair.before?.modRevision !== pair.after?.modRevision) counts.rewritten++;
       }
     }
-    return { ...counts, groups: groups.report(options.groupsMax) };
+    return counts;
   });
 }
 
 const describe = ({ state: { path }, revision }: Side): ComparedState => ({ path, revision });
 
 interface ComparisonOptions {
-  isLeaseIgnored: boolean;
+  ignoreLease: boolean | undefined;
   details: ((before: StoredValue, after: StoredValue) => ValueChange[]) | undefined;
 }
 
@@ -113,13 +128,13 @@ interface ComparisonOptions {
 function comparison(
   before: State,
   after: State,
-  { isLeaseIgnored, details }: ComparisonOptions,
+  { ignoreLease, details }: ComparisonOptions,
 ): (pair: MatchedKey) => KeyDifference | undefined {
   const [old, now] = [new ValueReader(before), new ValueReader(after)];
-  const isSameValue = (one: KeyEntry, other: KeyEntry): boolean => {
-    if (one.valueSize !== other.valueSize || one.digest !== other.digest) return false;
-    if (one.modRevision === other.modRevision) return true;
-    return firstDifference(old.parts(one), now.parts(other)) === undefined;
+  const isSameValue = (earlier: KeyEntry, later: KeyEntry): boolean => {
+    if (earlier.valueSize !== later.valueSize || earlier.digest !== later.digest) return false;
+    if (earlier.modRevision === later.modRevision) return true;
+    return firstDifference(old.parts(earlier), now.parts(later)) === undefined;
   };
   return ({ before, after }) => {
     if (!before || !after) {
@@ -128,7 +143,7 @@ function comparison(
     }
     const differs: KeyDifference['differs'] = [];
     if (!isSameValue(before, after)) differs.push('value');
-    if (!isLeaseIgnored && before.lease !== after.lease) differs.push('lease');
+    if (!ignoreLease && before.lease !== after.lease) differs.push('lease');
     if (differs.length === 0) return undefined;
     const values =
       differs[0] === 'value' ? details?.(storedIn(old, before), storedIn(now, after)) : undefined;

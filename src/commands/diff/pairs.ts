@@ -31,7 +31,7 @@ type UsePairs<T> = (pairs: KeyPairs) => Promise<T>;
 /** Passes the key pairs of two states to `use` and returns its result. */
 export async function pairStates<T>(before: DiffReading, after: DiffReading, use: UsePairs<T>): Promise<T> {
   return await withDirectory(before, (old) =>
-    withDirectory(after, (now) => use({ pairs: pairsOf(old.live(), now.live()), untouchedCount: 0 })),
+    withDirectory(after, (now) => use({ pairs: matchKeys(old.live(), now.live()), untouchedCount: 0 })),
   );
 }
 
@@ -66,14 +66,14 @@ export async function pairRevisions<T>(
   return await withDirectory(later, (changes) =>
     withDirectory(older, (old) =>
       use({
-        pairs: liveOf(pairsOf(old.entries(), changes.entries())),
+        pairs: selectLive(matchKeys(old.entries(), changes.entries())),
         untouchedCount: touched.untouchedCount,
       }),
     ),
   );
 }
 
-function* liveOf(pairs: Iterable<MatchedKey>): Generator<MatchedKey, void> {
+function* selectLive(pairs: Iterable<MatchedKey>): Generator<MatchedKey, void> {
   for (const { before, after } of pairs) {
     const [old, now] = [before, after].map((entry) => (entry?.isDeleted ? undefined : entry));
     if (old || now) yield { before: old, after: now };
@@ -90,14 +90,14 @@ async function withDirectory<T>(
 
 type Entries = Iterator<KeyEntry, void>;
 
-function* pairsOf(left: Entries, right: Entries): Generator<MatchedKey, void> {
-  let [before, after] = [nextOf(left), nextOf(right)];
+function* matchKeys(left: Entries, right: Entries): Generator<MatchedKey, void> {
+  let [before, after] = [takeNext(left), takeNext(right)];
   while (before || after) {
     const order = before && after ? ascending(before.key, after.key) : before ? -1 : 1;
     yield { before: order <= 0 ? before : undefined, after: order >= 0 ? after : undefined };
-    if (order <= 0) before = nextOf(left);
-    if (order >= 0) after = nextOf(right);
+    if (order <= 0) before = takeNext(left);
+    if (order >= 0) after = takeNext(right);
   }
 }
 
-const nextOf = (entries: Entries): KeyEntry | undefined => entries.next().value ?? undefined;
+const takeNext = (entries: Entries): KeyEntry | undefined => entries.next().value ?? undefined;

@@ -1,85 +1,102 @@
 /** Prints a diff: the changed keys, or counts by group if there are many. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { withCommas } from '../../base/text/humanize.ts';
-import type { ComparedState, DiffReport, DiffSink, KeyDifference } from './diff.ts';
-import { type ChangeCounts, CHANGES, type GroupReport } from './group-counts.ts';
 import type { KeyEntry } from '../../store/mvcc/key-entry.ts';
 import type { CommandCall } from '../../ui/command.ts';
-import { writeBuffered } from '../../ui/output.ts';
-import { encodeJson } from '../../ui/print/json.ts';
-import { keyItems } from '../../ui/key-items.ts';
+import type { ExitStatus } from '../../ui/exit.ts';
 import { keyText } from '../../ui/key-text.ts';
+import { writeBuffered, writeError } from '../../ui/output.ts';
+import { DamageReport } from '../../ui/print/damage.ts';
+import { encodeJson } from '../../ui/print/json.ts';
 import { type ListPrinter, openList } from '../../ui/print/list.ts';
 import { formatOf } from '../../ui/print/printer.ts';
-import type { Item } from '../../ui/report-entry.ts';
-import { COLOURS, leaseText, SIGNS, valueChangeItems, valueChangeText } from '../kv/print-value-changes.ts';
+import { documentOf, toEntry } from '../../ui/report-entry.ts';
 import { type Terminal, terminalOf } from '../../ui/terminal.ts';
+import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
+import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../kv/print-value-changes.ts';
+import { toLeaseId } from '../kv/stored-key.ts';
+import type { ComparedState, DiffReport, KeyDifference } from './diff.ts';
+import { type ChangeCounts, CHANGES, GroupCounts, sumOf } from './group-counts.ts';
+import { type DiffGroup, type DiffResult, toDiffItem } from './result.ts';
+import { parseSide } from './side-name.ts';
 
 /** How to list the differences. `short` means `keys` if only a few keys differ, and `groups` otherwise. */
 export type Listing = 'keys' | 'groups' | 'short';
 
 const FEW_KEYS = 40;
+/** Number of groups in text output. Other formats print up to `GROUPS_MAX`. */
+const SHOWN_GROUPS = 30;
+const GROUPS_MAX = 10_000;
 
-export interface DiffPrinterOptions {
+interface DiffPrinterOptions {
   listing: Listing;
   /** Whether to print the differences between the old and the new value of a changed key. */
   hasValues: boolean;
-  /** Column heading for the groups. */
-  by: string;
+  grouping: GroupingOptions;
 }
 
 /** Printer for one output format. */
-export interface DiffForm {
+interface DiffForm {
   begin(before: ComparedState, after: ComparedState): void;
   /** Prints a change. Returns false once stdout is closed. */
   change(change: KeyDifference): boolean;
-  groups(report: GroupReport): void;
-  end(report: DiffReport): void;
+  groups(counts: GroupCounts): void;
+  end(report: DiffReport, states: readonly [ComparedState, ComparedState]): void;
 }
 
-export class DiffPrinter implements DiffSink {
+export class DiffPrinter {
+  readonly #damages = [new DamageReport(), new DamageReport()];
+  readonly findingSinks = this.#damages.map(({ sink }) => sink);
   readonly #listing: Listing;
   readonly #form: DiffForm;
+  readonly #nameGroup: (entry: KeyEntry) => string;
+  readonly #groups = new GroupCounts();
   /** First changes, buffered until the listing mode is decided. */
   readonly #first: KeyDifference[] = [];
+  readonly #paths: readonly string[];
+  #states!: readonly [ComparedState, ComparedState];
 
   /** Throws `usage.format` for an unknown format. */
-  constructor(
-    call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
-    { listing, hasValues, by }: DiffPrinterOptions,
-  ) {
+  constructor(call: CommandCall, options: DiffPrinterOptions) {
     const format = formatOf(call);
     // JSON output does not switch from keys to groups when there are many changes.
     const isData = format === 'json' || format === 'jsonl';
-    this.#listing = isData && listing === 'short' ? 'keys' : listing;
+    const listing = isData && options.listing === 'short' ? 'keys' : options.listing;
+    this.#listing = listing;
     this.#form =
-      format === 'simple'
-        ? new DiffText(call.environment)
-        : new DiffList(call, { listing: this.#listing, hasValues, by });
+      format === 'simple' ? new DiffText(call.environment) : new DiffList(call, { ...options, listing });
+    this.#nameGroup = chooseGrouping(options.grouping);
+    this.#paths = call.operands.map((name) => parseSide(name).path);
   }
 
   begin(before: ComparedState, after: ComparedState): void {
+    this.#states = [before, after];
     this.#form.begin(before, after);
   }
 
   add(change: KeyDifference): boolean {
     if (this.#listing === 'keys') return this.#form.change(change);
+    this.#groups.add(this.#nameGroup((change.after ?? change.before)!), change.change);
     if (this.#first.length <= FEW_KEYS) this.#first.push(change);
     return true;
   }
 
-  end(report: DiffReport): void {
+  end(report: DiffReport): ExitStatus {
     if (this.#listing === 'short' && this.#first.length <= FEW_KEYS)
       for (const change of this.#first) this.#form.change(change);
-    else if (this.#listing !== 'keys') this.#form.groups(report.groups);
-    this.#form.end(report);
+    else if (this.#listing !== 'keys') this.#form.groups(this.#groups);
+    this.#form.end(report, this.#states);
+    const endings = this.#damages.map((damage, side) => damage.finish(this.#paths[side]!));
+    if (!endings.includes('damage')) return sumOf(report) > 0 ? 'different' : 'good';
+    writeError('  hint: damage can cause false differences or hide real ones\n');
+    return 'damage';
   }
 }
 
 const INDENT = '    ';
 const GAP = '  ';
 
-export class DiffText implements DiffForm {
+class DiffText implements DiffForm {
   readonly #paint: Terminal['paint'];
 
   constructor(environment: Parameters<typeof terminalOf>[0]) {
@@ -94,13 +111,14 @@ export class DiffText implements DiffForm {
 
   change({ change, key, before, after, differs, values }: KeyDifference): boolean {
     const leases = differs.includes('lease')
-      ? ` (lease ${leaseText(before!.lease)} → ${leaseText(after!.lease)})`
+      ? ` (lease ${leaseText(toLeaseId(before!.lease))} → ${leaseText(toLeaseId(after!.lease))})`
       : '';
     const line = this.#paint(COLOURS[change], `${SIGNS[change]} ${keyText(key)}`);
     return writeBuffered(`${line}${leases}\n${valueChangeText(values ?? [], this.#paint, INDENT)}`);
   }
 
-  groups({ rows, others }: GroupReport): void {
+  groups(counts: GroupCounts): void {
+    const { rows, others } = counts.report(SHOWN_GROUPS);
     const all = rows.map((row) => ({ ...row, name: keyText(row.name) || '(in no folder)' }));
     if (others.groupCount > 0) all.push({ ...others, name: `(${withCommas(others.groupCount)} more)` });
     const columns = CHANGES.filter((change) => all.some((row) => row[change] > 0));
@@ -127,71 +145,66 @@ export class DiffText implements DiffForm {
   }
 }
 
-export class DiffList implements DiffForm {
+class DiffList implements DiffForm {
   readonly #list: ListPrinter;
   /** Whether the changes and the summary are printed together as one document. */
   readonly #isDocument: boolean;
   readonly #options: DiffPrinterOptions;
 
-  constructor(call: Pick<CommandCall, 'flags' | 'style' | 'environment'>, options: DiffPrinterOptions) {
+  constructor(call: CommandCall, options: DiffPrinterOptions) {
     this.#list = openList(call);
     this.#isDocument = formatOf(call) === 'json';
     this.#options = options;
   }
 
-  begin({ path, revision }: ComparedState, after: ComparedState): void {
+  begin(): void {
     if (!this.#isDocument) return;
-    const states = encodeJson({
-      before: { path, revision },
-      after: { path: after.path, revision: after.revision },
-    });
-    writeBuffered(`${states.slice(0, -1)},"${this.#options.listing === 'groups' ? 'groups' : 'changes'}":`);
+    writeBuffered(
+      this.#options.listing === 'groups' ? '{"changes":null,"groups":' : '{"groups":null,"changes":',
+    );
   }
 
-  change({ change, key, before, after, differs, values }: KeyDifference): boolean {
-    const sides = (pick: (entry: KeyEntry) => number): string =>
-      [before, after].map((entry) => (entry ? pick(entry) : '')).join(' → ');
+  change(difference: KeyDifference): boolean {
+    const item = toDiffItem(difference);
+    const sides = (name: 'modRevision' | 'sizeBytes'): string =>
+      [item.before?.[name], item.after?.[name]].join(' → ');
     return this.#list.add([
-      { json: 'change', field: 'Change', column: 'change', value: change },
-      ...keyItems(key),
-      ...(differs.length > 0 ? [{ json: 'differs', value: differs }] : []),
-      { column: 'differs', field: 'Differs', value: differs.join(', ') },
-      { column: 'revision', value: sides((entry) => entry.modRevision) },
-      { column: 'size', value: sides((entry) => entry.valueSize) },
-      ...sideItems('before', before),
-      ...sideItems('after', after),
-      ...(this.#options.hasValues ? valueChangeItems(values) : []),
+      ...toEntry(item),
+      { column: 'change', value: item.change },
+      { column: 'key', value: item.key },
+      { column: 'differs', value: item.differs.join(', ') },
+      { column: 'revision', value: sides('modRevision') },
+      { column: 'size', value: sides('sizeBytes') },
+      ...(this.#options.hasValues ? [{ column: 'values', value: valueChangeCell(difference.values) }] : []),
     ]);
   }
 
-  groups({ rows, others }: GroupReport): void {
+  groups(counts: GroupCounts): void {
+    const { rows, others } = counts.report(GROUPS_MAX);
     const all = rows.map((row) => ({ ...row, name: keyText(row.name) }));
     if (others.groupCount > 0) all.push({ ...others, name: `(${others.groupCount} more)` });
-    for (const { name, added, removed, changed } of all) {
-      const isRead = this.#list.add([
-        { json: 'name', field: 'Name', column: this.#options.by, value: name },
-        { json: 'added', field: 'Added', column: 'added', value: added },
-        { json: 'removed', field: 'Removed', column: 'removed', value: removed },
-        { json: 'changed', field: 'Changed', column: 'changed', value: changed },
-      ]);
-      if (!isRead) return;
+    for (const row of all) {
+      const group: DiffGroup = { name: row.name, ...countsJson(row) };
+      const cells = CHANGES.map((change) => ({ column: change, value: row[change] }));
+      const name = { column: this.#options.grouping.by, value: row.name };
+      if (!this.#list.add([...toEntry(group), name, ...cells])) return;
     }
   }
 
-  end(report: DiffReport): void {
+  end(report: DiffReport, [before, after]: readonly [ComparedState, ComparedState]): void {
     this.#list.end();
-    if (this.#isDocument) writeBuffered(`,"keys":${encodeJson({ ...report, groups: undefined })}}\n`);
+    if (!this.#isDocument) return;
+    const rest: Omit<DiffResult, 'changes' | 'groups'> = {
+      before: { ...before, keyCount: report.before },
+      after: { ...after, keyCount: report.after },
+      ...countsJson(report),
+      sameCount: report.same,
+      rewrittenCount: report.rewritten,
+    };
+    writeBuffered(`,${encodeJson(documentOf(toEntry(rest))).slice(1)}\n`);
   }
 }
 
-/** Returns the report items that describe a key before or after the change. */
-function sideItems(side: 'before' | 'after', entry: KeyEntry | undefined): Item[] {
-  if (!entry) return [];
-  const { createRevision, modRevision, version, lease, valueSize: size } = entry;
-  return [
-    { json: side, value: { createRevision, modRevision, version, lease, size } },
-    { field: `Revision ${side}`, value: modRevision },
-    { field: `Size ${side}`, value: size },
-    { field: `Lease ${side}`, value: lease },
-  ];
+function countsJson({ added, removed, changed }: ChangeCounts): Omit<DiffGroup, 'name'> {
+  return { addedCount: added, removedCount: removed, changedCount: changed };
 }

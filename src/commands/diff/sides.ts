@@ -3,10 +3,11 @@ import { prefixEnd } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { type ErrorCode, type FindingSink, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { existsLocally, isSameInput } from '../../input/operand.ts';
+import { isSameInput } from '../../input/operand.ts';
 import { readState, type State, type StateOptions } from '../../replay/state.ts';
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
 import { type MatchedKey, type KeyPairs, pairRevisions, pairStates, type DiffReading } from './pairs.ts';
+import { parseSide } from './side-name.ts';
 
 export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionConfig' | 'walDir'> {
   /** The side as `FILE` or `FILE@REVISION`. If a file with the whole name exists, the `@` is part of its name. */
@@ -15,7 +16,7 @@ export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionCon
   report: FindingSink;
 }
 
-export interface SidesOptions {
+interface SidesOptions {
   before: SideOptions;
   after: SideOptions;
   /** Prefix of the keys to compare. */
@@ -32,13 +33,13 @@ export type UseSides<T> = (before: Side, after: Side, keys: KeyPairs) => Promise
 
 /** Opens both sides and passes them to `use`. Throws the same errors as `readState`. */
 export async function readSides<T>(options: SidesOptions, context: Context, use: UseSides<T>): Promise<T> {
-  const [before, after] = [placeOf(options.before), placeOf(options.after)];
-  const readingOf = (state: State): DiffReading => readingFor(state, options.prefix, context);
+  const [before, after] = [locateSide(options.before), locateSide(options.after)];
+  const prepareReading = (state: State): DiffReading => readingFor(state, options.prefix, context);
   if (isSameInput(before.path, after.path) && !before.until && !after.until)
-    return await readRevisions(before, after, { readingOf, context, use });
+    return await readRevisions(before, after, { prepareReading, context, use });
   return await readPlace(before, context, (old) =>
     readPlace(after, context, (now) =>
-      pairStates(readingOf(old), readingOf(now), (keys) => use(sideOf(old), sideOf(now), keys)),
+      pairStates(prepareReading(old), prepareReading(now), (keys) => use(toSide(old), toSide(now), keys)),
     ),
   );
 }
@@ -49,18 +50,11 @@ interface Place extends StateOptions {
   revision: number;
 }
 
-function placeOf({ name, ...options }: SideOptions): Place {
+function locateSide({ name, ...options }: SideOptions): Place {
   const side = parseSide(name);
   if (options.until && side.revision !== 0)
     throw new UsageError('usage', `${name} names a revision, so --until does not apply`);
   return { ...options, ...side };
-}
-
-/** Splits a side's name into path and revision. Revision 0 means the newest. */
-export function parseSide(name: string): { path: string; revision: number } {
-  const [, path = name, revision = '0'] =
-    (existsLocally(name) ? undefined : /^(.+)@(\d+)$/s.exec(name)) ?? [];
-  return { path, revision: Number(revision) };
 }
 
 async function readPlace<T>(place: Place, context: Context, read: (state: State) => Promise<T>): Promise<T> {
@@ -83,7 +77,7 @@ async function readPlace<T>(place: Place, context: Context, read: (state: State)
 const REVISION_WORDS = 'use revision';
 const REVISION_CODES: readonly ErrorCode[] = ['mvcc.compacted', 'mvcc.future'];
 
-const sideOf = (state: State, revision = state.revision): Side => ({ state, revision });
+const toSide = (state: State, revision = state.revision): Side => ({ state, revision });
 
 function readingFor(
   { rows, report }: State,
@@ -96,7 +90,7 @@ function readingFor(
 }
 
 interface RevisionsJob<T> {
-  readingOf: (state: State) => DiffReading;
+  prepareReading: (state: State) => DiffReading;
   context: Context;
   use: UseSides<T>;
 }
@@ -104,7 +98,7 @@ interface RevisionsJob<T> {
 async function readRevisions<T>(
   before: Place,
   after: Place,
-  { readingOf, context, use }: RevisionsJob<T>,
+  { prepareReading, context, use }: RevisionsJob<T>,
 ): Promise<T> {
   const asked = [before.revision, after.revision];
   const revision = asked.includes(0) ? 0 : Math.max(...asked);
@@ -121,8 +115,8 @@ async function readRevisions<T>(
       });
     const from = before.revision || current;
     const to = after.revision || current;
-    return await pairRevisions(readingOf(state), Math.min(from, to), (keys) =>
-      use(sideOf(state, from), sideOf(state, to), from > to ? reversed(keys) : keys),
+    return await pairRevisions(prepareReading(state), Math.min(from, to), (keys) =>
+      use(toSide(state, from), toSide(state, to), from > to ? reversed(keys) : keys),
     );
   });
 }

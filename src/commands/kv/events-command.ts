@@ -1,26 +1,40 @@
 /** The `kv events` command. */
-import { KV_EVENTS_FLAGS, readEventsOptions } from './events-options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
-import { type Flags } from '../../ui/flags.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
+import type { Flags } from '../../ui/flags.ts';
+import { defineListing } from '../../ui/operation.ts';
 import { formatOf } from '../../ui/print/printer.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { EVENT_PRINTERS } from './events-print.ts';
+import { type StoredKey, toStoredKey } from './stored-key.ts';
+
+/** One change of a key. */
+export interface KeyEvent {
+  /** Whether the key was written or deleted. */
+  type: 'PUT' | 'DELETE';
+  /** The new version. A deletion has only `key` and `modRevision`. */
+  kv: StoredKey;
+  /** The version before it. Null if the key did not exist, or that version is compacted. */
+  previous: StoredKey | null;
+}
 
 const FLAGS = {
-  ...KV_EVENTS_FLAGS,
+  key: { kind: 'text', position: 1, text: 'Select this key' },
+  'range-end': { kind: 'text', position: 2, text: 'End the range before this key' },
+  'from-rev': SHARED_FLAGS['from-rev'],
+  'to-rev': SHARED_FLAGS['to-rev'],
+  prefix: SHARED_FLAGS.prefix,
+  'from-key': SHARED_FLAGS['from-key'],
+  'wal-dir': SHARED_FLAGS['wal-dir'],
   hex: SHARED_FLAGS.hex,
-  'write-out': { ...GLOBAL_FLAGS['write-out'], default: 'jsonl' },
+  'write-out': { ...GLOBAL_FLAGS['write-out'], isCommandOnly: true, default: 'jsonl' },
 } as const satisfies Flags;
 
-type EventsCall = CommandCall<typeof FLAGS>;
-
-export const events = defineCommand({
+export const kvEventsCommand = defineListing({
   name: 'kv events',
   summary: 'Print changes to keys as watch events',
-  detail:
-    'Prints one JSON line per event: the type, the key and value, and in prev_kv the previous value unless it was compacted. Without a key, prints the events of all keys.',
+  detail: [
+    'Prints one JSON line per event: the type, the key and value, and in prev_kv the previous value unless it was compacted.',
+    'Without a key, prints the events of all keys.',
+  ],
   operands: { usage: '<file|dir> [key] [range_end]', min: 1, max: 3, areKeys: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -34,18 +48,18 @@ export const events = defineCommand({
       'print the events of one key, as `etcdctl watch` does',
     ],
   ],
-  run,
+  load: async () => (await import('./events.ts')).kvEvents,
+  skipsDamage: true,
+  toItem: ({ type, kv, previous }): KeyEvent => ({
+    type,
+    kv: toStoredKey(kv),
+    previous: previous ? toStoredKey(previous) : null,
+  }),
+  printer(call) {
+    const format = call.given.has('write-out') ? formatOf(call) : 'jsonl';
+    return EVENT_PRINTERS[format]({ isHex: call.flags.hex }, call);
+  },
 });
 
-async function run(call: EventsCall): Promise<ExitStatus> {
-  const { flags, operands, given } = call;
-  const [path, ...keys] = operands;
-  const damage = new DamageReport();
-  const options = readEventsOptions(keys, call, damage.sink);
-  const format = given.has('write-out') ? formatOf(call) : 'jsonl';
-  const printer = EVENT_PRINTERS[format]({ isHex: flags.hex }, call);
-  const { listEvents } = await import('./events.ts');
-  await listEvents(path!, options, await call.context(), (event) => printer.add(event));
-  printer.end();
-  return damage.finish(path!);
-}
+/** Yields the changes of keys in the order of their revisions. Throws like `kvGet`. */
+export const kvEvents = kvEventsCommand.call;

@@ -1,22 +1,17 @@
 /** Streams key events in every output format. */
-import type { KeyEvent } from './events.ts';
+import type { ShownEvent } from './events.ts';
 import type { CommandCall } from '../../ui/command.ts';
+import type { ItemPrinter } from '../../ui/operation.ts';
 import { writeBuffered } from '../../ui/output.ts';
 import { shownText } from '../../ui/print/go-text.ts';
 import { type HexOption, writeJsonKey, writeKeyFields, writeSimpleKey } from '../../ui/print/key-value.ts';
 import { openList } from '../../ui/print/list.ts';
 import type { Format } from '../../ui/print/printer.ts';
 
-export interface EventPrinter {
-  /** Prints an event. Returns false once stdout is closed. */
-  add(event: KeyEvent): boolean;
-  end(): void;
-}
-
 type Opener = (
   options: HexOption,
   call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
-) => EventPrinter;
+) => ItemPrinter<ShownEvent>;
 
 export const EVENT_PRINTERS: Record<Format, Opener> = {
   /** Matches the output of `etcdctl watch`. */
@@ -75,7 +70,7 @@ export const EVENT_PRINTERS: Record<Format, Opener> = {
 };
 
 /** Writes an event with the field names of mvccpb.Event and its type as a string. */
-function writeEvent({ type, kv, previous }: KeyEvent): boolean {
+function writeEvent({ type, kv, previous }: ShownEvent): boolean {
   writeBuffered(`{"type":"${type}","kv":`);
   writeJsonKey(kv);
   if (previous) {

@@ -1,28 +1,30 @@
 /** `kv events`: reconstructs watch events from the stored records. */
 import { Pacer } from '../../base/work/pacer.ts';
-import type { FindingSink } from '../../errors.ts';
+import { UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { readState } from '../../replay/state.ts';
-import type { ScanRange } from '../../store/backend/backend.ts';
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
 import { keyFilter } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import { headOf, PreviousRecords } from './previous.ts';
+import { scanOf } from '../../store/mvcc/store.ts';
+import { flagText } from '../../ui/flags.ts';
+import type { ItemOptions } from '../../ui/operation.ts';
 import { shownKeyParts, type ShownKey } from '../../ui/shown-key.ts';
+import { decodeHead, PreviousRecords } from './previous.ts';
+import { type RangeOptions, readInput, type KeyReadOptions, selectRange } from './read.ts';
 
-export interface EventOptions {
-  /** Key range. Undefined bounds are open. */
-  range: ScanRange;
-  /** First and last revision. Defaults to the whole stored history. */
-  from: number | undefined;
-  to: number | undefined;
-  walDir: string | undefined;
-  report: FindingSink;
+/** The options of `kvEvents`. */
+export interface KvEventsOptions extends KeyReadOptions, RangeOptions {
+  /** The key, or the start of a range. By default all keys are selected. */
+  key?: string | undefined;
+  /** First revision. Defaults to the oldest that is retained. */
+  fromRev?: number | undefined;
+  /** Last revision. Defaults to the latest. */
+  toRev?: number | undefined;
 }
 
 /** An event, modelled on mvccpb.Event. */
-export interface KeyEvent {
+export interface ShownEvent {
   type: 'PUT' | 'DELETE';
   /** The new version. For a deletion, only the key and revision are set. */
   kv: ShownKey;
@@ -30,21 +32,23 @@ export interface KeyEvent {
   previous: ShownKey | undefined;
 }
 
-/** Calls `take` for each event in revision order until it returns false. Throws `mvcc.compacted` or `mvcc.future`. */
-export async function listEvents(
+/** Passes on each event in revision order. Throws `mvcc.compacted` or `mvcc.future`. */
+export async function kvEvents(
   path: string,
-  { range, from, to, walDir, report }: EventOptions,
+  options: KvEventsOptions & ItemOptions<ShownEvent>,
   context: Context,
-  take: (event: KeyEvent) => boolean | Promise<boolean>,
 ): Promise<void> {
-  const { signal } = context;
-  await readState(path, { walDir, report }, context, async (state) => {
-    const { rows, revision: current, compactRevision } = state;
+  const { key, fromRev: from, toRev: to, onItem } = options;
+  if (from && to && from > to)
+    throw new UsageError('usage', `${flagText('from-rev')} ${from} lies behind ${flagText('to-rev')} ${to}`);
+  const range = key === undefined ? {} : scanOf(selectRange(key, options));
+  await readInput(path, options, context, async (state) => {
+    const { rows, revision: current, compactRevision, report } = state;
     assertHeldRevision(from ?? 0, { current, compactRevision, flag: '--from-rev' });
     assertHeldRevision(to ?? 0, { current, compactRevision, flag: '--to-rev' });
     const isWanted = keyFilter(range);
     const previous = new PreviousRecords(state);
-    const pacer = new Pacer({ signal });
+    const pacer = new Pacer({ signal: context.signal });
     const end = { to: encodeRevision((to || current) + 1, 0) };
     await eachRecord(
       rows,
@@ -52,14 +56,14 @@ export async function listEvents(
       (record, row) => {
         if (record.isEmpty || !isWanted(row.value, record.keyStart, record.keyEnd)) return true;
         const { main, isTombstone, createRevision, valueStart, valueEnd } = record;
-        let isRead: ReturnType<typeof take> = true;
+        let isRead: boolean | Promise<boolean> = true;
         if (main >= Math.max(from ?? 0, compactRevision)) {
           const value = row.value.subarray(valueStart, valueEnd);
           const isHeld = main > compactRevision && createRevision !== main;
-          isRead = take({
+          isRead = onItem({
             type: isTombstone ? 'DELETE' : 'PUT',
             kv: {
-              ...headOf(record, row.value),
+              ...decodeHead(record, row.value),
               modRevision: main,
               valueSize: value.length,
               value: shownKeyParts(value),

@@ -1,20 +1,19 @@
 /** The `kv get` command. */
 import { UsageError } from '../../errors.ts';
-import { type RangeRequest, SORT_ORDER, SORT_TARGET } from '../../format/proto/rpcpb.ts';
-import { KV_GET_FLAGS } from './get-options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
-import { contradiction, keyRangeOf } from '../../ui/key-range.ts';
-import { writeNotice } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { ANSWER_PRINTERS } from './print-key-answer.ts';
+import { defineListing } from '../../ui/operation.ts';
 import { formatOf } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { readUntil } from '../../ui/until.ts';
+import { ANSWER_PRINTERS } from './print-key-answer.ts';
+import { toStoredKey } from './stored-key.ts';
 
 const FLAGS = {
-  ...KV_GET_FLAGS,
+  'range-end': { kind: 'text', position: 2, text: 'End the range before this key' },
+  prefix: SHARED_FLAGS.prefix,
+  'from-key': SHARED_FLAGS['from-key'],
+  rev: SHARED_FLAGS.rev,
+  until: SHARED_FLAGS.until,
+  'wal-dir': SHARED_FLAGS['wal-dir'],
   limit: SHARED_FLAGS.limit,
   order: { kind: 'text', words: ['ASCEND', 'DESCEND'], text: 'Set the sort order (default: ASCEND)' },
   'sort-by': {
@@ -23,8 +22,12 @@ const FLAGS = {
     text: 'Sort by this field (default: KEY)',
   },
   'keys-only': { kind: 'boolean', text: 'Print only the keys' },
-  'count-only': { kind: 'boolean', text: 'Print only the number of keys' },
-  'print-value-only': { kind: 'boolean', text: 'Print only the values; requires the simple output format' },
+  'count-only': { kind: 'boolean', isCommandOnly: true, text: 'Print only the number of keys' },
+  'print-value-only': {
+    kind: 'boolean',
+    isCommandOnly: true,
+    text: 'Print only the values; requires the simple output format',
+  },
   'min-mod-rev': {
     kind: 'integer',
     min: 0,
@@ -52,13 +55,14 @@ const FLAGS = {
   hex: SHARED_FLAGS.hex,
 } as const satisfies Flags;
 
-type GetCall = CommandCall<typeof FLAGS>;
-
-export const get = defineCommand({
+export const kvGetCommand = defineListing({
   name: 'kv get',
   summary: 'Print keys and values, as etcdctl get does',
-  detail:
-    'Reads a backup, a database, or a data directory including its WAL. Flags and output match `etcdctl get` on a server with the same data. -w jsonl prints one line per key, and -w table a summary of each. The input is not changed. Its SHA-256 is not checked; verify does that.',
+  detail: [
+    'Reads a backup, a database, or a data directory including its WAL. Flags and output match `etcdctl get` on a server with the same data.',
+    '-w jsonl prints one line per key, and -w table a summary of each.',
+    'The input is not changed. Its SHA-256 is not checked; verify does that.',
+  ],
   operands: { usage: '<file|dir> <key> [range_end]', min: 2, max: 3, areKeys: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -69,74 +73,18 @@ export const get = defineCommand({
       'list the keys that existed at revision 1200',
     ],
   ],
-  run,
+  load: async () => (await import('./get.ts')).kvGet,
+  inputs: ({ operands }) => operands.slice(0, 2),
+  skipsDamage: true,
+  toItem: toStoredKey,
+  printer(call) {
+    const { hex: isHex, 'print-value-only': isValueOnly, 'count-only': countOnly } = call.flags;
+    const format = formatOf(call);
+    if (isValueOnly && format !== 'simple')
+      throw new UsageError('usage', `${flagText('print-value-only')} needs the output format simple`);
+    return { ...ANSWER_PRINTERS[format]({ isHex, isValueOnly, isCountOnly: countOnly }, call), countOnly };
+  },
 });
 
-async function run(call: GetCall): Promise<ExitStatus> {
-  const { flags, operands } = call;
-  const path = operands[0]!;
-  const format = formatOf(call);
-  const request = requestOf(call);
-  if (flags['print-value-only'] && format !== 'simple')
-    throw new UsageError('usage', `${flagText('print-value-only')} needs the output format simple`);
-  const options = {
-    isHex: flags.hex,
-    isValueOnly: flags['print-value-only'],
-    isCountOnly: flags['count-only'],
-  };
-  const printer = ANSWER_PRINTERS[format](options, call);
-  const damage = new DamageReport();
-  const { getKeys } = await import('./get.ts');
-  await getKeys(
-    path,
-    { request, until: readUntil(flags, writeNotice), walDir: flags['wal-dir'], report: damage.sink },
-    await call.context(),
-    printer,
-  );
-  return damage.finish(path);
-}
-
-const ORDERS: Readonly<Record<string, number>> = { ASCEND: SORT_ORDER.ascend, DESCEND: SORT_ORDER.descend };
-const TARGETS: Readonly<Record<string, number>> = {
-  CREATE: SORT_TARGET.create,
-  KEY: SORT_TARGET.key,
-  MODIFY: SORT_TARGET.mod,
-  VALUE: SORT_TARGET.value,
-  VERSION: SORT_TARGET.version,
-};
-
-/** Builds the request that etcdctl would send. */
-function requestOf({ flags, operands }: GetCall): RangeRequest {
-  const order = wordOf('order', flags.order, ORDERS) ?? SORT_ORDER.none;
-  const target = wordOf('sort-by', flags['sort-by'], TARGETS) ?? SORT_TARGET.key;
-  if (flags['keys-only'] && flags['count-only']) throw contradiction('keys-only', 'count-only');
-  return {
-    ...keyRangeOf({ key: operands[1]!, end: operands[2] }, flags),
-    limit: BigInt(flags.limit),
-    revision: BigInt(flags.rev),
-    // Keys are already read in ascending order. Skipping the sort lets the scan stop as soon as it reaches the limit.
-    sortOrder: target === SORT_TARGET.key && order === SORT_ORDER.ascend ? SORT_ORDER.none : order,
-    sortTarget: target,
-    serializable: true,
-    keysOnly: flags['keys-only'],
-    countOnly: flags['count-only'],
-    minModRevision: BigInt(flags['min-mod-rev']),
-    maxModRevision: BigInt(flags['max-mod-rev']),
-    minCreateRevision: BigInt(flags['min-create-rev']),
-    maxCreateRevision: BigInt(flags['max-create-rev']),
-  };
-}
-
-/** Looks up a flag value case-insensitively, as etcdctl does. */
-function wordOf(
-  name: 'order' | 'sort-by',
-  text = '',
-  words: Readonly<Record<string, number>>,
-): number | undefined {
-  const word = text.toUpperCase();
-  if (word === '' || Object.hasOwn(words, word)) return words[word];
-  throw new UsageError(
-    'usage',
-    `${flagText(name)} takes ${Object.keys(words).join(', ')}, not ${JSON.stringify(text)}`,
-  );
-}
+/** Yields the live keys, by default in byte order. Throws `mvcc.compacted`, `mvcc.future`, `CorruptError` and `io.` errors. */
+export const kvGet = kvGetCommand.call;

@@ -1,14 +1,8 @@
 /** The `kv history` command. */
-import { scanOf } from '../../store/mvcc/store.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { keyRangeOf } from '../../ui/key-range.ts';
-import { writeError, writeNotice } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
+import { defineListing } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { readUntil } from '../../ui/until.ts';
-import { openHistory } from './history-print.ts';
+import { openHistory, toHistoryItem } from './history-print.ts';
 
 const FLAGS = {
   prefix: SHARED_FLAGS.prefix,
@@ -26,13 +20,13 @@ const FLAGS = {
   'wal-dir': SHARED_FLAGS['wal-dir'],
 } as const satisfies Flags;
 
-type HistoryCall = CommandCall<typeof FLAGS>;
-
-export const history = defineCommand({
+export const kvHistoryCommand = defineListing({
   name: 'kv history',
   summary: 'Show the retained history of a key',
-  detail:
-    'Lists every version in revision order, with size and lease: created (+), updated (~), deleted (-). Before the last compaction, only the latest version of each live key is retained. The input is not changed.',
+  detail: [
+    'Lists every version in revision order, with size and lease: created (+), updated (~), deleted (-).',
+    'Before the last compaction, only the latest version of each live key is retained. The input is not changed.',
+  ],
   operands: { usage: '<file|dir> <key>', min: 2, max: 2, areKeys: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -40,39 +34,12 @@ export const history = defineCommand({
     ['kv history backup.db /registry/deployments/shop/web --diff', 'include the changes between versions'],
     ["kv history backup.db '' --prefix --from-rev 1200 --to-rev 1210", 'show all keys in a revision range'],
   ],
-  run,
+  load: async () => (await import('./history.ts')).kvHistory,
+  inputs: ({ operands }) => operands,
+  skipsDamage: true,
+  toItem: toHistoryItem,
+  printer: openHistory,
 });
 
-async function run(call: HistoryCall): Promise<ExitStatus> {
-  const { flags, operands } = call;
-  const [path, key] = [operands[0]!, operands[1]!];
-  const range = scanOf(keyRangeOf({ key, end: undefined }, { prefix: flags.prefix, 'from-key': false }));
-  const printer = openHistory(call, { hasDiff: flags.diff });
-  const damage = new DamageReport();
-  const { readHistory } = await import('./history.ts');
-  const { eventCount, compactRevision } = await readHistory(
-    path,
-    {
-      range,
-      revision: flags.rev,
-      until: readUntil(flags, writeNotice),
-      encryptionConfig: flags['encryption-config'],
-      from: flags['from-rev'] ?? 0,
-      to: flags['to-rev'] ?? Infinity,
-      hasDiff: flags.diff,
-      walDir: flags['wal-dir'],
-      report: damage.sink,
-    },
-    await call.context(),
-    (event) => printer.add(event),
-  );
-  printer.end();
-  if (eventCount === 0) {
-    const lost =
-      compactRevision > 0
-        ? `; a key that was deleted before revision ${compactRevision} is no longer in the history`
-        : '';
-    writeError(`the input has no such key${lost}\n`);
-  }
-  return damage.finish(path);
-}
+/** Yields the retained versions and deletions of a key in the order of their revisions. Throws like `kvGet`. */
+export const kvHistory = kvHistoryCommand.call;

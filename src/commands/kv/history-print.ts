@@ -1,88 +1,66 @@
 /** Prints the history of keys: one line per version, marked as in a diff. */
-import type { HistoryEvent } from './history.ts';
 import type { CommandCall } from '../../ui/command.ts';
-import { writeBuffered } from '../../ui/output.ts';
-import { keyItems } from '../../ui/key-items.ts';
-import { keyText } from '../../ui/key-text.ts';
-import { type ListPrinter, openList } from '../../ui/print/list.ts';
+import type { ItemPrinter } from '../../ui/operation.ts';
+import { writeBuffered, writeError } from '../../ui/output.ts';
+import { openList } from '../../ui/print/list.ts';
 import { formatOf } from '../../ui/print/printer.ts';
-import type { Item } from '../../ui/report-entry.ts';
-import { COLOURS, leaseText, SIGNS, valueChangeItems, valueChangeText } from './print-value-changes.ts';
-import { terminalOf } from '../../ui/terminal.ts';
+import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
+import { type Terminal, terminalOf } from '../../ui/terminal.ts';
+import type { HistoryEvent, HistorySummary, KvHistoryItem } from './history.ts';
+import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from './print-value-changes.ts';
+import { valueChangesJson } from './value-change-json.ts';
 
-const CHANGE_OF = { create: 'added', update: 'changed', delete: 'removed' } as const;
+const CHANGES = { create: 'added', update: 'changed', delete: 'removed' } as const;
 const REVISION_WIDTH = 8;
 const INDENT = ' '.repeat(REVISION_WIDTH + 3);
 
-export interface HistoryPrinter {
-  /** Prints an event. Returns false once stdout is closed. */
-  add(event: HistoryEvent): boolean;
-  end(): void;
+export function toHistoryItem(event: HistoryEvent): KvHistoryItem {
+  return { ...event, values: valueChangesJson(event.values) };
 }
 
 /** Returns the printer for the requested format. Throws `usage.format` for an unknown format. */
 export function openHistory(
-  call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
-  options: { hasDiff: boolean },
-): HistoryPrinter {
-  if (formatOf(call) !== 'simple') return entriesTo(openList(call), options);
+  call: CommandCall & { flags: { diff: boolean } },
+): ItemPrinter<HistoryEvent, HistorySummary> {
+  const list = formatOf(call) === 'simple' ? undefined : openList(call);
   const { paint } = terminalOf(call.environment);
   return {
-    add(event) {
-      const change = CHANGE_OF[event.operation];
-      const line = paint(COLOURS[change], `${SIGNS[change]} ${keyText(event.key)}`);
-      const text = `${String(event.revision).padStart(REVISION_WIDTH)} ${line}${paint('dim', detailsOf(event))}\n`;
-      const values = event.operation === 'delete' ? [] : (event.values ?? []);
-      return writeBuffered(text + valueChangeText(values, paint, INDENT));
+    add: (event) =>
+      list ? list.add(describeEvent(event, call.flags)) : writeBuffered(eventText(event, paint)),
+    end({ eventCount, compactRevision }) {
+      list?.end();
+      if (eventCount > 0) return;
+      const lost = `; a key that was deleted before revision ${compactRevision} is no longer in the history`;
+      writeError(`the input has no such key${compactRevision > 0 ? lost : ''}\n`);
     },
-    end: () => {},
   };
 }
 
-function detailsOf(event: HistoryEvent): string {
-  if (event.operation === 'delete') return '';
-  const { version, size, lease, compactedVersions } = event;
-  const parts = [`version ${version}`, `size ${size}`];
-  if (lease !== 0n) parts.push(`lease ${leaseText(lease)}`);
-  if (compactedVersions > 0) parts.push('earlier versions were compacted');
+function eventText(event: HistoryEvent, paint: Terminal['paint']): string {
+  const change = CHANGES[event.operation];
+  const revision = String(event.revision).padStart(REVISION_WIDTH);
+  const key = paint(COLOURS[change], `${SIGNS[change]} ${event.key}`);
+  const values = valueChangeText(event.values ?? [], paint, INDENT);
+  return `${revision} ${key}${paint('dim', detailText(event))}\n${values}`;
+}
+
+function detailText({ operation, version, sizeBytes, leaseId, compactedVersionCount }: HistoryEvent): string {
+  if (operation === 'delete') return '';
+  const parts = [`version ${version}`, `size ${sizeBytes}`];
+  if (leaseId !== null) parts.push(`lease ${leaseText(leaseId)}`);
+  if (compactedVersionCount) parts.push('earlier versions were compacted');
   return `  ${parts.join(', ')}`;
 }
 
-function entriesTo(list: ListPrinter, { hasDiff }: { hasDiff: boolean }): HistoryPrinter {
-  return {
-    add: (event) => list.add([...itemsOf(event), ...(hasDiff ? valueItemsOf(event) : [])]),
-    end: () => list.end(),
-  };
-}
-
-const valueItemsOf = (event: HistoryEvent): Item[] =>
-  valueChangeItems(event.operation === 'delete' ? undefined : event.values);
-
-function itemsOf(event: HistoryEvent): Item[] {
-  const { revision, sub, operation, key } = event;
-  const items: Item[] = [
-    { json: 'revision', field: 'Revision', column: 'revision', value: revision },
-    { json: 'sub', field: 'Sub', value: sub },
-    { json: 'operation', field: 'Operation', column: 'operation', value: operation },
-    ...keyItems(key),
-  ];
-  if (event.operation === 'delete')
-    return [...items, ...['version', 'size', 'lease'].map((column) => ({ column, value: '' }))];
-  const { createRevision, version, size, lease, compactedVersions } = event;
+function describeEvent(event: HistoryEvent, { diff }: { diff: boolean }): ReportEntry {
   return [
-    ...items,
-    { json: 'createRevision', field: 'Create revision', value: createRevision },
-    { json: 'version', field: 'Version', column: 'version', value: version },
-    { json: 'size', field: 'Size', column: 'size', value: size },
-    {
-      json: 'lease',
-      field: 'Lease',
-      column: 'lease',
-      value: lease,
-      cell: lease === 0n ? '' : leaseText(lease),
-    },
-    ...(compactedVersions > 0
-      ? [{ json: 'compactedVersions', field: 'Compacted versions', value: compactedVersions }]
-      : []),
+    ...toEntry(toHistoryItem(event)),
+    { column: 'revision', value: event.revision },
+    { column: 'operation', value: event.operation },
+    { column: 'key', value: event.key },
+    { column: 'version', value: event.version ?? '' },
+    { column: 'size', value: event.sizeBytes ?? '' },
+    { column: 'lease', value: event.leaseId === null ? '' : leaseText(event.leaseId) },
+    ...(diff ? [{ column: 'values', value: valueChangeCell(event.values) }] : []),
   ];
 }

@@ -1,76 +1,89 @@
 /** `kv history`: lists the stored versions of a key or of all keys with a prefix. */
 import { latin1 } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import { CorruptError, type FindingSink } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { readState, type State, type StateOptions } from '../../replay/state.ts';
-import type { Pair, ScanRange } from '../../store/backend/backend.ts';
+import { CorruptError } from '../../errors.ts';
+import type { State } from '../../replay/state.ts';
+import type { Pair } from '../../store/backend/backend.ts';
 import { keyFilter } from '../../store/mvcc/key-directory.ts';
 import { decodeMark, FINISHED_KEY } from '../../store/mvcc/marks.ts';
 import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
-import type { ValueChange } from './value-diff/values.ts';
-import { PreviousRecords } from './previous.ts';
+import { scanOf } from '../../store/mvcc/store.ts';
+import { type KeyJson, keyJson } from '../../ui/key-text.ts';
+import type { ItemOptions } from '../../ui/operation.ts';
 import { shownKeyParts } from '../../ui/shown-key.ts';
+import { PreviousRecords } from './previous.ts';
+import {
+  type DecryptionOptions,
+  readInput,
+  type KeyReadOptions,
+  type RevisionOptions,
+  selectRange,
+} from './read.ts';
+import { toLeaseId } from './stored-key.ts';
+import type { ValueChangeJson } from './value-change-json.ts';
+import type { ValueChange } from './value-diff/values.ts';
 
-export interface HistoryOptions extends Pick<StateOptions, 'until' | 'encryptionConfig'> {
-  /** Key range. Undefined bounds are open. */
-  range: ScanRange;
-  /** Revision of the state to read, or 0 for the newest. */
-  revision: number;
-  /** First and last revision to include. */
-  from: number;
-  to: number;
-  /** Whether to report the differences between consecutive versions. */
-  hasDiff: boolean;
-  walDir: string | undefined;
-  report: FindingSink;
-}
-
-interface EventBase {
-  /** The key, decoded as `latin1`. */
-  key: string;
-  revision: number;
-  /** Sub-revision: the position of the change within its transaction. */
-  sub: number;
+/** The options of `kvHistory`. */
+export interface KvHistoryOptions extends KeyReadOptions, RevisionOptions, DecryptionOptions {
+  /** Selects all keys that begin with the key. An empty key selects all keys. */
+  prefix?: boolean | undefined;
+  /** Compares each version with the one before it. */
+  diff?: boolean | undefined;
+  /** First revision. Defaults to the oldest that is retained. */
+  fromRev?: number | undefined;
+  /** Last revision. Defaults to the latest. */
+  toRev?: number | undefined;
 }
 
 /** A new version or a deletion of a key. */
-export type HistoryEvent =
-  | (EventBase & { operation: 'delete' })
-  | (EventBase & {
-      operation: 'create' | 'update';
-      createRevision: number;
-      version: number;
-      /** Size of the value in bytes. */
-      size: number;
-      /** Lease id, or 0 for none. */
-      lease: bigint;
-      /** Number of earlier versions removed by compaction. */
-      compactedVersions: number;
-      /** Differences from the previous version, if they were requested and that version is still stored. */
-      values: ValueChange[] | undefined;
-    });
+export interface KvHistoryItem extends KeyJson {
+  /** Revision of the change. */
+  revision: number;
+  /** Position of the change within its transaction. */
+  sub: number;
+  /** Kind of the change. After `delete`, the following fields are null. */
+  operation: 'create' | 'update' | 'delete';
+  /** Revision at which the key was created. */
+  createRevision: number | null;
+  /** Number of writes since the key was created. */
+  version: number | null;
+  /** Size of the value. */
+  sizeBytes: number | null;
+  /** Id of the lease that the key is attached to. */
+  leaseId: string | null;
+  /** Number of earlier versions that a compaction has removed. */
+  compactedVersionCount: number | null;
+  /** Differences from the previous version, if they were requested and that version is still stored. */
+  values: ValueChangeJson[] | null;
+}
 
-export interface HistoryReport {
+/** An item whose differences are not yet in the form of JSON. */
+export type HistoryEvent = Omit<KvHistoryItem, 'values'> & { values?: ValueChange[] };
+
+export interface HistorySummary {
   eventCount: number;
   /** Compaction revision, or −1 if never compacted. */
   compactRevision: number;
 }
 
-/** Calls `take` for each event in revision order until it returns false. Throws the same errors as `readState`. */
-export async function readHistory(
+/** Passes on each event in revision order. Throws the same errors as `readState`. */
+export async function kvHistory(
   path: string,
-  options: HistoryOptions,
+  key: string,
+  options: KvHistoryOptions & ItemOptions<HistoryEvent>,
   context: Context,
-  take: (event: HistoryEvent) => boolean,
-): Promise<HistoryReport> {
-  const details = options.hasDiff ? (await import('./value-diff/values.ts')).diffValues : undefined;
-  return await readState(path, options, context, async (state) => {
-    const isWanted = keyFilter(options.range);
-    const previous = details && new PreviousRecords(state);
+): Promise<HistorySummary> {
+  const { fromRev = 0, toRev, onItem } = options;
+  const isWanted = keyFilter(scanOf(selectRange(key, options)));
+  const diffValues = options.diff ? (await import('./value-diff/values.ts')).diffValues : undefined;
+  // Value diffs need the previous version, which may be older than `fromRev`.
+  const from = encodeRevision(diffValues ? 0 : fromRev, 0);
+  const to = toRev === undefined ? undefined : encodeRevision(toRev + 1, 0);
+  return await readInput(path, options, context, async (state) => {
+    const previous = diffValues && new PreviousRecords(state);
     const compacted = finishedCompaction(state);
-    const { from, to } = options;
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     let eventCount = 0;
     await eachRecord(
@@ -78,32 +91,27 @@ export async function readHistory(
       { pacer, report: state.report },
       (record, row) => {
         if (record.isEmpty || !isWanted(row.value, record.keyStart, record.keyEnd)) return true;
-        let isRead = true;
-        if (record.main >= from) {
+        let isRead: boolean | Promise<boolean> = true;
+        if (record.main >= fromRev) {
           eventCount++;
-          const event = eventOf(record, row, compacted);
+          const event = describeRecord(record, row, compacted);
           const last = event.operation === 'update' ? previous?.before(record, row) : undefined;
-          if (event.operation === 'update' && details && last) {
+          if (diffValues && last) {
             const value = row.value.subarray(record.valueStart, record.valueEnd);
-            event.values = details(
+            event.values = diffValues(
               { size: last.valueSize, parts: last.value },
               { size: value.length, parts: shownKeyParts(value) },
             );
           }
-          isRead = take(event);
+          isRead = onItem(event);
         }
         previous?.note(record, row);
         return isRead;
       },
-      // Value diffs need the previous version, which may be older than `from`.
-      revisionsOf({ from: details ? 0 : from, to }),
+      { from, to },
     );
     return { eventCount, compactRevision: state.compactRevision };
   });
-}
-
-function revisionsOf({ from, to }: Pick<HistoryOptions, 'from' | 'to'>): ScanRange {
-  return { from: encodeRevision(from, 0), ...(to < Infinity ? { to: encodeRevision(to + 1, 0) } : {}) };
 }
 
 /**
@@ -121,18 +129,28 @@ function finishedCompaction({ rows }: State): number {
   }
 }
 
-function eventOf(record: RecordView, { value }: Pair, compacted: number): HistoryEvent {
+const NO_VERSION = {
+  createRevision: null,
+  version: null,
+  sizeBytes: null,
+  leaseId: null,
+  compactedVersionCount: null,
+};
+
+function describeRecord(record: RecordView, { value }: Pair, compacted: number): HistoryEvent {
   const { main: revision, sub, version, createRevision } = record;
-  const base = { key: latin1(value, record.keyStart, record.keyEnd), revision, sub };
-  if (record.isTombstone) return { ...base, operation: 'delete' };
+  const { key, keyBase64 } = keyJson(latin1(value, record.keyStart, record.keyEnd));
+  if (record.isTombstone) return { key, keyBase64, revision, sub, operation: 'delete', ...NO_VERSION };
   return {
-    ...base,
+    key,
+    keyBase64,
+    revision,
+    sub,
     operation: version === 1 ? 'create' : 'update',
     createRevision,
     version,
-    size: record.valueEnd - record.valueStart,
-    lease: record.lease,
-    compactedVersions: revision <= compacted ? version - 1 : 0,
-    values: undefined,
+    sizeBytes: record.valueEnd - record.valueStart,
+    leaseId: toLeaseId(record.lease),
+    compactedVersionCount: revision <= compacted ? version - 1 : 0,
   };
 }

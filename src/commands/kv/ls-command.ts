@@ -1,19 +1,18 @@
 /** The `kv ls` command. */
 import { humanizeBytes } from '../../base/text/humanize.ts';
-import type { TreeNode } from './tree.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { writeBuffered, writeNotice } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { visibleText, shownText } from '../../ui/print/go-text.ts';
-import { openList } from '../../ui/print/list.ts';
+import { defineListing } from '../../ui/operation.ts';
+import { writeBuffered } from '../../ui/output.ts';
+import { shownText, visibleText } from '../../ui/print/go-text.ts';
+import { openList, printItems } from '../../ui/print/list.ts';
 import { formatOf } from '../../ui/print/printer.ts';
-import type { ReportEntry } from '../../ui/report-entry.ts';
+import { sizeItem } from '../../ui/report-entry.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { readUntil } from '../../ui/until.ts';
+import type { KvLsItem } from './ls.ts';
 
 const FLAGS = {
+  prefix: { kind: 'text', position: 1, text: 'List the keys with this prefix' },
   depth: { kind: 'integer', min: 0, default: '1', text: 'Show this many levels; 0 shows all' },
   rev: SHARED_FLAGS.rev,
   until: SHARED_FLAGS.until,
@@ -21,17 +20,18 @@ const FLAGS = {
   complete: {
     kind: 'boolean',
     isHidden: true,
+    isCommandOnly: true,
     text: 'Print only names and ignore errors, for shell completion',
   },
 } as const satisfies Flags;
 
-type LsCall = CommandCall<typeof FLAGS>;
-
-export const ls = defineCommand({
+const listing = defineListing({
   name: 'kv ls',
   summary: 'List keys as a directory tree',
-  detail:
-    'Splits keys at slashes. For each directory, shows the number of keys and the size of their values. --depth sets the number of levels. PREFIX may end in the middle of a name.',
+  detail: [
+    'Splits keys at slashes. For each directory, shows the number of keys and the size of their values.',
+    '--depth sets the number of levels. PREFIX may end in the middle of a name.',
+  ],
   operands: { usage: '<file|dir> [prefix]', min: 1, max: 2, areKeys: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -39,45 +39,41 @@ export const ls = defineCommand({
     ['kv ls backup.db /registry/ --depth 2', 'list two levels under a prefix'],
     ['kv ls backup.db /registry/pods/ --depth 0 -w jsonl', 'list everything under a prefix as JSON lines'],
   ],
-  run,
+  load: async () => (await import('./ls.ts')).kvLs,
+  skipsDamage: true,
+  toItem: withShownName,
+  printer(call) {
+    if (formatOf(call) === 'simple') return { add: (item) => writeBuffered(treeLine(item)), end() {} };
+    const list = printItems<KvLsItem>(openList(call), ({ name, keyCount, sizeBytes }) => [
+      { column: 'name', value: name },
+      { column: 'keys', value: keyCount },
+      { column: 'size', ...sizeItem(sizeBytes) },
+    ]);
+    return { ...list, add: (item) => list.add(withShownName(item)) };
+  },
 });
 
-async function run(call: LsCall): Promise<ExitStatus> {
-  if (call.flags.complete) return await completeNames(call);
-  const list = openList(call);
-  const isTree = formatOf(call) === 'simple';
-  const damage = new DamageReport();
-  await walk(call, damage, (node) => (isTree ? writeBuffered(treeLine(node)) : list.add(entryOf(node))));
-  list.end();
-  return damage.finish(call.operands[0]!);
+export const kvLsCommand: typeof listing = {
+  ...listing,
+  run: (call) => (call.given.has('complete') ? completeNames(call) : listing.run(call)),
+};
+
+/** Yields the keys as a tree of slash-separated paths. A directory comes before its contents. Throws like `kvGet`. */
+export const kvLs = listing.call;
+
+function withShownName(item: KvLsItem): KvLsItem {
+  return { ...item, name: shownText(Buffer.from(item.name, 'latin1')) };
 }
 
 /** Prints key names for shell completion. Errors are ignored. */
-async function completeNames(call: LsCall): Promise<ExitStatus> {
-  const offer = ({ name }: TreeNode): boolean => {
+async function completeNames(call: CommandCall): Promise<void> {
+  const [path = '', prefix] = call.operands;
+  const onItem = ({ name }: KvLsItem): boolean => {
     const text = visibleText(Buffer.from(name, 'latin1'));
     return text === undefined || writeBuffered(`${text}\n`);
   };
-  await walk(call, { sink: () => {} }, offer).catch(() => {});
-  return 'good';
-}
-
-async function walk(
-  call: LsCall,
-  { sink }: Pick<DamageReport, 'sink'>,
-  take: (node: TreeNode) => boolean,
-): Promise<void> {
-  const { operands, flags } = call;
-  const options = {
-    prefix: Buffer.from(operands[1] ?? ''),
-    levelMax: (flags.depth ?? 1) || Infinity,
-    revision: flags.rev,
-    until: readUntil(flags, writeNotice),
-    walDir: flags['wal-dir'],
-    report: sink,
-  };
-  const { listTree } = await import('./tree.ts');
-  await listTree(operands[0]!, options, await call.context(), take);
+  const operation = (await import('./ls.ts')).kvLs;
+  await operation(path, { prefix, onItem, onFinding() {} }, await call.context()).catch(() => {});
 }
 
 const COUNT_WIDTH = 9;
@@ -85,21 +81,12 @@ const SIZE_WIDTH = 8;
 const INDENT = 2;
 
 /** Formats one line of the key tree. Top-level nodes show their full name, and deeper nodes only its last part. */
-function treeLine({ name, level, isDirectory, keyCount, sizeBytes }: TreeNode): string {
+function treeLine({ name, level, directory, keyCount, sizeBytes }: KvLsItem): string {
   const own = level === 1 ? name : name.slice(name.lastIndexOf('/', name.length - 2) + 1);
   const cells = [
-    (isDirectory ? String(keyCount) : '').padStart(COUNT_WIDTH),
+    (directory ? String(keyCount) : '').padStart(COUNT_WIDTH),
     humanizeBytes(sizeBytes).padStart(SIZE_WIDTH),
     ' '.repeat(INDENT * (level - 1)) + shownText(Buffer.from(own, 'latin1')),
   ];
   return `${cells.join('  ')}\n`;
-}
-
-function entryOf({ name, isDirectory, keyCount, sizeBytes }: TreeNode): ReportEntry {
-  return [
-    { json: 'name', field: 'Name', column: 'name', value: shownText(Buffer.from(name, 'latin1')) },
-    { json: 'isDirectory', field: 'Directory', value: isDirectory },
-    { json: 'keys', field: 'Keys', column: 'keys', value: keyCount },
-    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
-  ];
 }

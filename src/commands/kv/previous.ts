@@ -57,7 +57,7 @@ export class PreviousRecords {
     const main = keys.floats[keys.at / 2 + MAIN]!;
     const size = keys.words[keys.at + SIZE]!;
     const at = keys.floats[keys.at / 2 + AT]!;
-    const long = at >= 0 && size > PART_SIZE ? this.#placeOf(main, at) : undefined;
+    const long = at >= 0 && size > PART_SIZE ? this.#locateValue(main, at) : undefined;
     // If the key changed twice in one revision, the table points to the first of those changes. That is not the
     // previous version, so fall back to `#search`.
     const isBefore = main < record.main;
@@ -68,10 +68,10 @@ export class PreviousRecords {
     if (found.version === 0) return undefined;
     if (long) {
       const value = this.#state.valueParts(long, PART_SIZE);
-      return { ...headOf(found, bytes), valueSize: long.valueSize, value };
+      return { ...decodeHead(found, bytes), valueSize: long.valueSize, value };
     }
     const value = bytes.subarray(found.valueStart, found.valueEnd);
-    return { ...headOf(found, bytes), valueSize: value.length, value: shownKeyParts(value) };
+    return { ...decodeHead(found, bytes), valueSize: value.length, value: shownKeyParts(value) };
   }
 
   /**
@@ -87,7 +87,7 @@ export class PreviousRecords {
     return bytes;
   }
 
-  #placeOf(modRevision: number, at: number): StoredAt {
+  #locateValue(modRevision: number, at: number): StoredAt {
     const { words, at: place } = this.#keys;
     return {
       modRevision,
@@ -128,7 +128,7 @@ export class PreviousRecords {
       };
       shown = found.isTombstone
         ? undefined
-        : { ...headOf(found, value), valueSize, value: this.#state.valueParts(place, PART_SIZE) };
+        : { ...decodeHead(found, value), valueSize, value: this.#state.valueParts(place, PART_SIZE) };
     }
     return shown;
   }
@@ -139,7 +139,7 @@ function isSameKey(a: RecordView, bytesOfA: Uint8Array, b: RecordView, bytesOfB:
 }
 
 /** Returns all fields of a record except the value. */
-export function headOf(record: RecordView, bytes: Uint8Array): Omit<ShownKey, 'value' | 'valueSize'> {
+export function decodeHead(record: RecordView, bytes: Uint8Array): Omit<ShownKey, 'value' | 'valueSize'> {
   const { keyStart, keyEnd, createRevision, modRevision, version, leaseLow, leaseHigh } = record;
   const lease = joinLease(leaseLow, leaseHigh);
   return { key: latin1(bytes, keyStart, keyEnd), createRevision, modRevision, version, lease };

@@ -1,7 +1,7 @@
 /** Streams the result of `kv get` in etcdctl's formats or as a table. */
 import { escapeText } from '../../base/text/go-text.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
-import type { AnswerSink } from './get.ts';
+import type { RangeSummary } from './get.ts';
 import type { ShownKey } from '../../ui/shown-key.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import { writeBuffered } from '../../ui/output.ts';
@@ -12,7 +12,15 @@ import { openList } from '../../ui/print/list.ts';
 import type { Format } from '../../ui/print/printer.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 
-export interface AnswerOptions extends HexOption {
+/** Receiver of a streamed range response. */
+interface AnswerSink {
+  begin(header: ResponseHeader): void;
+  /** Receives a key. Returns false to stop. */
+  add(found: ShownKey): boolean;
+  end(summary: RangeSummary): void;
+}
+
+interface AnswerOptions extends HexOption {
   isValueOnly: boolean;
   isCountOnly: boolean;
 }

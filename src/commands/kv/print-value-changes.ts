@@ -2,7 +2,7 @@
 import type { ValueChange } from './value-diff/values.ts';
 import type { Colour, Terminal } from '../../ui/terminal.ts';
 import { encodeJson } from '../../ui/print/json.ts';
-import type { Item, ReportValue } from '../../ui/report-entry.ts';
+import type { ReportValue } from '../../ui/report-entry.ts';
 
 type Paint = Terminal['paint'];
 
@@ -13,9 +13,7 @@ export const COLOURS = { added: 'green', removed: 'red', changed: 'yellow' } as 
 >;
 
 /** Formats a lease id as etcdctl does. */
-export function leaseText(lease: bigint): string {
-  return lease === 0n ? 'none' : BigInt.asUintN(64, lease).toString(16).padStart(16, '0');
-}
+export const leaseText = (leaseId: string | null): string => leaseId?.padStart(16, '0') ?? 'none';
 
 /** Maximum length of a value in text output. `json` prints the whole value. */
 const SHOWN_MAX = 160;
@@ -27,21 +25,17 @@ const HIDDEN = /[\0-\x08\x0a-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-
 /** Formats changes as lines such as `~ spec.replicas: 2 → 3`, and text changes as `diff -u` hunks. */
 export function valueChangeText(changes: readonly ValueChange[], paint: Paint, indent: string): string {
   return changes
-    .flatMap((change) => linesOf(change, paint))
+    .flatMap((change) => formatChange(change, paint))
     .map((line) => `${indent}${line}\n`)
     .join('');
 }
 
-/** Returns the changes as report items. A table shows them on one line. */
-export function valueChangeItems(changes: readonly ValueChange[] | undefined): Item[] {
-  const text = (changes ?? []).flatMap((change) => linesOf(change, (_, plain) => plain)).join('; ');
-  return [
-    ...(changes ? [{ json: 'values', value: changes }] : []),
-    { column: 'values', field: 'Values', value: text },
-  ];
+/** Returns the changes on one line, for a table. */
+export function valueChangeCell(changes: readonly ValueChange[] = []): string {
+  return changes.flatMap((change) => formatChange(change, (_, plain) => plain)).join('; ');
 }
 
-function linesOf(change: ValueChange, paint: Paint): string[] {
+function formatChange(change: ValueChange, paint: Paint): string[] {
   if (!('path' in change)) {
     const { beforeSize, afterSize, firstDifference } = change;
     return [
@@ -56,9 +50,9 @@ function linesOf(change: ValueChange, paint: Paint): string[] {
       : [`${sign('changed', paint)} ${name.trimEnd()}`, ...lines.map((line) => `  ${line}`)];
   }
   const { before, after } = change;
-  if (before === undefined) return [`${sign('added', paint)} ${name}${cut(textOf(after!))}`];
-  if (after === undefined) return [`${sign('removed', paint)} ${name}${cut(textOf(before))}`];
-  const [old, now] = cutPair(textOf(before), textOf(after));
+  if (before === undefined) return [`${sign('added', paint)} ${name}${cut(formatValue(after!))}`];
+  if (after === undefined) return [`${sign('removed', paint)} ${name}${cut(formatValue(before))}`];
+  const [old, now] = cutPair(formatValue(before), formatValue(after));
   return [`${sign('changed', paint)} ${name}${paint('red', old)} → ${paint('green', now)}`];
 }
 
@@ -71,10 +65,10 @@ function paintLine(line: string, paint: Paint): string {
   return colour ? paint(colour, line) : line;
 }
 
-const textOf = (value: ReportValue): string => visible(encodeJson(value, { isSpaced: true }));
+const formatValue = (value: ReportValue): string => visible(encodeJson(value, { isSpaced: true }));
 
 /** Escapes control characters and invisible characters. */
-export function visible(text: string): string {
+function visible(text: string): string {
   return text.replace(HIDDEN, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 

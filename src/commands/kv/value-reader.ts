@@ -4,7 +4,7 @@
  */
 import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
-import { PART_SIZE } from '../../ui/shown-key.ts';
+import { PART_SIZE, type ShownKey } from '../../ui/shown-key.ts';
 
 const WINDOW_SIZE = 64 << 10;
 /**
@@ -24,6 +24,12 @@ export class ValueReader {
 
   constructor(state: State) {
     this.#state = state;
+  }
+
+  /** Returns the key with its value, which is valid until the next value is read. */
+  show(entry: KeyEntry): ShownKey {
+    const { key, createRevision, modRevision, version, lease, valueSize } = entry;
+    return { key, createRevision, modRevision, version, lease, valueSize, value: this.parts(entry) };
   }
 
   /** Returns the value in parts of {@link PART_SIZE} bytes. Each part is valid until the next part or value is read. */

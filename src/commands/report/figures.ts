@@ -11,8 +11,9 @@ import { readOpenedDatabase } from '../db/reading.ts';
 import { surveyPages } from '../db/survey.ts';
 import { mapPages, type PageMap } from './page-map.ts';
 import type { DiffReport, KeyDifference } from '../diff/diff.ts';
+import { GroupCounts, type GroupReport } from '../diff/group-counts.ts';
 import { measureOpened, type SpaceReport } from '../du/measure.ts';
-import type { GroupingOptions } from '../du/grouping.ts';
+import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
 import { verifyOpened, verifySnapshot } from '../verify/verify.ts';
 import { unreadableReport, withRecoverCommand, withRepairAdvice } from '../verify/verdict.ts';
 import { ROWS_SHOWN, type Usage, UsageTally } from './usage.ts';
@@ -34,6 +35,7 @@ export type SectionFigures<T extends object> = T | ErrorCode;
 export type SpaceFigures = SpaceReport & Usage;
 
 export interface DiffFigures extends DiffReport {
+  groups: GroupReport;
   by: 'prefix' | 'kind';
   /** The first changes in key order. */
   changes: Array<Pick<KeyDifference, 'key' | 'change'>>;
@@ -147,24 +149,16 @@ async function compare(
 ): Promise<DiffFigures> {
   const { diffStates } = await import('../diff/diff.ts');
   const changes: DiffFigures['changes'] = [];
-  const add = ({ key, change }: KeyDifference): boolean => {
+  const groups = new GroupCounts();
+  const nameGroup = chooseGrouping(grouping);
+  const onItem = ({ key, change, before, after }: KeyDifference): boolean => {
+    groups.add(nameGroup((after ?? before)!), change);
     if (changes.length < CHANGES_SHOWN) changes.push({ key, change });
     return true;
   };
-  const report = await diffStates(
-    {
-      before: { name: path, walDir, report: ignore },
-      after: { name: other, report: ignore },
-      prefix: new Uint8Array(),
-      isLeaseIgnored: false,
-      hasValues: false,
-      grouping,
-      groupsMax: ROWS_SHOWN,
-    },
-    { begin: ignore, add },
-    context,
-  );
-  return { ...report, by: grouping.by, changes };
+  const sides = { before: { name: path, walDir, report: ignore }, after: { name: other, report: ignore } };
+  const report = await diffStates(sides, { onItem }, context);
+  return { ...report, groups: groups.report(ROWS_SHOWN), by: grouping.by, changes };
 }
 
 async function attempt<T extends object>(work: Promise<T>): Promise<SectionFigures<T>> {

@@ -44,3 +44,9 @@ function encodeString(text: string, escapesHtml: boolean): string {
 function unicodeEscape(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
+
+/** Returns a copy in which each bigint is a decimal string, because `JSON.stringify` rejects a bigint. */
+export function withSafeNumbers<T>(value: T): T {
+  const replace = (_: string, item: unknown): unknown => (typeof item === 'bigint' ? String(item) : item);
+  return JSON.parse(JSON.stringify(value, replace)) as T;
+}

@@ -9,7 +9,7 @@ import { plainContext } from '../../../src/context.ts';
 import {
   type DiffOptions,
   type DiffReport,
-  diffStates,
+  diff as operation,
   type KeyDifference,
 } from '../../../src/commands/diff/diff.ts';
 import { buildDatabase, compactedAt, deletion, put } from '../../store/database-builder.ts';
@@ -32,24 +32,12 @@ interface Difference extends DiffReport {
 
 const SIGNS = { added: '+', removed: '-', changed: '~' };
 
-async function diff(before: string, now: string, options: Partial<DiffOptions> = {}): Promise<Difference> {
+async function diff(before: string, now: string, options: DiffOptions = {}): Promise<Difference> {
   const changes: KeyDifference[] = [];
   const findings: Finding[] = [];
-  const report = (finding: Finding): void => void findings.push(finding);
-  const numbers = await diffStates(
-    {
-      before: { name: before, report },
-      after: { name: now, report },
-      prefix: new Uint8Array(),
-      isLeaseIgnored: false,
-      hasValues: false,
-      grouping: { by: 'prefix', depth: 2, registryPrefix: '/registry' },
-      groupsMax: 100,
-      ...options,
-    },
-    { begin: () => {}, add: (change) => changes.push(change) > 0 },
-    plainContext(),
-  );
+  const onFinding = (finding: Finding): void => void findings.push(finding);
+  const onItem = (change: KeyDifference): boolean => changes.push(change) > 0;
+  const numbers = await operation(before, now, { ...options, onFinding, onItem }, plainContext());
   const signed = changes.map(({ change, key }) => `${SIGNS[change]}${key}`);
   return { ...numbers, changes, findings, signed };
 }
@@ -171,18 +159,18 @@ describe('key comparison', () => {
         [['lease'], ['value']],
       );
       assert.deepEqual([same, rewritten], [3, 2]);
-      const ignoring = await diff(old, now, { isLeaseIgnored: true });
+      const ignoring = await diff(old, now, { ignoreLease: true });
       assert.deepEqual([ignoring.signed, ignoring.same, ignoring.rewritten], [['~other'], 4, 3]);
     });
   }
 
   test('compares only keys with the prefix', async () => {
-    const { signed, before: keys } = await diff(before, now, { prefix: Buffer.from('le') });
+    const { signed, before: keys } = await diff(before, now, { under: 'le' });
     assert.deepEqual([signed, keys], [['~lease'], 1]);
   });
 
   test('reports value differences on request', async () => {
-    const { changes } = await diff(before, now, { hasValues: true });
+    const { changes } = await diff(before, now, { values: true });
     assert.deepEqual(
       changes.map(({ values }) => values),
       [undefined, [{ path: '', before: one, after: other }]],

@@ -5,35 +5,35 @@ import { after, test } from 'node:test';
 import type { Finding } from '../../../src/errors.ts';
 import { event as eventMessage, type KeyValue } from '../../../src/format/proto/mvccpb.ts';
 import { plainContext } from '../../../src/context.ts';
-import { type EventOptions, type KeyEvent, listEvents } from '../../../src/commands/kv/events.ts';
+import { type KvEventsOptions, type ShownEvent, kvEvents } from '../../../src/commands/kv/events.ts';
 import { readEvents } from '../../../src/server/watch/events.ts';
-import { text } from '../../store/database-builder.ts';
 import { TwinStore } from '../../store/twin-store.ts';
 import * as fc from '../../support/fast-check.ts';
 import { unpacked } from '../../support/fixtures.ts';
 import { scratch } from '../../support/scratch.ts';
-import { fileOf, textOf } from './histories.ts';
+import { writeStore, formatKey } from './histories.ts';
 
 const folder = scratch({ after });
-const EVERYTHING = { range: {}, from: undefined, to: undefined, walDir: undefined };
 
-const lineOf = ({ type, kv, previous }: KeyEvent): string =>
-  `${type} ${textOf(kv)}${previous ? ` before ${textOf(previous)}` : ''}`;
+const formatLine = ({ type, kv, previous }: ShownEvent): string =>
+  `${type} ${formatKey(kv)}${previous ? ` before ${formatKey(previous)}` : ''}`;
 
-async function told(path: string, options: Partial<EventOptions> = {}, wanted = Infinity): Promise<string[]> {
+async function told(
+  path: string,
+  options: Partial<KvEventsOptions> = {},
+  wanted = Infinity,
+): Promise<string[]> {
   const lines: string[] = [];
-  const report = ({ code, message }: Finding): void => assert.equal(code, 'log.replay', message);
-  await listEvents(path, { ...EVERYTHING, report, ...options }, plainContext(), (event) => {
-    lines.push(lineOf(event));
-    return lines.length < wanted;
-  });
+  const onFinding = ({ code, message }: Finding): void => assert.equal(code, 'log.replay', message);
+  const onItem = (event: ShownEvent): boolean => lines.push(formatLine(event)) < wanted;
+  await kvEvents(path, { ...options, onFinding, onItem }, plainContext());
   return lines;
 }
 
 /** Returns the events that the store sends to watchers. */
-function expectedOf({ backend, keys }: TwinStore, from: number): string[] {
+function askStore({ backend, keys }: TwinStore, from: number): string[] {
   const limits = { revisionsMax: 1e6, wantedBytesMax: 1e9, readBytesMax: 1e9, isWanted: () => true };
-  const shown = ({ key, value, ...rest }: KeyValue): KeyEvent['kv'] => ({
+  const shown = ({ key, value, ...rest }: KeyValue): ShownEvent['kv'] => ({
     ...rest,
     key: Buffer.from(key).toString('latin1'),
     valueSize: value.length,
@@ -41,7 +41,7 @@ function expectedOf({ backend, keys }: TwinStore, from: number): string[] {
   });
   return readEvents(backend, keys, { ...limits, from }).events.map(({ event }) => {
     const { type, kv, prevKv } = eventMessage.decode(event.encoded(true));
-    return lineOf({
+    return formatLine({
       type: type === 1 ? 'DELETE' : 'PUT',
       kv: shown(kv!),
       previous: prevKv && shown(prevKv),
@@ -61,11 +61,11 @@ test('lists the same events as a watch, even if a revision changes a key twice',
       const twins = new TwinStore();
       for (const changes of all) twins.change(changes);
       if (compacted > 0 && compacted <= twins.keys.revision) twins.compact(compacted).finish();
-      const path = fileOf(twins, folder);
+      const path = writeStore(twins, folder);
       const first = Math.max(twins.keys.compactRevision, 1);
-      assert.deepEqual(await told(path), expectedOf(twins, first));
+      assert.deepEqual(await told(path), askStore(twins, first));
       const from = Math.min(twins.keys.revision, first + 3);
-      assert.deepEqual(await told(path, { from }), expectedOf(twins, from));
+      assert.deepEqual(await told(path, { fromRev: from }), askStore(twins, from));
     }),
     { numRuns: 40 },
   );
@@ -74,14 +74,15 @@ test('lists the same events as a watch, even if a revision changes a key twice',
 test('filters by key range and revision range', async () => {
   const twins = new TwinStore();
   for (const names of [['a'], ['b'], ['a', 'b'], ['b'], ['a']]) twins.put(...names);
-  const path = fileOf(twins, folder);
-  const range = { from: text('b'), to: text('c') };
-  assert.deepEqual(await told(path, { range, from: 4, to: 4 }), ['PUT b=v 3/4/2 before b=v 3/3/1']);
+  const path = writeStore(twins, folder);
+  assert.deepEqual(await told(path, { key: 'b', rangeEnd: 'c', fromRev: 4, toRev: 4 }), [
+    'PUT b=v 3/4/2 before b=v 3/3/1',
+  ]);
   assert.equal((await told(path, {}, 2)).length, 2);
-  await assert.rejects(told(path, { to: 7 }), { code: 'mvcc.future', hint: '--to-rev 6 or lower' });
+  await assert.rejects(told(path, { toRev: 7 }), { code: 'mvcc.future', hint: '--to-rev 6 or lower' });
   twins.compact(4).finish();
-  const compacted = fileOf(twins, folder);
-  await assert.rejects(told(compacted, { from: 3 }), {
+  const compacted = writeStore(twins, folder);
+  await assert.rejects(told(compacted, { fromRev: 3 }), {
     code: 'mvcc.compacted',
     hint: /^--from-rev 4 or higher\n/,
   });

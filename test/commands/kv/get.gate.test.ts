@@ -5,37 +5,48 @@ import type { MessageInit } from '../../../src/format/proto/field.ts';
 import { keyValue } from '../../../src/format/proto/mvccpb.ts';
 import { type RangeRequest, rangeRequest, SORT_ORDER, SORT_TARGET } from '../../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../../src/context.ts';
-import { getKeys } from '../../../src/commands/kv/get.ts';
+import { kvGet } from '../../../src/commands/kv/get.ts';
 import { answerRange } from '../../../src/store/apply/range.ts';
 import { text } from '../../store/database-builder.ts';
 import { TwinStore } from '../../store/twin-store.ts';
 import * as fc from '../../support/fast-check.ts';
 import { scratch } from '../../support/scratch.ts';
-import { fileOf, textOf } from './histories.ts';
+import { writeStore, formatKey } from './histories.ts';
 
 const folder = scratch({ after });
 const ALL = { key: text('\0'), rangeEnd: text('\0') };
-const requestOf = (input: MessageInit<RangeRequest>): RangeRequest =>
+const buildRequest = (input: MessageInit<RangeRequest>): RangeRequest =>
   rangeRequest.decode(rangeRequest.encode(input));
 
-/** Returns the response from a file, one line per key. Stops after `wanted` lines. */
+/** Returns the response from a file, one line per key. Stops after `wanted` keys. */
 async function asked(path: string, input: MessageInit<RangeRequest>, wanted = Infinity): Promise<string[]> {
   const lines: string[] = [];
-  const report = ({ message }: Finding): never => assert.fail(message);
-  await getKeys(path, { request: requestOf(input), report }, plainContext(), {
-    begin: ({ revision }) => void lines.push(`at ${revision}`),
-    add: (found) => lines.push(textOf(found)) <= wanted,
-    end: ({ more, count }) => void lines.push(`${count}${more ? '+' : ''}`),
-  });
-  return lines;
+  const request = buildRequest(input);
+  const options: Parameters<typeof kvGet>[2] = {
+    rangeEnd: Buffer.from(request.rangeEnd).toString(),
+    limit: Number(request.limit),
+    rev: Number(request.revision),
+    order: ['', 'ASCEND', 'DESCEND'][request.sortOrder],
+    sortBy: ['KEY', 'VERSION', 'CREATE', 'MODIFY', 'VALUE'][request.sortTarget],
+    keysOnly: request.keysOnly,
+    minModRev: Number(request.minModRevision),
+    maxModRev: Number(request.maxModRevision),
+    minCreateRev: Number(request.minCreateRevision),
+    maxCreateRev: Number(request.maxCreateRevision),
+    onFinding: ({ message }: Finding) => assert.fail(message),
+    onItem: (found) => lines.push(formatKey(found)) <= wanted,
+    printer: { countOnly: request.countOnly, begin: ({ revision }) => void lines.push(`at ${revision}`) },
+  };
+  const { more, count } = await kvGet(path, Buffer.from(request.key).toString(), options, plainContext());
+  return [...lines, `${count}${more ? '+' : ''}`];
 }
 
 /** Returns the response from the server's store. */
-function expectedOf(twins: TwinStore, input: MessageInit<RangeRequest>): string[] {
-  const { kvs, more, count } = answerRange(twins.keys, requestOf(input));
+function askStore(twins: TwinStore, input: MessageInit<RangeRequest>): string[] {
+  const { kvs, more, count } = answerRange(twins.keys, buildRequest(input));
   const lines = kvs.map((bytes) => {
     const kv = keyValue.decode(bytes);
-    return textOf({
+    return formatKey({
       ...kv,
       key: Buffer.from(kv.key).toString('latin1'),
       valueSize: kv.value.length,
@@ -49,7 +60,7 @@ test('returns the same responses as the store that wrote the file', async () => 
   const key = fc.constantFrom('a', 'ab', 'b', 'c\0', 'd', '\xff');
   const value = fc.constantFrom('', '1', '2', '12', 'long value', 'long valued');
   const change = fc.record({ key, isDelete: fc.boolean(), value, lease: fc.constantFrom(0n, 7n) });
-  const changes = fc.uniqueArray(change, { minLength: 1, maxLength: 3, selector: (one) => one.key });
+  const changes = fc.uniqueArray(change, { minLength: 1, maxLength: 3, selector: (item) => item.key });
   const bound = fc.oneof({ weight: 4, arbitrary: fc.constant(0n) }, fc.bigInt(1n, 12n));
   const requests = fc.record({
     key: fc.constantFrom('\0', 'a', 'b'),
@@ -69,16 +80,17 @@ test('returns the same responses as the store that wrote the file', async () => 
       fc.array(requests, { minLength: 10, maxLength: 20 }),
       async (history, compacted, all) => {
         const twins = new TwinStore();
-        for (const one of history) twins.change(one);
+        for (const step of history) twins.change(step);
         if (compacted > 0 && compacted <= twins.keys.revision) twins.compact(compacted).finish();
-        const path = fileOf(twins, folder);
-        for (const one of all) {
-          const request = { ...one, key: text(one.key), rangeEnd: text(one.rangeEnd) };
-          const at = Number(one.revision);
+        const path = writeStore(twins, folder);
+        for (const drawn of all) {
+          const keysOnly = drawn.keysOnly && !drawn.countOnly;
+          const request = { ...drawn, keysOnly, key: text(drawn.key), rangeEnd: text(drawn.rangeEnd) };
+          const at = Number(drawn.revision);
           if (at > twins.keys.revision) await assert.rejects(asked(path, request), { code: 'mvcc.future' });
           else if (at > 0 && at < twins.keys.compactRevision)
             await assert.rejects(asked(path, request), { code: 'mvcc.compacted' });
-          else assert.deepEqual(await asked(path, request), expectedOf(twins, request));
+          else assert.deepEqual(await asked(path, request), askStore(twins, request));
         }
       },
     ),
@@ -93,21 +105,18 @@ describe('values', () => {
   const long = 'x'.repeat(100_000);
   for (const end of ['c', 'a', '', 'b', 'a']) twins.change([{ key: `long ${end}`, value: long + end }]);
   twins.change([{ key: 'n1000', value: 'again' }]);
-  const path = fileOf(twins, folder);
+  const path = writeStore(twins, folder);
 
-  test('reads adjacent values', async () => assert.deepEqual(await asked(path, ALL), expectedOf(twins, ALL)));
+  test('reads adjacent values', async () => assert.deepEqual(await asked(path, ALL), askStore(twins, ALL)));
 
   test('sorts large values', async () => {
     const range = { key: text('l'), rangeEnd: text('m'), sortTarget: SORT_TARGET.value };
     for (const sortOrder of [SORT_ORDER.ascend, SORT_ORDER.descend])
-      assert.deepEqual(
-        await asked(path, { ...range, sortOrder }),
-        expectedOf(twins, { ...range, sortOrder }),
-      );
+      assert.deepEqual(await asked(path, { ...range, sortOrder }), askStore(twins, { ...range, sortOrder }));
   });
 
   test('stops reading when the sink returns false', async () => {
-    assert.equal((await asked(path, ALL, 3)).length, 4);
-    assert.equal((await asked(path, { ...ALL, sortOrder: SORT_ORDER.descend }, 3)).length, 4);
+    assert.equal((await asked(path, ALL, 3)).length, 5);
+    assert.equal((await asked(path, { ...ALL, sortOrder: SORT_ORDER.descend }, 3)).length, 5);
   });
 });

@@ -7,7 +7,7 @@ import { buildDatabase, compactedAt, leaseRow, type Pair } from '../../store/dat
 import type { TwinStore } from '../../store/twin-store.ts';
 
 /** Writes the store to a file in `folder` and returns its path. */
-export function fileOf(twins: TwinStore, folder: string): string {
+export function writeStore(twins: TwinStore, folder: string): string {
   const path = join(folder, `${twins.keys.revision}-${randomUUID()}.db`);
   const records = [...twins.backend.scan('key')].map(({ key, value }): Pair => [key, value]);
   const [scheduled, finished] = twins.marks();
@@ -21,7 +21,7 @@ export function fileOf(twins: TwinStore, folder: string): string {
 }
 
 /** Formats a key on one line, abbreviating a long value. */
-export function textOf({ key, createRevision, modRevision, version, lease, value }: ShownKey): string {
+export function formatKey({ key, createRevision, modRevision, version, lease, value }: ShownKey): string {
   let text = '';
   for (const part of value) text += Buffer.from(part).toString('latin1');
   const shown = text.length > 40 ? `${text.slice(0, 9)}…${text.length}` : text;

@@ -8,7 +8,7 @@ import { KeyTable } from '../../../src/store/mvcc/key-table.ts';
 import { eachRecord } from '../../../src/store/mvcc/records.ts';
 import { TwinStore } from '../../store/twin-store.ts';
 import { scratch } from '../../support/scratch.ts';
-import { fileOf, textOf } from './histories.ts';
+import { writeStore, formatKey } from './histories.ts';
 
 /** A key table in which all keys collide. */
 class Colliding extends KeyTable {
@@ -21,7 +21,7 @@ test('distinguishes keys whose hashes collide', async () => {
   const twins = new TwinStore();
   for (const names of [['a'], ['b'], ['a'], ['c'], ['b'], ['a']]) twins.put(...names);
   twins.delete('b');
-  const path = fileOf(twins, scratch({ after }));
+  const path = writeStore(twins, scratch({ after }));
   const report = ({ message }: { message: string }): never => assert.fail(message);
   for (const keys of [undefined, new Colliding(10)]) {
     const seen: string[] = [];
@@ -29,7 +29,7 @@ test('distinguishes keys whose hashes collide', async () => {
       const previous = new PreviousRecords(state, keys);
       await eachRecord(state.rows, { pacer: new Pacer() }, (record, row) => {
         const before = previous.before(record, row);
-        seen.push(before ? textOf(before) : '');
+        seen.push(before ? formatKey(before) : '');
         previous.note(record, row);
       });
     });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { valueChangeItems, valueChangeText } from '../../../src/commands/kv/print-value-changes.ts';
+import { valueChangeCell, valueChangeText } from '../../../src/commands/kv/print-value-changes.ts';
 import type { ValueChange } from '../../../src/commands/kv/value-diff/values.ts';
 
 const textOf = (...changes: ValueChange[]): string => valueChangeText(changes, (_, text) => text, '');
@@ -34,7 +34,5 @@ test('escapes terminal control characters', () => {
   const active = /[\0-\x08\x0b-\x1f\x7f-\x9f\u202e]/;
   assert.doesNotMatch(textOf(...changes), active);
   assert.match(textOf(...changes), /-\t\\u001b\]0;title/);
-  const [json, cell] = valueChangeItems(changes);
-  assert.deepEqual(json?.value, changes);
-  assert.doesNotMatch(String(cell?.value), active);
+  assert.doesNotMatch(valueChangeCell(changes), active);
 });

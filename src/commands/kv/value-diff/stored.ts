@@ -28,7 +28,7 @@ export function firstDifference(
 }
 
 /** Copies the whole value into a new buffer. */
-export function wholeOf({ size, parts }: StoredValue): Uint8Array {
+export function readWhole({ size, parts }: StoredValue): Uint8Array {
   const bytes = new Uint8Array(size);
   let at = 0;
   for (const part of parts) {

@@ -62,13 +62,13 @@ function* diffLists(
   after: readonly JsonValue[],
   path: string,
 ): Generator<TreeChange, void> {
-  const name = NAMES.find((each) => namesOf(before, each) && namesOf(after, each));
+  const name = NAMES.find((each) => indexByName(before, each) && indexByName(after, each));
   if (name && before.length > 0 && after.length > 0) yield* diffNamed(before, after, { path, name });
   else yield* diffPlaces(before, after, path);
 }
 
 /** Indexes items by the field `name`. Returns undefined unless every item has a unique string in that field. */
-function namesOf(list: readonly JsonValue[], name: string): Map<string, JsonValue> | undefined {
+function indexByName(list: readonly JsonValue[], name: string): Map<string, JsonValue> | undefined {
   const items = new Map<string, JsonValue>();
   for (const item of list) {
     const called = isObject(item) ? own(item, name) : undefined;
@@ -83,7 +83,7 @@ function* diffNamed(
   after: readonly JsonValue[],
   { path, name }: { path: string; name: string },
 ): Generator<TreeChange, void> {
-  const [old, now] = [namesOf(before, name)!, namesOf(after, name)!];
+  const [old, now] = [indexByName(before, name)!, indexByName(after, name)!];
   for (const [called, item] of old) yield* diffTrees(item, now.get(called), `${path}[${called}]`);
   for (const [called, item] of now) if (!old.has(called)) yield { path: `${path}[${called}]`, after: item };
   const [oldOrder, order] = [

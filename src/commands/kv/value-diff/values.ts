@@ -5,7 +5,7 @@
 import { decodeKubeValue } from '../../../format/kube/value.ts';
 import { type JsonValue, parseJson } from '../../../format/proto/json-ids.ts';
 import { parseYaml } from '../../../format/yaml.ts';
-import { firstDifference, type StoredValue, wholeOf } from './stored.ts';
+import { firstDifference, type StoredValue, readWhole } from './stored.ts';
 import { diffTrees, type TreeChange } from './trees.ts';
 
 /** A difference between values that are unstructured or too large to parse. */
@@ -26,7 +26,7 @@ const STRUCTURED_MAX = 4 << 20;
 /** Maximum size of a value that is parsed as YAML. This limit is lower because YAML parsing is slow. */
 const YAML_MAX = 1 << 20;
 /** Path of the Kubernetes field ownership data. This data changes as a side effect of changes to other fields. */
-const FOLLOWING = 'metadata.managedFields';
+const MANAGED_FIELDS = 'metadata.managedFields';
 
 /** Returns the differences in the order of `before`. The result is empty if the values are byte-identical. */
 export function diffValues(before: StoredValue, after: StoredValue): ValueChange[] {
@@ -35,7 +35,7 @@ export function diffValues(before: StoredValue, after: StoredValue): ValueChange
     const at = firstDifference(before.parts, after.parts);
     return at === undefined ? [] : [{ ...sizes, firstDifference: at }];
   }
-  const [old, now] = [wholeOf(before), wholeOf(after)];
+  const [old, now] = [readWhole(before), readWhole(after)];
   const at = firstDifference([old], [now]);
   return at === undefined
     ? []
@@ -50,14 +50,14 @@ function diffContents(before: Content, after: Content): TreeChange[] | undefined
   for (const form of ['tree', 'text'] as const) {
     if (before[form] === undefined || after[form] === undefined) continue;
     const changes = [...diffTrees(before[form], after[form])];
-    if (changes.length > 0) return telling(changes);
+    if (changes.length > 0) return withoutManagedFields(changes);
   }
   return undefined;
 }
 
 /** Drops the changes to `managedFields` unless they are the only ones. */
-function telling(changes: TreeChange[]): TreeChange[] {
-  const rest = changes.filter(({ path }) => !path.startsWith(FOLLOWING));
+function withoutManagedFields(changes: TreeChange[]): TreeChange[] {
+  const rest = changes.filter(({ path }) => !path.startsWith(MANAGED_FIELDS));
   return rest.length > 0 ? rest : changes;
 }
 

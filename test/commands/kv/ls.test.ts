@@ -1,37 +1,35 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { plainContext } from '../../../src/context.ts';
-import { listTree, type TreeNode } from '../../../src/commands/kv/tree.ts';
-import { text } from '../../store/database-builder.ts';
+import { kvLs, type KvLsItem } from '../../../src/commands/kv/ls.ts';
 import { TwinStore } from '../../store/twin-store.ts';
 import * as fc from '../../support/fast-check.ts';
 import { scratch } from '../../support/scratch.ts';
-import { fileOf } from './histories.ts';
+import { writeStore } from './histories.ts';
 
 const folder = scratch({ after });
 
 function fileWith(keys: readonly string[]): string {
   const twins = new TwinStore();
   for (const key of keys) twins.change([{ key, value: 'x'.repeat(key.length) }]);
-  return fileOf(twins, folder);
+  return writeStore(twins, folder);
 }
 
-async function listed(path: string, prefix = '', levelMax = 1, wanted = Infinity): Promise<TreeNode[]> {
-  const nodes: TreeNode[] = [];
-  const report = ({ message }: { message: string }): never => assert.fail(message);
-  const options = { prefix: text(prefix), levelMax, revision: 0, walDir: undefined, report };
-  await listTree(path, options, plainContext(), (node) => nodes.push(node) < wanted);
+async function listed(path: string, prefix = '', levelMax = 1, wanted = Infinity): Promise<KvLsItem[]> {
+  const nodes: KvLsItem[] = [];
+  const onItem = (node: KvLsItem): boolean => nodes.push(node) < wanted;
+  await kvLs(path, { prefix, depth: levelMax, onItem }, plainContext());
   return nodes;
 }
 
-const lineOf = ({ name, level, isDirectory, keyCount, sizeBytes }: TreeNode): string =>
-  `${level} ${name}${isDirectory ? ` (${keyCount}, ${sizeBytes} B)` : ''}`;
+const formatLine = ({ name, level, directory, keyCount, sizeBytes }: KvLsItem): string =>
+  `${level} ${name}${directory ? ` (${keyCount}, ${sizeBytes} B)` : ''}`;
 
 test('splits keys at slashes, except at a leading slash', async () => {
   const path = fileWith(['/a/b/c', '/a/b/d', '/a/e', '/f', 'a', 'a/', 'a//b', 'a0']);
   const lines = async (
     ...options: [prefix?: string, levelMax?: number, wanted?: number]
-  ): Promise<string[]> => (await listed(path, ...options)).map(lineOf);
+  ): Promise<string[]> => (await listed(path, ...options)).map(formatLine);
   assert.deepEqual(await lines(), ['1 /a/ (3, 16 B)', '1 /f', '1 a', '1 a/ (2, 6 B)', '1 a0']);
   assert.deepEqual(await lines('/a'), ['1 /a/b/ (2, 12 B)', '1 /a/e']);
   assert.deepEqual(await lines('/a/'), ['1 /a/b/ (2, 12 B)', '1 /a/e']);
@@ -57,11 +55,11 @@ test('counts each key once per level and lists it after its directories', async 
           keys.length,
         );
         const open: string[] = [];
-        for (const { name, level, isDirectory, keyCount } of nodes) {
+        for (const { name, level, directory, keyCount } of nodes) {
           open.length = level - 1;
           for (const parent of open) assert.ok(name.startsWith(parent), name);
-          if (isDirectory) {
-            assert.equal(keyCount, keys.filter((one) => one.startsWith(name)).length, name);
+          if (directory) {
+            assert.equal(keyCount, keys.filter((other) => other.startsWith(name)).length, name);
             open.push(name);
           } else assert.ok(keys.includes(name));
         }

@@ -4,42 +4,44 @@
  */
 import { prefixEnd } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import type { FindingSink } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { readState, type StateOptions } from '../../replay/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
+import type { ItemOptions } from '../../ui/operation.ts';
+import { readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';
 
-export interface TreeOptions extends Pick<StateOptions, 'until'> {
-  /** Byte prefix of the keys to list. */
-  prefix: Uint8Array;
-  /** Maximum depth. Deeper keys only count towards the totals of their ancestors. */
-  levelMax: number;
-  revision: number;
-  walDir: string | undefined;
-  report: FindingSink;
+/** The options of `kvLs`. */
+export interface KvLsOptions extends KeyReadOptions, RevisionOptions {
+  /** Prefix of the keys to list. It may end in the middle of a name. */
+  prefix?: string | undefined;
+  /** Number of levels, 1 by default. 0 lists all. Deeper keys only count towards their directories. */
+  depth?: number | undefined;
 }
 
-export interface TreeNode {
-  /** Full path, decoded as `latin1`. A directory's path ends in a slash. */
+/** A key, or a directory of keys. */
+export interface KvLsItem {
+  /** Full path. A directory's path ends in a slash. Bytes that are not printable are escaped. */
   name: string;
   /** Depth, starting at 1 directly below the prefix. */
   level: number;
-  isDirectory: boolean;
+  /** Whether the item is a directory. */
+  directory: boolean;
   /** Number of keys in the directory, or 1 for a key. */
   keyCount: number;
   /** Total size of the values. */
   sizeBytes: number;
 }
 
-/** Calls `take` for each node in name order until it returns false. */
-export async function listTree(
+/** Passes on each item in name order, with its name decoded as `latin1`. */
+export async function kvLs(
   path: string,
-  { prefix, levelMax, revision, until, walDir, report }: TreeOptions,
+  options: KvLsOptions & ItemOptions<KvLsItem>,
   context: Context,
-  take: (node: TreeNode) => boolean,
 ): Promise<void> {
   const { disk, signal } = context;
-  await readState(path, { revision, until, walDir, report }, context, async ({ rows }) => {
+  const { depth = 1, onItem } = options;
+  const prefix = Buffer.from(options.prefix ?? '');
+  const levelMax = depth || Infinity;
+  await readInput(path, options, context, async ({ rows, report }) => {
     const pacer = new Pacer({ signal });
     const end = prefixEnd(prefix);
     const range = { from: prefix, to: end.length === 0 ? undefined : end };
@@ -51,12 +53,15 @@ export async function listTree(
       for (const { index } of counted.parents) totals.add(index, entry);
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
-    const told = new PathWalk(prefix.length, levelMax);
+    const listed = new PathWalk(prefix.length, levelMax);
     for (const entry of directory.live()) {
-      const begun = told.enter(entry.key);
-      for (const parent of told.parents.slice(told.parents.length - begun))
-        if (!take({ ...parent, ...totals.of(parent.index), isDirectory: true })) return;
-      if (told.parents.length < levelMax && !take(keyNode(entry, told.parents.length + 1))) return;
+      const begun = listed.enter(entry.key);
+      for (const { name, level, index } of listed.parents.slice(listed.parents.length - begun))
+        if (!(await onItem({ name, level, directory: true, ...totals.get(index) }))) return;
+      const level = listed.parents.length + 1;
+      const sizes = { keyCount: 1, sizeBytes: entry.valueSize };
+      if (level <= levelMax && !(await onItem({ name: entry.key, level, directory: false, ...sizes })))
+        return;
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
   });
@@ -112,11 +117,7 @@ class Totals {
     this.#sizes[index] = (this.#sizes[index] ?? 0) + valueSize;
   }
 
-  of(index: number): Pick<TreeNode, 'keyCount' | 'sizeBytes'> {
+  get(index: number): Pick<KvLsItem, 'keyCount' | 'sizeBytes'> {
     return { keyCount: this.#keyCounts[index]!, sizeBytes: this.#sizes[index]! };
   }
-}
-
-function keyNode({ key, valueSize }: KeyEntry, level: number): TreeNode {
-  return { name: key, level, isDirectory: false, keyCount: 1, sizeBytes: valueSize };
 }

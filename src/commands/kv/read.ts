@@ -1,0 +1,65 @@
+/** Opens the state that the options of a reading function select. */
+import type { Context } from '../../context.ts';
+import { throwDamage } from '../../errors.ts';
+import type { RangeRequest } from '../../format/proto/rpcpb.ts';
+import { readState, type State, type StateOptions } from '../../replay/state.ts';
+import { keyRangeOf } from '../../ui/key-range.ts';
+import type { DamageOptions, RunOptions } from '../../ui/options.ts';
+import { readUntil } from '../../ui/until.ts';
+
+/** The options of the functions that read keys. */
+export interface KeyReadOptions extends RunOptions, DamageOptions {
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
+}
+
+/** The options that select an earlier state. They exclude each other. */
+export interface RevisionOptions {
+  /** Revision to read at. 0 is the latest. */
+  rev?: number | undefined;
+  /** Point to read at: a revision, `index:N`, `before-delete:KEY` or a time. */
+  until?: string | number | Date | undefined;
+}
+
+/** The option of the functions that decode Kubernetes objects. */
+export interface DecryptionOptions {
+  /** The API server's EncryptionConfiguration file. Values that it has a key for are decrypted. */
+  encryptionConfig?: string | undefined;
+}
+
+/** The options that widen a key to a range. They exclude each other. */
+export interface RangeOptions {
+  /** Exclusive end of a range that starts at the key. */
+  rangeEnd?: string | undefined;
+  /** Selects all keys that begin with the key. An empty key selects all keys. */
+  prefix?: boolean | undefined;
+  /** Selects the key and all keys after it in byte order. */
+  fromKey?: boolean | undefined;
+}
+
+type InputOptions = KeyReadOptions & RevisionOptions & DecryptionOptions;
+
+/** Opens the state and passes it to `read`. Throws like `readState`, and `usage` for an invalid point. */
+export async function readInput<T>(
+  path: string,
+  options: InputOptions,
+  context: Context,
+  read: (state: State) => Promise<T>,
+): Promise<T> {
+  return await readState(path, toStateOptions(options, context), context, read);
+}
+
+export function toStateOptions(options: InputOptions, { notice }: Context): StateOptions {
+  const { rev = 0, until, walDir, encryptionConfig, onFinding = throwDamage } = options;
+  const text = until instanceof Date ? until.toISOString() : until?.toString();
+  const point = readUntil({ until: text, rev }, notice);
+  return { revision: rev, until: point, walDir, encryptionConfig, report: onFinding };
+}
+
+/** Returns the range as etcdctl sends it. Throws `usage` for conflicting options or an empty key. */
+export function selectRange(
+  key: string,
+  { rangeEnd, prefix = false, fromKey = false }: RangeOptions,
+): Pick<RangeRequest, 'key' | 'rangeEnd'> {
+  return keyRangeOf({ key, end: rangeEnd }, { prefix, 'from-key': fromKey });
+}
