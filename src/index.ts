@@ -31,9 +31,6 @@ export { edit } from './commands/edit/command.ts';
 export type { EditOptions, EditResult } from './commands/edit/edit.ts';
 export { hashkv } from './commands/hashkv/command.ts';
 export type { HashkvOptions, HashkvResult } from './commands/hashkv/hashkv.ts';
-export { k8sDeleted, type K8sDeletedOptions } from './commands/k8s/deleted-options.ts';
-export { k8sExtract, type K8sExtractOptions, type K8sExtractResult } from './commands/k8s/extract-options.ts';
-export { k8sGet, type K8sGetOptions, type KubeObject } from './commands/k8s/get-options.ts';
 export { kvRestore } from './commands/kv-restore/command.ts';
 export type { KvRestoreOptions, KvRestorePreview, KvRestoreResult } from './commands/kv-restore/types.ts';
 export { memberInstall } from './commands/member/install-command.ts';
@@ -53,6 +50,22 @@ export type {
   MemberStopOptions,
   MemberStopResult,
 } from './commands/member/types.ts';
+export { k8sDeleted } from './commands/k8s/deleted-command.ts';
+export type {
+  DeletedObject,
+  EarlierState,
+  Incident,
+  K8sDeletedOptions,
+  K8sDeletedResult,
+} from './commands/k8s/deleted.ts';
+export { k8sDump } from './commands/k8s/dump-command.ts';
+export type { K8sDumpItem, K8sDumpOptions } from './commands/k8s/dump.ts';
+export { k8sExtract } from './commands/k8s/extract-command.ts';
+export type { K8sExtractOptions, K8sExtractResult } from './commands/k8s/extract.ts';
+export { k8sGet, type KubeObject } from './commands/k8s/get-command.ts';
+export type { K8sGetItem, K8sGetOptions } from './commands/k8s/get.ts';
+export { k8sKinds } from './commands/k8s/kinds-command.ts';
+export type { K8sKindsItem, K8sKindsOptions } from './commands/k8s/kinds.ts';
 export { type KeyEvent, kvEvents } from './commands/kv/events-command.ts';
 export type { KvEventsOptions } from './commands/kv/events.ts';
 export { kvGet } from './commands/kv/get-command.ts';
@@ -86,7 +99,6 @@ export type { Layer } from './check/report.ts';
 export type { ConfStateJson } from './ui/raft-json.ts';
 export type { CauseId } from './host/doctor/causes.ts';
 export type { Log } from './context.ts';
-export type { DeletedObject, Incident } from './commands/k8s/deleted.ts';
 export type { RecoveryVerdict } from './recovery/audit/audit.ts';
 
 export { alarmLs } from './commands/alarm/ls-command.ts';

@@ -20,13 +20,11 @@ export function keyText(key: string): string {
 export interface KeyJson {
   /** The key as text. A binary key is shown in hex, and may be cut off. */
   key: string;
-  /** The exact bytes of a binary key, in base64. */
-  keyBase64: string | null;
+  /** The exact bytes of the key, in base64. */
+  keyBase64: string;
 }
 
 /** Returns the JSON fields of `key`, a `latin1` string. */
 export function keyJson(key: string): KeyJson {
-  const text = keyText(key);
-  const bytes = Buffer.from(key, 'latin1');
-  return { key: text, keyBase64: bytes.equals(Buffer.from(text)) ? null : bytes.toString('base64') };
+  return { key: keyText(key), keyBase64: Buffer.from(key, 'latin1').toString('base64') };
 }

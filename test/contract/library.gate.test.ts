@@ -62,6 +62,7 @@ test('selects an object by its name', async () => {
     objects.map(({ metadata }) => metadata.name),
     ['default'],
   );
+  await assert.rejects(collect(k8sGet(BACKUP, { kind: 'ns', name: 'shop' })), { code: 'kube.not-found' });
 });
 
 test('passes damage to onFinding instead of throwing it', async (t) => {
@@ -118,6 +119,7 @@ test('a function returns what its command prints with --json', async (t) => {
       ['migrate', member, '--to', '3.6', '--dry-run'],
       () => library.migrate(member, { targetVersion: '3.6', dryRun: true }),
     ],
+    [['k8s', 'deleted', BACKUP], () => library.k8sDeleted(BACKUP)],
     [['du', BACKUP], () => library.du(BACKUP)],
     [['report', BACKUP, '-o', folder], () => library.report(BACKUP, { output: folder })],
     [
@@ -139,7 +141,7 @@ test('a function returns what its command prints with --json', async (t) => {
 });
 
 test('JSON.stringify accepts the items of every list', async () => {
-  for (const list of [...Object.values(LISTS), library.k8sDeleted]) {
+  for (const list of [...Object.values(LISTS), library.k8sKinds, library.k8sDump]) {
     const items = await collect<unknown>(list(BACKUP));
     assert.ok(JSON.stringify(items).length > '[]'.length);
   }

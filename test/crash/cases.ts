@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
 import type { Context } from '../../src/context.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
-import { extractObjects } from '../../src/commands/k8s/extract.ts';
+import { k8sExtract } from '../../src/commands/k8s/extract.ts';
 import { convert } from '../../src/commands/convert/convert.ts';
 import { defrag } from '../../src/commands/defrag/defrag.ts';
 import { editDatabase } from '../../src/commands/edit/edit.ts';
@@ -303,8 +303,8 @@ const EXTRACT: Case = {
   before: () => new Map([['backup.db', file(readFileSync(kubernetesDatabase('k8s-small')))]]),
   run(root, context) {
     const selection = { registryPrefix: '/registry', kind: 'namespaces' };
-    const options = { ...selection, directory: join(root, 'out'), isApplyReady: false, report() {} };
-    return extractObjects(join(root, 'backup.db'), options, context);
+    const options = { ...selection, output: join(root, 'out'), onFinding() {} };
+    return k8sExtract(join(root, 'backup.db'), options, context);
   },
   checked: [],
   isRefusedOnceDone: true,

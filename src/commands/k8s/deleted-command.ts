@@ -1,51 +1,49 @@
 /** The `k8s deleted` command. */
-import { K8S_DELETED_FLAGS } from './deleted-options.ts';
-import { parseSince } from '../../replay/until-text.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { writeError, writeNotice, writeReport } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
+import { defineOperation } from '../../ui/operation.ts';
+import { writeError } from '../../ui/output.ts';
+import { formatOf } from '../../ui/print/printer.ts';
+import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { compactionLines, deletedEntries, deletedText } from './deleted-print.ts';
-import { objectsOptions } from './flags.ts';
+import { KIND_OPERAND, REGISTRY_FLAGS } from './flags.ts';
 
 const FLAGS = {
-  ...K8S_DELETED_FLAGS,
-  verbose: { kind: 'boolean', text: 'List every object, and the command for every incident' },
+  ...KIND_OPERAND,
+  since: {
+    kind: 'text',
+    also: ['Date'],
+    text: 'List only deletions since this time, such as 1h or "2026-03-02 09:00"',
+  },
+  namespace: SHARED_FLAGS.namespace,
+  'all-namespaces': SHARED_FLAGS['all-namespaces'],
+  ...REGISTRY_FLAGS,
+  verbose: { ...SHARED_FLAGS.verbose, text: 'List every object, and the command for every incident' },
 } as const satisfies Flags;
 
-export const deleted = defineCommand({
+export const k8sDeletedCommand = defineOperation({
   name: 'k8s deleted',
   summary: 'List deleted Kubernetes objects, and the command that brings them back',
-  detail:
-    'Lists the deletions since the last compaction by time, namespace and kind. The API server compacts every five minutes, so be quick: the input may be the directory of a running member. Events and leases are listed only if they are named as the kind. A time with ~ is that of a write nearby.',
+  detail: [
+    'Lists the deletions since the last compaction by time, namespace and kind. The API server compacts every five minutes, so be quick: the input may be the directory of a running member.',
+    'Events and leases are listed only if they are named as the kind. A time with ~ is that of a write nearby.',
+  ],
   operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last hour'],
     ['k8s deleted backup.db secrets -n shop --verbose', 'list the deleted secrets of a namespace'],
   ],
-  run,
+  load: async () => (await import('./deleted.ts')).k8sDeleted,
+  skipsDamage: true,
+  text: (result, { flags: { kind, namespace, verbose } }) =>
+    deletedText(result, { isVerbose: verbose, isFiltered: kind !== undefined || namespace !== undefined }),
+  entries: deletedEntries,
+  async run(call, { perform, print }) {
+    const result = await perform();
+    print(result);
+    if (formatOf(call) !== 'simple' && !call.flags.quiet) writeError(compactionLines(result));
+  },
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const print = choosePrinter(call);
-  const [path = '', kind] = call.operands;
-  const { since, verbose: isVerbose } = call.flags;
-  const sinceMs = since === undefined ? undefined : parseSince(since, writeNotice);
-  const damage = new DamageReport();
-  const { findIncidents } = await import('./deleted.ts');
-  const report = await findIncidents(
-    path,
-    { ...objectsOptions(call, damage.sink, { notice: writeNotice }), kind, sinceMs },
-    await call.context(),
-  );
-  const isFiltered = kind !== undefined || call.flags.namespace !== undefined;
-  if (formatOf(call) === 'simple') writeReport(deletedText(report, { sinceMs, isVerbose, isFiltered }));
-  else {
-    print({ entries: deletedEntries(report), isList: true });
-    writeError(compactionLines(report));
-  }
-  return damage.finish(path);
-}
+/** Returns the deletions since the last compaction, grouped into incidents. Throws like `k8sGet`. */
+export const k8sDeleted = k8sDeletedCommand.call;

@@ -42,12 +42,12 @@ export async function findDeletedKeys(state: State, pacer: Pacer): Promise<Map<s
     const known = deleted.get(key);
     if (!known || record.main >= known.revision) return;
     const bytes = new Uint8Array(row.subarray(record.valueStart, record.valueEnd));
-    known.later = { entry: entryOf(key, record), bytes };
+    known.later = { entry: toEntry(key, record), bytes };
   });
   return deleted;
 }
 
-function entryOf(
+function toEntry(
   key: string,
   { main, sub, createRevision, version, lease, valueStart, valueEnd }: RecordView,
 ): KeyEntry {

@@ -1,32 +1,29 @@
 /** The `k8s dump` command. */
-import type { DumpedObject } from './dump.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { writeNotice } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { openList } from '../../ui/print/list.ts';
-import type { ReportEntry, Item } from '../../ui/report-entry.ts';
+import { defineListing } from '../../ui/operation.ts';
+import { withSafeNumbers } from '../../ui/print/json.ts';
+import { openList, printItems } from '../../ui/print/list.ts';
+import type { ReportEntry } from '../../ui/report-entry.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { objectsOptions } from './flags.ts';
+import type { K8sDumpItem } from './dump.ts';
+import { KIND_OPERAND, REGISTRY_FLAGS, REVISION_FLAGS } from './flags.ts';
 
 const FLAGS = {
+  ...KIND_OPERAND,
   'write-out': {
     kind: 'text',
     short: 'w',
     words: ['jsonl', 'json', 'table', 'simple', 'fields'],
     default: 'jsonl',
-    text: 'Set the output format; only jsonl and json include the objects',
+    isCommandOnly: true,
+    text: 'Set the output format; simple and table omit the objects',
   },
   namespace: SHARED_FLAGS.namespace,
-  rev: SHARED_FLAGS.rev,
-  until: SHARED_FLAGS.until,
-  'encryption-config': SHARED_FLAGS['encryption-config'],
-  'registry-prefix': SHARED_FLAGS['registry-prefix'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
+  ...REVISION_FLAGS,
+  ...REGISTRY_FLAGS,
 } as const satisfies Flags;
 
-export const dump = defineCommand({
+export const k8sDumpCommand = defineListing({
   name: 'k8s dump',
   summary: 'Print Kubernetes objects with their storage metadata',
   detail:
@@ -37,52 +34,26 @@ export const dump = defineCommand({
     ['k8s dump backup.db > objects.jsonl', 'dump all objects for jq'],
     ['k8s dump backup.db secrets -n shop', 'dump the secrets of a namespace'],
   ],
-  run,
+  load: async () => (await import('./dump.ts')).k8sDump,
+  skipsDamage: true,
+  toItem: withSafeNumbers<K8sDumpItem>,
+  printer: (call) => printItems(openList(call), listCells),
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const list = openList(call);
-  const [path = '', kind] = call.operands;
-  const damage = new DamageReport();
-  const options = { ...objectsOptions(call, damage.sink, { notice: writeNotice }), kind };
-  const { dumpObjects } = await import('./dump.ts');
-  await dumpObjects(path, options, await call.context(), (object) => list.add(describeObject(object)));
-  list.end();
-  return damage.finish(path);
-}
+/** Yields Kubernetes objects as they are stored, with their revisions. Throws like `k8sGet`. */
+export const k8sDump = k8sDumpCommand.call;
 
-function describeObject({ key, place, entry, value }: DumpedObject): ReportEntry {
-  const { encoding, object, fields, text, stored, unknownFields, problem } = value;
-  const { provider, providerVersion, keyName, keyId } = value;
-  const items: Item[] = [
-    { json: 'key', field: 'Key', column: 'key', value: key },
-    { json: 'apiVersion', field: 'API version', column: 'api version', value: value.apiVersion ?? null },
-    { json: 'kind', field: 'Kind', column: 'kind', value: value.kind ?? place.kind ?? null },
-    { json: 'namespace', field: 'Namespace', column: 'namespace', value: place.namespace ?? null },
-    { json: 'name', field: 'Name', column: 'name', value: place.name },
-    {
-      json: 'createRevision',
-      field: 'Create revision',
-      column: 'create revision',
-      value: entry.createRevision,
-    },
-    { json: 'modRevision', field: 'Mod revision', column: 'mod revision', value: entry.modRevision },
-    { json: 'version', field: 'Version', column: 'version', value: entry.version },
-    { json: 'lease', field: 'Lease', column: 'lease', value: entry.lease },
-    { json: 'encoding', field: 'Encoding', column: 'encoding', value: encoding },
+function listCells(item: K8sDumpItem): ReportEntry {
+  return [
+    { column: 'key', value: item.key },
+    { column: 'api version', value: item.apiVersion },
+    { column: 'kind', value: item.kind },
+    { column: 'namespace', value: item.namespace },
+    { column: 'name', value: item.name },
+    { column: 'create revision', value: item.createRevision },
+    { column: 'mod revision', value: item.modRevision },
+    { column: 'version', value: item.version },
+    { column: 'lease', value: BigInt.asIntN(64, BigInt(`0x${item.leaseId ?? 0}`)) },
+    { column: 'encoding', value: item.encoding },
   ];
-  const more = {
-    object,
-    fields,
-    text,
-    stored,
-    unknownFields,
-    provider,
-    providerVersion,
-    keyName,
-    keyId,
-    problem,
-  };
-  for (const [json, part] of Object.entries(more)) if (part !== undefined) items.push({ json, value: part });
-  return items;
 }

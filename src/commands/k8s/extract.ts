@@ -1,8 +1,9 @@
 /** `k8s extract`: writes objects to a new directory, one manifest file per object. */
 import { type StagedDirectory, stageDirectory } from '../../base/fs/staging.ts';
 import { latin1 } from '../../base/bytes/order.ts';
+import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import { CorruptError, findingOf } from '../../errors.ts';
+import { CorruptError, findingOf, UsageError } from '../../errors.ts';
 import { servedDefinition } from '../../format/kube/definition.ts';
 import { membersOf } from '../../format/kube/members.ts';
 import { type RegistryKey, registryRoot } from '../../format/kube/registry.ts';
@@ -13,78 +14,103 @@ import type { Context } from '../../context.ts';
 import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
 import { assertAbsentOrEmpty } from '../../output/path.ts';
+import { flagText } from '../../ui/flags.ts';
+import type { RevisionOptions } from '../kv/read.ts';
 import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
 import { manifestName } from './manifest-name.ts';
 import {
   type Deletions,
+  type KindOptions,
   type KubeObjects,
-  type ObjectsOptions,
   readObjects,
   type StoredObject,
 } from './objects.ts';
 import { servedObject } from './served.ts';
 
-export interface ExtractOptions extends ObjectsOptions {
-  /** Target directory. It must be empty or not exist. */
-  directory: string;
-  /** Whether to prepare the manifests for `kubectl apply` instead of writing the objects unchanged. */
-  isApplyReady: boolean;
+/** The options of `k8sExtract`. */
+export interface K8sExtractOptions extends KindOptions, RevisionOptions {
+  /** Directory for the manifests. It must be absent or empty. */
+  output: string;
+  /** Label selector, such as `app=web,tier!=cache`. */
+  selector?: string | undefined;
+  /** Omits status, ids, addresses and generated objects, so that `kubectl apply` accepts the manifests. */
+  applyReady?: boolean | undefined;
+  /** Writes the objects that were deleted after `rev` or `until`, each as it last was. */
+  deleted?: boolean | undefined;
 }
 
-/** The result of `k8s extract`. */
-export interface ExtractReport {
-  directory: string;
+/** The result of `k8sExtract`. */
+export interface K8sExtractResult {
+  /**
+   * `complete`: every needed object has a full manifest. `partial`: an object is unreadable, or the input is damaged.
+   * `empty`: there was nothing to write.
+   */
+  verdict: 'complete' | 'partial' | 'empty';
+  /** The directory. It is not created without a manifest. */
+  output: string;
+  /** Revision at which the input was read. */
   revision: number;
+  /** Number of manifests. */
   fileCount: number;
   /** Objects that were skipped on purpose, because they should not be applied. */
   leftOut: readonly LeftOut[];
-  /** Objects that were needed but could not be read in full. The result is incomplete if there are any, or if damage was reported. */
+  /** Objects that were needed but could not be read in full. */
   unreadable: readonly Unreadable[];
   /** Fields omitted from the manifests because this build does not know them. */
   unknownFields: readonly string[];
   /** Retained volumes that the extracted claims refer to. */
   keptVolumes: readonly string[];
   /** Summary of the matching objects that were deleted. Set only if no manifest was written. */
-  deletions: Deletions | undefined;
+  deletions: Deletions | null;
 }
 
+/** The objects that were skipped for one reason. */
 export interface LeftOut {
+  /** The reason in words. */
   reason: string;
-  count: number;
-  /** Key of the first object skipped for this reason. */
-  first: string;
+  /** Number of objects. */
+  objectCount: number;
+  /** Key of the first of them. */
+  firstKey: string;
 }
 
+/** An object without a full manifest. */
 export interface Unreadable {
+  /** The key in etcd. */
   key: string;
   /** With `unknown-fields`, the manifest was written without those fields. Otherwise there is no manifest. */
   cause: 'encrypted' | 'kms' | 'undecodable' | 'unknown-fields';
+  /** The cause in words. */
   reason: string;
 }
 
 /** Extracts the selected objects. Does not create the directory if there is nothing to write. */
-export async function extractObjects(
+export async function k8sExtract(
   path: string,
-  options: ExtractOptions,
+  options: K8sExtractOptions,
   context: Context,
-): Promise<ExtractReport> {
-  const { directory, kind } = options;
-  assertAbsentOrEmpty(directory);
-  using staged = stageDirectory(context.disk, directory);
-  const chosen = { ...options, withNamespace: kind === undefined };
-  const report = await readObjects(path, chosen, context, (objects) =>
+): Promise<K8sExtractResult> {
+  const { output, kind } = options;
+  if (options.deleted && !options.rev && options.until === undefined)
+    throw new UsageError('usage', `${flagText('deleted')} needs ${flagText('rev')} or ${flagText('until')}`, {
+      hint: `to find the revision: ${sh`etcdkit k8s deleted ${argument(path)}`}`,
+    });
+  assertAbsentOrEmpty(output);
+  using staged = stageDirectory(context.disk, output);
+  const selection = { ...options, withNamespace: kind === undefined };
+  const result = await readObjects(path, selection, context, (objects) =>
     writeManifests(objects, staged, options, context),
   );
-  if (report.fileCount > 0) staged.commit();
-  return report;
+  if (result.fileCount > 0) staged.commit();
+  return result;
 }
 
 async function writeManifests(
   objects: KubeObjects,
   staged: StagedDirectory,
-  { directory, isApplyReady }: ExtractOptions,
+  { output, applyReady: isApplyReady }: K8sExtractOptions,
   { signal, notice }: Context,
-): Promise<ExtractReport> {
+): Promise<K8sExtractResult> {
   const { state } = objects;
   await state.assertDigest().catch((error: unknown) => {
     if (!(error instanceof CorruptError)) throw error;
@@ -116,15 +142,18 @@ async function writeManifests(
   for (const name of writer.taken)
     notice?.(`another claim has the volume ${name} now, so the restored claim gets an empty one`);
   const { fileCount, leftOut, unreadable, claimed, unknownFields } = writer;
+  const deletions = fileCount === 0 ? await objects.deletions() : null;
+  const isPartial = state.firstDamage() !== undefined || unreadable.size > 0;
   return {
-    directory,
+    verdict: isPartial ? 'partial' : fileCount > 0 ? 'complete' : 'empty',
+    output,
     revision: objects.state.revision,
     fileCount,
     leftOut: [...leftOut.values()],
     unreadable: [...unreadable.values()],
     unknownFields: [...unknownFields],
     keptVolumes: claimed,
-    deletions: fileCount === 0 ? await objects.deletions() : undefined,
+    deletions,
   };
 }
 
@@ -155,17 +184,18 @@ async function readVolumes(objects: KubeObjects, pacer: Pacer): Promise<Volumes>
   });
 
   const volumes: Volumes = { kept: new Set(), taken: new Set(), unreadable: new Map() };
-  const claimOf = (volume: JsonObject): string | undefined => {
+  const findClaim = (volume: JsonObject): string | undefined => {
     const { namespace, name } = membersOf(membersOf(volume['spec'])['claimRef']);
     return name === undefined ? undefined : JSON.stringify([namespace, name]);
   };
   for await (const stored of objects.ofKind('PersistentVolume')) {
     const { name } = stored.place;
-    const value = objects.valueOf(stored);
+    const value = objects.decode(stored);
     const last = later.get(name) ?? value.object;
     if (!last) volumes.unreadable.set(name, whyUnreadable(stored, value));
     else if (membersOf(last['spec'])['persistentVolumeReclaimPolicy'] === 'Retain') {
-      const isTaken = value.object && claimOf(last) !== undefined && claimOf(last) !== claimOf(value.object);
+      const isTaken =
+        value.object && findClaim(last) !== undefined && findClaim(last) !== findClaim(value.object);
       if (isTaken) volumes.taken.add(name);
       else volumes.kept.add(name);
     }
@@ -204,7 +234,7 @@ class ManifestWriter {
 
   add(stored: StoredObject): void {
     const { key, place } = stored;
-    const value = this.#objects.valueOf(stored);
+    const value = this.#objects.decode(stored);
     const { object, unknownFields = [] } = value;
     // For some objects, such as Events, the key alone shows that they are not needed.
     const reason =
@@ -225,8 +255,8 @@ class ManifestWriter {
   }
 
   leaveOut({ key }: StoredObject, reason: string): void {
-    const { count, first } = this.leftOut.get(reason) ?? { count: 0, first: key };
-    this.leftOut.set(reason, { reason, count: count + 1, first });
+    const { objectCount, firstKey } = this.leftOut.get(reason) ?? { objectCount: 0, firstKey: key };
+    this.leftOut.set(reason, { reason, objectCount: objectCount + 1, firstKey });
   }
 
   #write({ place, entry }: StoredObject, object: JsonObject): void {

@@ -1,38 +1,55 @@
 /** The `k8s get` command. */
 import { UsageError } from '../../errors.ts';
-import { toIndentedJson } from '../../format/kube/json.ts';
-import { toYaml } from '../../format/yaml.ts';
-import { type JsonObject, stringifyJson } from '../../format/proto/json-ids.ts';
-import { K8S_GET_FLAGS } from './get-options.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
+import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
-import { writeBuffered, writeError, writeNotice, writeOut } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { openList } from '../../ui/print/list.ts';
-import { formatOf } from '../../ui/print/printer.ts';
-import { describeNothing, describeUnknownFields } from './absent-print.ts';
-import { describeRow } from './get-print.ts';
-import { objectsOptions } from './flags.ts';
+import { defineListing } from '../../ui/operation.ts';
+import { withSafeNumbers } from '../../ui/print/json.ts';
+import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { KIND_OPERAND, REGISTRY_FLAGS, REVISION_FLAGS } from './flags.ts';
+import { printList, printObject, printRows } from './get-print.ts';
+import { splitObjectName } from './object-name.ts';
+
+/** A Kubernetes object as JSON. The other fields depend on its kind. An integer beyond 2^53 is a decimal string. */
+export type KubeObject = JsonObject & {
+  apiVersion?: string;
+  kind?: string;
+  metadata: JsonObject & {
+    name?: string;
+    namespace?: string;
+    labels?: Record<string, string>;
+    annotations?: Record<string, string>;
+    /** The revision of the last change, in decimal. */
+    resourceVersion: string;
+  };
+};
 
 const FLAGS = {
+  ...KIND_OPERAND,
+  name: { kind: 'text', position: 2, text: 'Select the object with this name' },
   output: {
     kind: 'choice',
     short: 'o',
     words: ['yaml', 'json'],
     default: 'yaml',
+    isCommandOnly: true,
     text: 'Print the objects in this format',
   },
-  ...K8S_GET_FLAGS,
+  namespace: SHARED_FLAGS.namespace,
+  selector: SHARED_FLAGS.selector,
+  'all-namespaces': SHARED_FLAGS['all-namespaces'],
+  'show-managed-fields': { kind: 'boolean', text: 'Keep metadata.managedFields' },
+  ...REVISION_FLAGS,
+  ...REGISTRY_FLAGS,
 } as const satisfies Flags;
 
-type GetCall = CommandCall<typeof FLAGS>;
-
-export const get = defineCommand({
+export const k8sGetCommand = defineListing({
   name: 'k8s get',
   summary: 'List or print Kubernetes objects, as kubectl does',
-  detail:
-    'KIND is written as for kubectl: pods, po, deploy, pods,svc, widgets.example.com, all. Without a name, lists the objects of that kind or of every kind, or with --output prints them as a List. With a name, prints the object as the API server served it at that revision. An encrypted object needs --encryption-config. For deleted objects, reports when they were deleted and the last revision that has them.',
+  detail: [
+    'KIND is written as for kubectl: pods, po, deploy, pods,svc, widgets.example.com, all.',
+    'Without a name, lists the objects of that kind or of every kind, or with --output prints them as a List. With a name, prints the object as the API server served it at that revision.',
+    'An encrypted object needs --encryption-config. For deleted objects, reports when they were deleted and the last revision that has them.',
+  ],
   operands: { usage: '<file|dir> [kind] [name]', min: 1, max: 3, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [
@@ -43,117 +60,25 @@ export const get = defineCommand({
     ['k8s get backup.db secret/db-credentials -n shop -o json', 'print a secret as JSON'],
     ['k8s get backup.db cm app-config -n shop --rev 1200', 'print an object at an earlier revision'],
   ],
-  run,
+  load: async () => (await import('./get.ts')).k8sGet,
+  skipsDamage: true,
+  toItem: ({ object }) => withSafeNumbers(object) as KubeObject,
+  printer(call) {
+    const { flags } = call;
+    if (splitObjectName(flags).name !== undefined) return printObject(call);
+    if (call.given.has('output')) return printList(call);
+    if (flags['show-managed-fields'])
+      throw new UsageError(
+        'usage.arguments',
+        `${flagText('show-managed-fields')} needs a name or ${flagText('output')}`,
+      );
+    return printRows(call, { ...flags, namespace: flags['all-namespaces'] ? undefined : flags.namespace });
+  },
 });
 
-async function run(call: GetCall): Promise<ExitStatus | void> {
-  const { path, kind, name } = readOperands(call.operands);
-  if (kind === undefined || name === undefined)
-    return await (call.given.has('output') ? printList(call) : printRows(call));
-  const print = choosePrint(call);
-  const damage = new DamageReport();
-  const options = {
-    ...objectsOptions(call, damage.sink, { notice: writeNotice }),
-    kind,
-    name,
-    showsManagedFields: call.flags['show-managed-fields'],
-  };
-  const { getObject } = await import('./get.ts');
-  const { object, unknownFields } = await getObject(path, options, await call.context());
-  writeOut(print(object));
-  writeError(describeUnknownFields(unknownFields));
-  return damage.finish(path);
-}
-
-/** How a `List` of Kubernetes surrounds its items. An item is formatted on its own, so that memory stays constant. */
-const LISTS = {
-  yaml: {
-    head: 'apiVersion: v1\nitems:',
-    item: (object: JsonObject) =>
-      `\n- ${toYaml(object)
-        .slice(0, -1)
-        .replaceAll(/\n(?=.)/g, '\n  ')}`,
-    between: '',
-    foot: (isEmpty: boolean) => `${isEmpty ? ' []' : ''}\nkind: List\n`,
-  },
-  json: {
-    head: '{\n    "apiVersion": "v1",\n    "items": [',
-    item: (object: JsonObject) => `\n${toIndentedJson(object).trimEnd().replaceAll(/^/gm, ' '.repeat(8))}`,
-    between: ',',
-    foot: (isEmpty: boolean) => `${isEmpty ? '' : '\n    '}],\n    "kind": "List"\n}\n`,
-  },
-};
-
-/** Prints one row for each object. */
-async function printRows(call: GetCall): Promise<ExitStatus> {
-  if (call.flags['show-managed-fields'])
-    throw new UsageError(
-      'usage.arguments',
-      `${flagText('show-managed-fields')} needs a name or ${flagText('output')}`,
-    );
-  const list = openList(call, { hasColumns: true });
-  const [path = '', kind] = call.operands;
-  const damage = new DamageReport();
-  const options = { ...objectsOptions(call, damage.sink, { notice: writeNotice }), kind };
-  const { listObjects } = await import('./list.ts');
-  const seen = await listObjects(path, options, await call.context(), (row) => list.add(describeRow(row)));
-  list.end();
-  if (seen.count === 0) writeError(describeNothing(seen, path, options));
-  return damage.finish(path);
-}
-
-/** Prints the objects as a `List`. */
-async function printList(call: GetCall): Promise<ExitStatus> {
-  const { flags, operands } = call;
-  choosePrint(call);
-  const [path = '', kind] = operands;
-  const { head, item, between, foot } = LISTS[flags.output];
-  const damage = new DamageReport();
-  const options = {
-    ...objectsOptions(call, damage.sink, { notice: writeNotice }),
-    kind,
-    showsManagedFields: flags['show-managed-fields'],
-  };
-  const unknown = new Set<string>();
-  let count = 0;
-  const { eachServedObject } = await import('./get.ts');
-  await eachServedObject(path, options, await call.context(), ({ object, unknownFields }) => {
-    for (const field of unknownFields) unknown.add(field);
-    return writeBuffered((count++ === 0 ? head : between) + item(object));
-  });
-  writeBuffered((count === 0 ? head : '') + foot(count === 0));
-  writeError(describeUnknownFields([...unknown]));
-  return damage.finish(path);
-}
-
-/** Returns the formatter for the object. Throws `usage.format` before the input is opened. */
-function choosePrint(call: GetCall): (object: JsonObject) => string {
-  const format = formatOf(call);
-  const isText = format === 'simple';
-  if (
-    format === 'table' ||
-    format === 'fields' ||
-    (!isText && call.given.has('output') && call.flags.output !== 'json')
-  ) {
-    throw new UsageError('usage.format', `print an object with ${flagText('output')} yaml or json`, {
-      hint: `${flagText('write-out')} json prints it on one line`,
-    });
-  }
-  if (!isText) return (object) => `${stringifyJson(object)}\n`;
-  return call.flags.output === 'json' ? toIndentedJson : toYaml;
-}
-
-/** Parses the operands. The object can be given as two words (`pod web`) or as one (`pod/web`). */
-function readOperands([path = '', kind, name]: readonly string[]): {
-  path: string;
-  kind: string | undefined;
-  name: string | undefined;
-} {
-  if (kind === undefined) return { path, kind, name };
-  const slash = kind.indexOf('/');
-  if (name !== undefined && slash !== -1) {
-    throw new UsageError('usage.arguments', 'give a kind and a name: pod web, or pod/web');
-  }
-  if (slash === -1) return { path, kind, name };
-  return { path, kind: kind.slice(0, slash), name: kind.slice(slash + 1) };
-}
+/**
+ * Yields Kubernetes objects as the API server served them, in key order. An object that cannot be decrypted or decoded
+ * is a finding. Throws `kube.registry` without Kubernetes data, `kube.kind`, and like `kvGet`. With `kind` and `name`,
+ * it also throws `kube.not-found` and `kube.encrypted`.
+ */
+export const k8sGet = k8sGetCommand.call;

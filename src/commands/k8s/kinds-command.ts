@@ -1,26 +1,19 @@
 /** The `k8s kinds` command. */
-import { humanizeBytes } from '../../base/text/humanize.ts';
-import type { KindRow } from './kinds.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { writeNotice } from '../../ui/output.ts';
-import { DamageReport } from '../../ui/print/damage.ts';
-import { openList } from '../../ui/print/list.ts';
-import type { ReportEntry } from '../../ui/report-entry.ts';
+import { defineListing } from '../../ui/operation.ts';
+import { openList, printItems } from '../../ui/print/list.ts';
+import { sizeItem } from '../../ui/report-entry.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { objectsOptions } from './flags.ts';
+import { REGISTRY_FLAGS, REVISION_FLAGS } from './flags.ts';
+import type { K8sKindsItem } from './kinds.ts';
 
 const FLAGS = {
   namespace: SHARED_FLAGS.namespace,
-  rev: SHARED_FLAGS.rev,
-  until: SHARED_FLAGS.until,
-  'encryption-config': SHARED_FLAGS['encryption-config'],
-  'registry-prefix': SHARED_FLAGS['registry-prefix'],
-  'wal-dir': SHARED_FLAGS['wal-dir'],
+  ...REVISION_FLAGS,
+  ...REGISTRY_FLAGS,
 } as const satisfies Flags;
 
-export const kinds = defineCommand({
+export const k8sKindsCommand = defineListing({
   name: 'k8s kinds',
   summary: 'Show the count and size of Kubernetes objects by kind',
   detail: 'Lists the largest kinds first, with their stored API versions.',
@@ -30,36 +23,17 @@ export const kinds = defineCommand({
     ['k8s kinds backup.db', 'count the objects in a backup'],
     ['k8s kinds backup.db -n shop', 'count the objects in a namespace'],
   ],
-  run,
+  load: async () => (await import('./kinds.ts')).k8sKinds,
+  skipsDamage: true,
+  printer: (call) =>
+    printItems<K8sKindsItem>(openList(call, { hasColumns: true }), (item) => [
+      { column: 'resource', value: item.resource },
+      { column: 'api version', value: item.apiVersion ?? '<encrypted>' },
+      { column: 'kind', value: item.kind },
+      { column: 'objects', value: item.objectCount },
+      { column: 'size', ...sizeItem(item.sizeBytes) },
+    ]),
 });
 
-async function run(call: CommandCall<typeof FLAGS>): Promise<ExitStatus> {
-  const list = openList(call, { hasColumns: true });
-  const [path = ''] = call.operands;
-  const damage = new DamageReport();
-  const { countKinds } = await import('./kinds.ts');
-  const rows = await countKinds(
-    path,
-    objectsOptions(call, damage.sink, { notice: writeNotice }),
-    await call.context(),
-  );
-  for (const row of rows) list.add(describeKind(row));
-  list.end();
-  return damage.finish(path);
-}
-
-function describeKind({ resource, apiVersion, kind, count, sizeBytes }: KindRow): ReportEntry {
-  return [
-    { json: 'resource', field: 'Resource', column: 'resource', value: resource },
-    {
-      json: 'apiVersion',
-      field: 'API version',
-      column: 'api version',
-      value: apiVersion ?? null,
-      cell: apiVersion ?? '<encrypted>',
-    },
-    { json: 'kind', field: 'Kind', column: 'kind', value: kind },
-    { json: 'count', field: 'Objects', column: 'objects', value: count },
-    { json: 'size', field: 'Size', column: 'size', value: sizeBytes, cell: humanizeBytes(sizeBytes) },
-  ];
-}
+/** Yields the count and size of the Kubernetes objects of each kind, largest first. Throws like `k8sGet`. */
+export const k8sKinds = k8sKindsCommand.call;

@@ -17,26 +17,35 @@ import { decodeKubeHead, decodeKubeValue, type KubeHead, type KubeValue } from '
 import type { JsonObject, JsonValue } from '../../format/proto/json-ids.ts';
 import type { Context } from '../../context.ts';
 import { type Deletion, findDeletion } from '../../replay/deletion.ts';
-import { readState, type State, type StateOptions } from '../../replay/state.ts';
+import type { State } from '../../replay/state.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
+import { type DecryptionOptions, type KeyReadOptions, readInput, type RevisionOptions } from '../kv/read.ts';
 import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
 import { findRegistryPrefixes } from './prefix.ts';
-import { type IsMeant, meaningOf } from './resource-words.ts';
+import { type IsMeant, matchResources } from './resource-words.ts';
 
-export interface ObjectsOptions extends StateOptions {
-  /** The server's `--etcd-prefix`. By default it is found in the keys. */
+/** The options of the functions that read Kubernetes objects. */
+export interface KubeOptions extends KeyReadOptions, DecryptionOptions {
+  /** The API server's `--etcd-prefix`. By default it is found in the keys. */
   registryPrefix?: string | undefined;
-  /** Resource name as kubectl accepts it, such as `pods` or `deploy.apps`. Defaults to all kinds. */
-  kind?: string | undefined;
-  /** Namespace to select. Defaults to all namespaces and cluster-scoped objects. */
+  /** Namespace to select. Defaults to all namespaces and the cluster-scoped objects. */
   namespace?: string | undefined;
+}
+
+/** The same, for functions that can select some kinds. */
+export interface KindOptions extends KubeOptions {
+  /** Kinds as kubectl takes them, such as `pods` or `deploy,svc`. Defaults to all. */
+  kind?: string | undefined;
+}
+
+export interface ObjectsOptions extends KindOptions, RevisionOptions {
   /** Whether to include the Namespace object itself. */
   withNamespace?: boolean;
   name?: string | undefined;
   /** Label selector, as for `kubectl -l`. */
   selector?: string | undefined;
   /** Selects the objects that were deleted after the revision, each as it was just before its deletion. */
-  isOnlyDeleted?: boolean | undefined;
+  deleted?: boolean | undefined;
 }
 
 /** An object's key and location, without its value. */
@@ -50,15 +59,18 @@ export interface StoredObject {
 
 /** Summary of the matching objects that were deleted. */
 export interface Deletions {
-  count: number;
+  /** Number of deleted objects. */
+  objectCount: number;
   /** Revision of the last deletion. */
   revision: number;
-  /** Deletion of the namespace, if the last of the objects was deleted with it. */
-  namespace: Deletion | undefined;
-  /** Last revision before the deletion of the namespace, or of the only object. Undefined if it was compacted. */
-  lastRevision: number | undefined;
+  /** Revision at which the deletion of the namespace began, if the last of the objects was deleted with it. */
+  namespaceRevision: number | null;
+  /** Time of the request to delete that namespace. */
+  namespaceDeletedAt: string | null;
+  /** Last revision before the deletion of the namespace, or of the only object. Null if it is compacted. */
+  lastRevision: number | null;
   /** Whether all of the objects existed at that revision. */
-  hasAll: boolean;
+  complete: boolean;
 }
 
 /**
@@ -72,7 +84,7 @@ export async function readObjects<T>(
   read: (objects: KubeObjects) => Promise<T>,
 ): Promise<T> {
   const matches = options.selector === undefined ? undefined : parseSelector(options.selector);
-  return readState(path, options, context, async (state) => {
+  return readInput(path, options, context, async (state) => {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('reading') });
     const registryPrefix = options.registryPrefix ?? (await choosePrefix(state, pacer, context));
     const root = Buffer.from(registryRoot(registryPrefix));
@@ -83,9 +95,9 @@ export async function readObjects<T>(
       range,
       report: state.report,
     });
-    const deleted = options.isOnlyDeleted ? await findDeletedKeys(state, pacer) : undefined;
+    const deletedKeys = options.deleted ? await findDeletedKeys(state, pacer) : undefined;
     return await read(
-      new KubeObjects(state, directory, pacer, { ...options, registryPrefix, matches, deleted }),
+      new KubeObjects(state, directory, pacer, { ...options, registryPrefix, matches, deletedKeys }),
     );
   });
 }
@@ -111,7 +123,7 @@ async function choosePrefix({ rows }: State, pacer: Pacer, { notice }: Context):
 interface Selection extends ObjectsOptions {
   registryPrefix: string;
   matches: ((object: JsonObject) => boolean) | undefined;
-  deleted: ReadonlyMap<string, DeletedKey> | undefined;
+  deletedKeys: ReadonlyMap<string, DeletedKey> | undefined;
 }
 
 export class KubeObjects {
@@ -123,7 +135,7 @@ export class KubeObjects {
   /** A kind name that was requested but has no definition. The name is accepted only if a stored key uses it. */
   #unknownWord: string | undefined;
   #hasUnreadableDefinition = false;
-  /** With `isOnlyDeleted`, the selected objects that were deleted, but exist again. {@link chosen} fills it. */
+  /** With the option `deleted`, the selected objects that were deleted, but exist again. {@link chosen} fills it. */
   readonly recreated: StoredObject[] = [];
   readonly #deletions = { count: 0, firstRevision: Infinity, revision: 0, key: '' };
 
@@ -135,7 +147,7 @@ export class KubeObjects {
     const { kind } = options;
     const onUnknown = (word: string): void => void (this.#unknownWord = word);
     this.#isMeant =
-      kind === undefined ? () => true : meaningOf(kind, () => this.#customResources(), onUnknown);
+      kind === undefined ? () => true : matchResources(kind, () => this.#customResources(), onUnknown);
   }
 
   /** Yields all live objects of a built-in kind, ignoring the selection. */
@@ -147,12 +159,12 @@ export class KubeObjects {
   /** Yields the selected objects in key order. Throws `kube.kind` for an unknown kind. */
   async *chosen(): AsyncGenerator<StoredObject, void> {
     let isAnyMeant = false;
-    for await (const object of this.#options.deleted ? this.#deleted() : this.#all()) {
+    for await (const object of this.#options.deletedKeys ? this.#deleted() : this.#all()) {
       isAnyMeant ||= this.#isMeant(object.place);
       if (!this.isChosen(object.place)) continue;
       if (object.entry.isDeleted) this.#noteDeletion(object.entry);
       else if (!this.#passesSelector(object)) continue;
-      else if (this.#options.deleted?.get(object.entry.key)?.existsAgain) this.recreated.push(object);
+      else if (this.#options.deletedKeys?.get(object.entry.key)?.existsAgain) this.recreated.push(object);
       else yield object;
     }
     if (!isAnyMeant && this.#unknownWord !== undefined) {
@@ -172,12 +184,12 @@ export class KubeObjects {
 
   /** Yields the last intact version of each object that was deleted after the revision. Later versions come last. */
   async *#deleted(): AsyncGenerator<StoredObject, void> {
-    const { deleted, registryPrefix } = this.#options;
+    const { deletedKeys, registryPrefix } = this.#options;
     for await (const object of this.#all()) {
-      const one = deleted!.get(object.entry.key);
-      if (one && !one.later) yield object;
+      const deleted = deletedKeys!.get(object.entry.key);
+      if (deleted && !deleted.later) yield object;
     }
-    for (const [name, { later }] of deleted!) {
+    for (const [name, { later }] of deletedKeys!) {
       const key = Buffer.from(name, 'latin1').toString();
       const place = parseRegistryKey(key, registryPrefix);
       if (place && later) yield { key, place, ...later };
@@ -202,19 +214,26 @@ export class KubeObjects {
    * Returns a summary of the selected objects that were deleted. The caller must first iterate over {@link chosen} to
    * the end.
    */
-  async deletions(): Promise<Deletions | undefined> {
+  async deletions(): Promise<Deletions | null> {
     const { count, firstRevision, revision, key } = this.#deletions;
-    if (count === 0) return undefined;
+    if (count === 0) return null;
     const { namespace: name, registryPrefix } = this.#options;
-    const find = (one: string): Promise<Deletion | undefined> =>
-      findDeletion(this.state.rows, one, this.#pacer);
+    const find = (deletedKey: string): Promise<Deletion | undefined> =>
+      findDeletion(this.state.rows, deletedKey, this.#pacer);
     const whole =
       name === undefined ? undefined : await find(`${registryRoot(registryPrefix)}namespaces/${name}`);
     const isWithin = whole && whole.revision <= revision && revision <= (whole.endRevision ?? Infinity);
     const namespace = isWithin ? whole : undefined;
     const first = (namespace ?? (count === 1 ? await find(key) : undefined))?.revision ?? 0;
-    const lastRevision = first > Math.max(this.state.compactRevision, 0) ? first - 1 : undefined;
-    return { count, revision, namespace, lastRevision, hasAll: (lastRevision ?? Infinity) < firstRevision };
+    const lastRevision = first > Math.max(this.state.compactRevision, 0) ? first - 1 : null;
+    return {
+      objectCount: count,
+      revision,
+      namespaceRevision: namespace?.revision ?? null,
+      namespaceDeletedAt: namespace?.requestedAt ?? null,
+      lastRevision,
+      complete: (lastRevision ?? Infinity) < firstRevision,
+    };
   }
 
   get registryPrefix(): string {
@@ -223,13 +242,13 @@ export class KubeObjects {
 
   #passesSelector(stored: StoredObject): boolean {
     const { matches } = this.#options;
-    const object = matches && this.readableObjectOf(stored)?.object;
+    const object = matches && this.decodeReadable(stored)?.object;
     return !matches || (object !== undefined && matches(object));
   }
 
   /** Decodes the whole object. If that fails, reports a finding and returns undefined. */
-  readableObjectOf(stored: StoredObject): (KubeValue & { object: JsonObject }) | undefined {
-    const { object, ...value } = this.valueOf(stored);
+  decodeReadable(stored: StoredObject): (KubeValue & { object: JsonObject }) | undefined {
+    const { object, ...value } = this.decode(stored);
     if (object) return { ...value, object };
     if (value.problem !== undefined) return undefined;
     const isEncrypted = value.encoding === 'encrypted';
@@ -244,12 +263,12 @@ export class KubeObjects {
 
   /** Whether only the objects that were deleted after the revision are selected. */
   get isOnlyDeleted(): boolean {
-    return this.#options.deleted !== undefined;
+    return this.#options.deletedKeys !== undefined;
   }
 
-  /** Returns whether the object was deleted more than once after the revision. Only `isOnlyDeleted` finds that. */
+  /** Returns whether the object was deleted more than once after the revision. Only the option `deleted` finds that. */
   wasDeletedAgain({ entry }: StoredObject): boolean {
-    return this.#options.deleted?.get(entry.key)?.isRepeated === true;
+    return this.#options.deletedKeys?.get(entry.key)?.isRepeated === true;
   }
 
   /** Returns whether the namespace, kind and name of an object are selected. */
@@ -293,12 +312,12 @@ export class KubeObjects {
   }
 
   /** Decodes the name and kind of an object. */
-  headOf(object: StoredObject): KubeHead {
+  decodeHead(object: StoredObject): KubeHead {
     return this.#judged(object, decodeKubeHead(object.bytes ?? this.state.valueOf(object.entry)));
   }
 
   /** Decodes the whole object. */
-  valueOf(object: StoredObject): KubeValue {
+  decode(object: StoredObject): KubeValue {
     return this.#judged(object, decodeKubeValue(object.bytes ?? this.state.valueOf(object.entry)));
   }
 

@@ -31,11 +31,13 @@ export async function findRegistryPrefixes(rows: BackendView, pacer: Pacer): Pro
     else keys.add(key);
     return liveKeys.size < VOTES_MAX;
   });
-  const votesOf = (prefix: string): number =>
+  const countVotes = (prefix: string): number =>
     (withObjects.has(prefix) ? VOTES_MAX + 1 : 0) +
     liveKeys.get(prefix)!.size +
     (prefix === REGISTRY_PREFIX ? 0.5 : 0);
-  const [first = REGISTRY_PREFIX, ...others] = [...liveKeys.keys()].sort((a, b) => votesOf(b) - votesOf(a));
+  const [first = REGISTRY_PREFIX, ...others] = [...liveKeys.keys()].sort(
+    (a, b) => countVotes(b) - countVotes(a),
+  );
   return [first, ...others];
 }
 

@@ -7,19 +7,19 @@ interface Serving {
   /** Revision of the key's last change. It becomes the object's `resourceVersion`, which the stored value omits. */
   modRevision: number;
   /** Whether to include `managedFields`, which kubectl also hides by default. */
-  showsManagedFields?: boolean;
+  showManagedFields?: boolean | undefined;
 }
 
 export function servedObject(
   object: JsonObject,
-  { modRevision, showsManagedFields = false }: Serving,
+  { modRevision, showManagedFields = false }: Serving,
 ): JsonObject {
   const { managedFields, ...metadata } = membersOf(object['metadata']);
   return {
     ...withTypedTemplates(servedDefinition(object)),
     metadata: {
       ...metadata,
-      ...(showsManagedFields && managedFields !== undefined ? { managedFields } : {}),
+      ...(showManagedFields && managedFields !== undefined ? { managedFields } : {}),
       resourceVersion: String(modRevision),
     },
   };

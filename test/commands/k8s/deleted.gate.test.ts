@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/context.ts';
-import { findIncidents, type Incident } from '../../../src/commands/k8s/deleted.ts';
-import { extractObjects } from '../../../src/commands/k8s/extract.ts';
-import { listObjects } from '../../../src/commands/k8s/list.ts';
+import { k8sDeleted, type Incident } from '../../../src/commands/k8s/deleted.ts';
+import { k8sExtract } from '../../../src/commands/k8s/extract.ts';
+import { k8sGet } from '../../../src/commands/k8s/get.ts';
 import {
   buildDatabase,
   compactedAt,
@@ -33,15 +33,14 @@ const mapAt = (main: number, name: string, minute: number): Pair =>
 const mapDeletedAt = (main: number, name: string): Pair =>
   deletion(main, `/registry/configmaps/shop/${name}`);
 
-async function incidentsOf(t: TestContext, records: Pair[], sinceMs?: number): Promise<Incident[]> {
+async function findIncidents(t: TestContext, records: Pair[], since?: string): Promise<Incident[]> {
   const path = join(scratch(t), 'backup.db');
   writeFileSync(path, sealed(buildDatabase({ records })));
-  return (
-    await findIncidents(path, { sinceMs, report: ({ message }) => assert.fail(message) }, plainContext())
-  ).incidents;
+  return (await k8sDeleted(path, { since, onFinding: ({ message }) => assert.fail(message) }, plainContext()))
+    .incidents;
 }
 
-const namesOf = (incidents: Incident[]): string[][] =>
+const listNames = (incidents: Incident[]): string[][] =>
   incidents.map(({ objects }) => objects.map(({ name }) => name));
 
 test('prints a command that writes neither a surviving object nor one that exists again', async (t) => {
@@ -53,8 +52,8 @@ test('prints a command that writes neither a surviving object nor one that exist
     mapDeletedAt(6, 'again'),
     mapAt(7, 'again', 1),
   ];
-  const incidents = await incidentsOf(t, records);
-  assert.deepEqual(namesOf(incidents), [['gone', 'again']]);
+  const incidents = await findIncidents(t, records);
+  assert.deepEqual(listNames(incidents), [['gone', 'again']]);
   const cwd = scratch(t);
   runPrinted(incidents[0]!.command!, cwd);
   assert.match(readdirSync(join(cwd, 'shop-4')).join(), /^[^,]*gone[^,]*$/);
@@ -63,19 +62,21 @@ test('prints a command that writes neither a surviving object nor one that exist
 });
 
 test('names a revision for an empty listing only if it has deleted objects', async (t) => {
-  const lastRevisionOf = async (records: Pair[]): Promise<number | undefined> => {
+  const findLastRevision = async (records: Pair[]): Promise<number | null | undefined> => {
     const path = join(scratch(t), 'backup.db');
     writeFileSync(path, sealed(buildDatabase({ records })));
-    const options = { kind: 'configmaps', namespace: 'shop', report: () => assert.fail() };
-    return (await listObjects(path, options, plainContext(), () => true)).deletions?.lastRevision;
+    const options = { kind: 'configmaps', namespace: 'shop', onFinding: () => assert.fail() };
+    const printer = { addRow: () => true };
+    return (await k8sGet(path, { ...options, printer, onItem: () => true }, plainContext())).deletions
+      ?.lastRevision;
   };
   const created = [mapAt(2, 'a', 0), mapAt(3, 'b', 0)];
   const namespaceGone = (main: number): Pair => deletion(main, '/registry/namespaces/shop');
   const terminating = objectAt(4, 'namespaces/shop', 'Namespace', { deletionTimestamp: timeAt(5) });
   const gone = [mapDeletedAt(5, 'a'), mapDeletedAt(6, 'b')];
-  assert.equal(await lastRevisionOf([...created, terminating, ...gone, namespaceGone(7)]), 3);
-  assert.equal(await lastRevisionOf([...created, ...gone, namespaceGone(7)]), undefined);
-  assert.equal(await lastRevisionOf([namespaceGone(2), mapAt(3, 'a', 0), mapDeletedAt(5, 'a')]), 4);
+  assert.equal(await findLastRevision([...created, terminating, ...gone, namespaceGone(7)]), 3);
+  assert.equal(await findLastRevision([...created, ...gone, namespaceGone(7)]), null);
+  assert.equal(await findLastRevision([namespaceGone(2), mapAt(3, 'a', 0), mapDeletedAt(5, 'a')]), 4);
 });
 
 test('brings back the last version of an object that was deleted twice', async (t) => {
@@ -89,7 +90,7 @@ test('brings back the last version of an object that was deleted twice', async (
     versionAt(6, 'current'),
     mapDeletedAt(7, 'a'),
   ];
-  const [incident] = await incidentsOf(t, records);
+  const [incident] = await findIncidents(t, records);
   const cwd = scratch(t);
   for (const command of [incident!.command!, incident!.earlierCommand!]) runPrinted(command, cwd);
   const textIn = (name: string): string =>
@@ -108,26 +109,26 @@ test('separates deletions that are minutes apart, and keeps one that may be afte
     mapDeletedAt(5, 'b'),
     mapAt(6, 'c', 30),
   ];
-  assert.deepEqual(namesOf(await incidentsOf(t, records, Date.parse(timeAt(5)))), [['a'], ['b']]);
-  assert.deepEqual(namesOf(await incidentsOf(t, records, Date.parse(timeAt(20)))), [['b']]);
+  assert.deepEqual(listNames(await findIncidents(t, records, timeAt(5))), [['a'], ['b']]);
+  assert.deepEqual(listNames(await findIncidents(t, records, timeAt(20))), [['b']]);
 });
 
 test('takes all of a namespace that is still terminating', async (t) => {
   const namespace = objectAt(4, 'namespaces/shop', 'Namespace', { deletionTimestamp: timeAt(5) });
-  const [incident] = await incidentsOf(t, [
+  const [incident] = await findIncidents(t, [
     mapAt(2, 'a', 0),
     mapAt(3, 'b', 0),
     namespace,
     mapDeletedAt(5, 'a'),
   ]);
-  assert.deepEqual(namesOf([incident!]), [['shop', 'a']]);
+  assert.deepEqual(listNames([incident!]), [['shop', 'a']]);
   assert.match(incident!.command!, / -n shop --rev 3 --apply-ready /);
 });
 
 test('writes each object of an incident as it was just before its own deletion', async (t) => {
   const versionAt = (main: number, name: string, metadata: object): Pair =>
     objectAt(main, `configmaps/shop/${name}`, 'ConfigMap', { namespace: 'shop', ...metadata });
-  const [incident] = await incidentsOf(t, [
+  const [incident] = await findIncidents(t, [
     mapAt(2, 'first', 0),
     mapAt(3, 'changed', 0),
     mapDeletedAt(4, 'first'),
@@ -142,14 +143,14 @@ test('writes each object of an incident as it was just before its own deletion',
     readFileSync(join(cwd, 'shop-3', name), 'utf8'),
   );
   assert.deepEqual(
-    texts.map((one) => /state: (\w+)/.exec(one)?.[1]),
+    texts.map((manifest) => /state: (\w+)/.exec(manifest)?.[1]),
     ['last', undefined, 'last'],
   );
 });
 
 test('lists a deletion after the last dated write for any --since', async (t) => {
-  const incidents = await incidentsOf(t, [mapAt(2, 'a', 0), mapDeletedAt(3, 'a')], Date.parse(timeAt(50)));
-  assert.deepEqual(namesOf(incidents), [['a']]);
+  const incidents = await findIncidents(t, [mapAt(2, 'a', 0), mapDeletedAt(3, 'a')], timeAt(50));
+  assert.deepEqual(listNames(incidents), [['a']]);
 });
 
 test('dates a deletion that a finalizer has delayed by its removal', async (t) => {
@@ -158,7 +159,7 @@ test('dates a deletion that a finalizer has delayed by its removal', async (t) =
     deletionTimestamp: timeAt(1),
   });
   const records = [held, mapAt(3, 'b', 40), mapDeletedAt(4, 'a'), mapAt(5, 'c', 41)];
-  assert.deepEqual(namesOf(await incidentsOf(t, records, Date.parse(timeAt(30)))), [['a']]);
+  assert.deepEqual(listNames(await findIncidents(t, records, timeAt(30))), [['a']]);
 });
 
 test('ignores a lease from a node whose clock is ahead', async (t) => {
@@ -173,8 +174,8 @@ test('ignores a lease from a node whose clock is ahead', async (t) => {
     mapDeletedAt(5, 'a'),
     leaseAt(6, timeAt(2)),
   ];
-  assert.equal((await incidentsOf(t, records))[0]!.objects[0]!.timeMs, Date.parse(timeAt(1)));
-  assert.deepEqual(await incidentsOf(t, records, Date.parse(timeAt(30))), []);
+  assert.equal((await findIncidents(t, records))[0]!.objects[0]!.deletedAt, timeAt(1));
+  assert.deepEqual(await findIncidents(t, records, timeAt(30)), []);
 });
 
 test('does not offer a volume whose disk was deleted with it', async (t) => {
@@ -185,7 +186,7 @@ test('does not offer a volume whose disk was deleted with it', async (t) => {
     );
     return put(main, `/registry/persistentvolumes/${name}`, { value });
   };
-  const [incident] = await incidentsOf(t, [
+  const [incident] = await findIncidents(t, [
     volumeAt(2, 'gone', 'Delete'),
     volumeAt(3, 'kept', 'Retain'),
     deletion(4, '/registry/persistentvolumes/kept'),
@@ -201,12 +202,12 @@ test('does not take the write that a compaction has left for the start of a dele
   const records = [objectAt(9, 'namespaces/shop', 'Namespace', { deletionTimestamp: timeAt(5) })];
   const buckets = { meta: compactedAt({ scheduled: 9, finished: 9 }) };
   writeFileSync(path, sealed(buildDatabase({ records, buckets })));
-  const options = { report: () => assert.fail() };
-  const { earlier } = await findIncidents(path, options, plainContext());
-  assert.match(earlier!.commands[0], / --until before-delete:\/registry\/namespaces\/shop /);
-  const until = { deletedKey: '/registry/namespaces/shop' };
+  const options = { onFinding: () => assert.fail() };
+  const { earlier } = await k8sDeleted(path, options, plainContext());
+  assert.match(earlier!.next[0]!, / --until before-delete:\/registry\/namespaces\/shop /);
+  const until = 'before-delete:/registry/namespaces/shop';
   await assert.rejects(
-    extractObjects(path, { ...options, until, directory: `${path}.out`, isApplyReady: true }, plainContext()),
+    k8sExtract(path, { ...options, until, output: `${path}.out`, applyReady: true }, plainContext()),
     { code: 'mvcc.compacted', hint: / --until before-delete:/ },
   );
 });
@@ -229,8 +230,8 @@ test('gives a claim its volume back if that was retained after the revision, and
       volumeName: 'pv',
     });
     writeFileSync(path, sealed(buildDatabase({ records: [volumeAt(2, 'Delete', 'data'), claim, last] })));
-    const options = { namespace: 'shop', revision: 3, directory: `${path}.out`, isApplyReady: true };
-    return (await extractObjects(path, { ...options, report: () => assert.fail() }, plainContext()))
+    const options = { namespace: 'shop', rev: 3, output: `${path}.out`, applyReady: true };
+    return (await k8sExtract(path, { ...options, onFinding: () => assert.fail() }, plainContext()))
       .keptVolumes;
   };
   assert.deepEqual(await keptWith(volumeAt(4, 'Retain', 'data')), ['pv']);
@@ -246,7 +247,7 @@ test('keeps the commands for a deleted namespace complete under a kind, and mark
     deletion(5, '/registry/namespaces/shop'),
   ];
   writeFileSync(path, sealed(buildDatabase({ records })));
-  const { incidents } = await findIncidents(path, { kind: 'ns', report() {} }, plainContext());
-  assert.deepEqual(namesOf(incidents), [['pw'], ['shop']]);
-  assert.equal(incidents[0]!.objects[0]!.isEncrypted, true);
+  const { incidents } = await k8sDeleted(path, { kind: 'ns', onFinding() {} }, plainContext());
+  assert.deepEqual(listNames(incidents), [['pw'], ['shop']]);
+  assert.equal(incidents[0]!.objects[0]!.encrypted, true);
 });

@@ -6,9 +6,9 @@ import { parse } from 'yaml';
 import type { Finding } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
 import {
-  extractObjects,
-  type ExtractOptions,
-  type ExtractReport,
+  k8sExtract,
+  type K8sExtractOptions,
+  type K8sExtractResult,
 } from '../../../src/commands/k8s/extract.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../../../src/store/schema/origin.ts';
 import { buildDatabase, MEMBER, metaRows, put } from '../../store/database-builder.ts';
@@ -18,21 +18,21 @@ import { scratch } from '../../support/scratch.ts';
 const folder = scratch({ after });
 let count = 0;
 
-interface Extracted extends ExtractReport {
+interface Extracted extends K8sExtractResult {
   files: Record<string, unknown>;
   findings: Finding[];
 }
 
-async function extract(path: string, options: Partial<ExtractOptions>): Promise<Extracted> {
+async function extract(path: string, options: Partial<K8sExtractOptions>): Promise<Extracted> {
   const directory = join(folder, `out-${++count}`);
   const findings: Finding[] = [];
-  const report = await extractObjects(
+  const report = await k8sExtract(
     path,
     {
       registryPrefix: '/registry',
-      isApplyReady: true,
-      directory,
-      report: (finding) => void findings.push(finding),
+      applyReady: true,
+      output: directory,
+      onFinding: (finding) => void findings.push(finding),
       ...options,
     },
     plainContext(),
@@ -43,7 +43,7 @@ async function extract(path: string, options: Partial<ExtractOptions>): Promise<
 }
 
 /** Writes a database of JSON objects and returns its path. */
-function databaseOf(objects: Record<string, object | string>): string {
+function writeObjects(objects: Record<string, object | string>): string {
   const path = join(folder, `state-${++count}.db`);
   const records = Object.entries(objects).map(([key, object], i) =>
     put(i + 2, `/registry/${key}`, { value: typeof object === 'string' ? object : JSON.stringify(object) }),
@@ -56,7 +56,7 @@ test('extracts a namespace, including itself but not recreated objects', async (
   const { files, fileCount, leftOut } = await extract(kubernetesDatabase('k8s-small'), { namespace: 'shop' });
   assert.equal(Object.keys(files)[0], '00_namespaces_shop.yaml');
   assert.equal(Object.keys(files).length, fileCount);
-  assert.equal(fileCount + leftOut.reduce((sum, { count }) => sum + count, 0), 35);
+  assert.equal(fileCount + leftOut.reduce((sum, { objectCount }) => sum + objectCount, 0), 35);
   for (const [name, file] of Object.entries(files)) {
     const { metadata, status } = file as { metadata: object; status?: object };
     assert.equal(status, undefined, name);
@@ -77,7 +77,7 @@ test('keeps volumeName in the claim of a retained volume', async () => {
     metadata: { name, namespace: 'a' },
     spec: { volumeName, storageClassName: 's' },
   });
-  const path = databaseOf({
+  const path = writeObjects({
     'persistentvolumeclaims/a/one': claim('one', 'kept'),
     'persistentvolumeclaims/a/two': claim('two', 'gone'),
     'persistentvolumes/kept': volume('Retain'),
@@ -90,7 +90,7 @@ test('keeps volumeName in the claim of a retained volume', async () => {
 });
 
 test('lists every object that cannot be read, and reports malformed ones', async () => {
-  const path = databaseOf({
+  const path = writeObjects({
     'secrets/a/b': 'k8s:enc:secretbox:v1:key-1:xyz',
     'secrets/a/kms': 'k8s:enc:kms:v1:vault:xyz',
     'configmaps/a/text': '{"cut',
@@ -112,7 +112,7 @@ test('lists every object that cannot be read, and reports malformed ones', async
     ],
   );
   assert.deepEqual(
-    leftOut.map(({ first }) => first),
+    leftOut.map(({ firstKey }) => firstKey),
     ['/registry/events/a/unneeded'],
   );
   assert.deepEqual(
@@ -122,7 +122,7 @@ test('lists every object that cannot be read, and reports malformed ones', async
 });
 
 test('lists an unreadable volume only if an extracted claim refers to it', async () => {
-  const path = databaseOf({
+  const path = writeObjects({
     'persistentvolumes/claimed': 'k8s:enc:aescbc:v1:key1:xyz',
     'persistentvolumes/other': 'k8s:enc:aescbc:v1:key1:xyz',
     'persistentvolumeclaims/a/b': { metadata: { name: 'b' }, spec: { volumeName: 'claimed' } },
@@ -137,27 +137,26 @@ test('lists an unreadable volume only if an extracted claim refers to it', async
 test('lists an object whose manifest lacks unknown fields', async () => {
   // A ConfigMap named b, with the unknown field 15.
   const value = 'k8s\0\n\x0f\n\x02v1\x12\x09ConfigMap\x12\x07\n\x03\n\x01b\x78\x01';
-  const { fileCount, unreadable } = await extract(databaseOf({ 'configmaps/a/b': value }), {});
+  const { fileCount, unreadable } = await extract(writeObjects({ 'configmaps/a/b': value }), {});
   assert.deepEqual([fileCount, unreadable.map(({ cause }) => cause)], [1, ['unknown-fields']]);
 });
 
 test('does not create the directory if nothing matches', async () => {
-  const { deletions, directory } = await extract(kubernetesDatabase('k8s-small-after'), {
+  const { deletions, output, verdict } = await extract(kubernetesDatabase('k8s-small-after'), {
     namespace: 'shop',
   });
   assert.equal(deletions?.lastRevision, 312);
-  assert.ok(!existsSync(directory));
+  assert.equal(verdict, 'empty');
+  assert.ok(!existsSync(output));
 });
 
 test('reports a backup whose SHA-256 does not match', async () => {
-  const path = databaseOf({
+  const path = writeObjects({
     'configmaps/shop/a': { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } },
   });
   writeFileSync(path, Buffer.concat([readFileSync(path), Buffer.alloc(32, 1)]));
-  assert.deepEqual(
-    (await extract(path, {})).findings.map(({ code }) => code),
-    ['backup.digest'],
-  );
+  const { findings, verdict } = await extract(path, {});
+  assert.deepEqual([verdict, findings.map(({ code }) => code)], ['partial', ['backup.digest']]);
 });
 
 test('reports a loss if the input comes from a partial recovery', async () => {

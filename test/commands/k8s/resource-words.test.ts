@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseRegistryKey } from '../../../src/format/kube/registry.ts';
 import type { Resource } from '../../../src/format/kube/resources.ts';
-import { meaningOf } from '../../../src/commands/k8s/resource-words.ts';
+import { matchResources } from '../../../src/commands/k8s/resource-words.ts';
 
 const KEYS = {
   pod: '/registry/pods/a/b',
@@ -32,7 +32,7 @@ const SERVED: Resource = {
 
 function meant(words: string): { names: string[]; unknown: string[] } {
   const unknown: string[] = [];
-  const isMeant = meaningOf(
+  const isMeant = matchResources(
     words,
     () => [WIDGETS, SERVED],
     (word) => void unknown.push(word),

@@ -66,11 +66,11 @@ describe('a small history', () => {
     const rows = (await listEvents(path, a)).map((event) => Object.values(event));
     // Key, its bytes, revision, sub, operation, create revision, version, size, lease and compacted versions.
     assert.deepEqual(rows, [
-      ['a', null, 6, 0, 'update', 2, 4, 4, '5', 3],
-      ['a', null, 8, 0, 'update', 2, 5, 4, null, 0],
-      ['a', null, 9, 0, 'delete', null, null, null, null, null],
-      ['a', null, 10, 0, 'create', 10, 1, 3, null, 0],
-      ['a', null, 12, 0, 'update', 10, 2, 5, null, 0],
+      ['a', 'YQ==', 6, 0, 'update', 2, 4, 4, '5', 3],
+      ['a', 'YQ==', 8, 0, 'update', 2, 5, 4, null, 0],
+      ['a', 'YQ==', 9, 0, 'delete', null, null, null, null, null],
+      ['a', 'YQ==', 10, 0, 'create', 10, 1, 3, null, 0],
+      ['a', 'YQ==', 12, 0, 'update', 10, 2, 5, null, 0],
     ]);
   });
 
