@@ -10,7 +10,6 @@ import { plural } from '../../base/text/humanize.ts';
 import { ownCommand } from '../../base/work/program.ts';
 import { withClient } from '../../client/with-client.ts';
 import { ToolError, UsageError } from '../../errors.ts';
-import { formatId } from '../../format/ids.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import {
   type ListedBackup,
@@ -32,7 +31,6 @@ import type { RunOptions } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { RestoreOptions } from '../restore/request.ts';
 import { restoreSnapshot } from '../restore/restore.ts';
-import type { RestoredAlarm } from '../restore/result.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {
   absent: 'no SHA-256 has confirmed its values',
@@ -72,8 +70,8 @@ export interface DrillResult {
   keyCount: number;
   /** SHA-256 of the keys in hex, which is equal for the database and the server. */
   keysSha256: string;
-  /** Alarms that are active in the restored cluster. */
-  alarms: RestoredAlarm[];
+  /** Names of the alarms that are active in the restored cluster, such as `NOSPACE`. */
+  alarms: string[];
   /** Whether `acceptLoss` was needed, or the input is itself a partial recovery. */
   lossy: boolean;
   /** How the input was derived, and what it lacks. */
@@ -169,10 +167,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     revision: served.revision,
     keyCount: served.keyCount,
     keysSha256: served.hash,
-    alarms: served.alarms.map(({ memberId, alarm }) => ({
-      memberId: formatId(memberId),
-      alarm: alarmName(alarm),
-    })),
+    alarms: [...new Set(served.alarms.map(({ alarm }) => alarmName(alarm)))],
     lossy: verdict === 'partial' || origin?.lossy === true,
     notes: [recoveryNote, ...(origin?.changes ?? []), digestNote].filter((note) => note !== undefined),
     output: output ?? null,

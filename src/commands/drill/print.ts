@@ -10,7 +10,7 @@ export function drillText(result: DrillResult): string {
   const { path, server, revision, keyCount, keysSha256, alarms, notes, output, restoreMs, startMs } = result;
   const limits = [
     ...(result.lossy ? ['data is lost or uncertain'] : []),
-    ...new Set(alarms.map(({ alarm }) => `alarm ${alarm} is active`)),
+    ...alarms.map((alarm) => `alarm ${alarm} is active`),
   ];
   const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
   return [

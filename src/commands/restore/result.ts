@@ -74,8 +74,8 @@ export interface RestoreResult {
   verdict: 'consistent' | 'partial' | null;
   /** `packed`: rewritten without free space. `preserved`: copied page for page. `quick`: also without checks of the pages. */
   layout: PageLayout;
-  /** Alarms that stay active in the new cluster. */
-  alarms: RestoredAlarm[];
+  /** Names of the alarms that stay active in the new cluster, such as `NOSPACE`. */
+  alarms: string[];
   /** Space needed on each file system. Only a dry run lists it. */
   space: SpaceNeed[];
   /** Remarks on the input and on the defaults that were applied. */
@@ -102,14 +102,6 @@ interface RestoredMember {
   dataDir: string | null;
   /** Its WAL directory, if this run restores it. */
   walDir: string | null;
-}
-
-/** An alarm in a restored cluster. */
-export interface RestoredAlarm {
-  /** The member of the old cluster that has raised it. */
-  memberId: string;
-  /** Name of the alarm, such as `NOSPACE`. */
-  alarm: string;
 }
 
 /** A raise of the revision. */
@@ -175,10 +167,7 @@ export function makeResult(facts: Facts): RestoreResult {
     digest: facts.digest,
     verdict: null,
     layout: facts.layout,
-    alarms: state.alarms.map(({ memberId, alarm }) => ({
-      memberId: formatId(memberId),
-      alarm: alarmName(alarm),
-    })),
+    alarms: [...new Set(state.alarms.map(({ alarm }) => alarmName(alarm)))],
     space: facts.space,
     notes: [...choiceNotes(choices, facts), ...listNotes(facts)],
     warnings: [
