@@ -21,6 +21,7 @@ import { BoltFile } from '../../src/format/bolt/file.ts';
 import { plainContext } from '../../src/context.ts';
 import { openInput } from '../../src/input/input.ts';
 import type { KnownLosses } from '../../src/recovery/recover-summary.ts';
+import { recover } from '../../src/commands/recover/command.ts';
 import { openRecovery } from '../../src/recovery/recover.ts';
 import { openBase } from '../../src/replay/base.ts';
 import { filesIn, unchangedTree } from '../check/directories.ts';
@@ -179,8 +180,8 @@ test('combines archives, and names them in the report', async (t) => {
   rmSync(databasePath(dataDir));
   for (const tar of [tarOf(dataDir, 'member'), tarOf(join(dataDir, 'member'), 'wal')]) {
     const archive = fileOf(t, 'data.tar.gz', gzipSync(tar));
-    const { verdict, revision, sources } = await plan(archive, gz);
-    assert.deepEqual([verdict, revision], ['CONSISTENT', 16]);
+    const { verdict, limits, revision, sources } = await recover([archive, gz]);
+    assert.deepEqual([verdict, limits, revision], ['consistent', [], 16]);
     assert.deepEqual(
       sources.map(({ path }, i) => path.startsWith([gz, archive][i]!)),
       [true, true],

@@ -21,7 +21,7 @@ export async function freeUrls(): Promise<{ clientUrl: string; peerUrl: string }
   const listeners = [createServer(), createServer()].map((listener) => listener.listen(0, '127.0.0.1'));
   await Promise.all(listeners.map((listener) => once(listener, 'listening')));
   const [clientUrl, peerUrl] = listeners.map(
-    (one) => `http://127.0.0.1:${(one.address() as AddressInfo).port}`,
+    (listener) => `http://127.0.0.1:${(listener.address() as AddressInfo).port}`,
   );
   await Promise.all(listeners.map((listener) => once(listener.close(), 'close')));
   return { clientUrl: clientUrl!, peerUrl: peerUrl! };
