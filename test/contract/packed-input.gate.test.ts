@@ -155,6 +155,8 @@ function textOf({ raw, stderr, exitCode }: CommandResult): unknown {
   const [output, errors] = [raw.stdout.toString('latin1'), stderr].map((text) =>
     text
       .replaceAll(TOLD, '')
+      // The page of `report` says which file its SHA-256 is of.
+      .replace(/"sizeBytes":\d+(?=,"inputs")/, '')
       // `verify` reports the time and the size of the file as it is stored.
       .replaceAll(/"checkedAt":"[^"]*"|"modifiedAt":"[^"]*","sizeBytes":\d+/g, '')
       .replaceAll(/state-[23]/g, PLAIN)

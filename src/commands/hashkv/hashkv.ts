@@ -41,7 +41,7 @@ export async function hashkv(path: string, options: HashkvOptions, context: Cont
   if (walDir !== undefined && !isThere(walDir))
     context.notice?.(`${input.name} has no WAL, so its last writes may be missing`);
   const hasStoppedWal = walDir !== undefined && isThere(walDir) && !input.isLocked();
-  return (hasStoppedWal ? hashMember : hashDatabase)(input, options);
+  return await (hasStoppedWal ? hashMember : hashDatabase)(input, options);
 }
 
 async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {

@@ -204,10 +204,12 @@ test('writes a report for truncated and empty files', async () => {
 test('reports a data directory without a database', async () => {
   const path = copyMember(folder, memberDir('3.6'), 'no-database');
   rmSync(join(path, 'member', 'snap', 'db'));
-  const { verdict, next } = await jsonOf<{ verdict: string; next: string }>('snapshot', 'verify', path);
+  const { verdict, inputs } = await jsonOf<VerifyResult>('snapshot', 'verify', path);
+  const next = inputs[0]!.steps[0]!.text;
   const html = unescaped(await htmlOf(path));
   assert.ok(
-    html.includes(`<strong>${verdict}</strong>`) && html.includes(`Next: ${next.split(': ')[0]}`),
+    html.includes(`<strong>${verdict.toUpperCase()}</strong>`) &&
+      html.includes(`Next: ${next.split(': ')[0]}`),
     next,
   );
   assert.match(html, /<h2>Space<\/h2><p class="note">Not available/);
