@@ -4,10 +4,8 @@ import type { EndpointOptions } from '../client/with-client.ts';
 import type { Context } from '../context.ts';
 import { ToolError, UsageError } from '../errors.ts';
 import { assertNoLogin } from '../format/urls.ts';
-import { flagText, type FlagValues } from './flags.ts';
+import { flagText } from './flags.ts';
 import { environmentForHost, type OptionalHostOptions, readHostConnection } from './host-flags.ts';
-import { toOptions } from './options.ts';
-import { CONNECTION_FLAGS } from './shared-flags.ts';
 
 /** The options for connecting to a running server, named as in etcdctl. */
 export interface ConnectionOptions {
@@ -27,13 +25,6 @@ export interface ConnectionOptions {
   password?: string | undefined;
   /** Milliseconds to wait for a connection. Defaults to 5 s. */
   dialTimeout?: number | undefined;
-}
-
-export function askedCluster(
-  flags: FlagValues<typeof CONNECTION_FLAGS>,
-  environment: Context['environment'],
-): EndpointOptions | undefined {
-  return readConnection(toOptions(CONNECTION_FLAGS, flags), environment);
 }
 
 /** Returns the settings of the connection, or undefined if no endpoint is set. Options override variables. */

@@ -17,10 +17,6 @@ export interface OptionalHostOptions extends HostOptions {
 
 type Environment = Context['environment'];
 
-export function hostOptionsOf(call: { flags: HostOptions; environment: Environment }): HostOptions {
-  return readHostOptions(call.flags, call.environment);
-}
-
 /** Returns the options that select the host. `ETCDKIT_ROOT` supplies a missing root. */
 export function readHostOptions({ root, installation }: HostOptions, environment: Environment): HostOptions {
   return { root: root ?? (environment['ETCDKIT_ROOT'] || undefined), installation };

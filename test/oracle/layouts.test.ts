@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { Client } from '../../src/client/client.ts';
 import { plainContext } from '../../src/context.ts';
 import { UPLOAD_PART_SIZE } from '../../src/input/s3/write.ts';
-import { backup as takeBackup } from '../../src/commands/backup/backup.ts';
+import { backup } from '../../src/commands/backup/backup.ts';
 import { drill } from '../../src/commands/drill/drill.ts';
 import { hashServedKeys, type KeyHash } from '../../src/commands/drill/key-hash.ts';
 import { IDENTITY, LAYOUTS, RECIPIENT, verifyAll, writeFiles } from '../support/layouts.ts';
@@ -128,14 +128,14 @@ for (const version of VERSIONS) {
     const { etcd, client } = await startMember(t, version);
     const destination = 's3://bucket/etcd/';
     const options = { endpoints: [etcd.endpoint], keep: 1, encryptTo: [RECIPIENT] };
-    const first = await takeBackup(destination, options, context);
+    const first = await backup(destination, options, context);
     for (let i = 0; i < 18; i++) {
       const value = createHash('shake128', { outputLength: 1 << 20 })
         .update(String(i))
         .digest();
       await client.call('Put', { key: Buffer.from(`k${i}`), value });
     }
-    const { prunedPaths, sizeBytes, revision } = await takeBackup(destination, options, context);
+    const { prunedPaths, sizeBytes, revision } = await backup(destination, options, context);
     assert.deepEqual([prunedPaths, sizeBytes > UPLOAD_PART_SIZE], [[first.output], true]);
     const { keysSha256: hash } = await drill(destination, { etcd: etcdProgram(t, version) }, context);
     assert.equal(hash, (await keysAt(client, revision)).hash);

@@ -117,7 +117,7 @@ const CODE_BLOCKS = [
 
 const CAUSE_BLOCKS = [
   '## Causes and warnings',
-  '`doctor --json` has these ids. Scripts can rely on an id, but not on the wording of a text.',
+  '`doctor --json` has these ids in `cause`, and for warnings in `risks`. Scripts can rely on an id, but not on the wording of a text.',
   ...markdownTable(
     'id',
     Object.entries(CAUSES).map(([id, { summary }]): Row => [id, summary]),
