@@ -64,8 +64,6 @@ export function replaceText(result: MemberReplaceResult): string {
   return [
     wrapped('', `${name} is replaced: it serves as member ${memberId}, at revision ${revision}`),
     keptDataText(result.keptPaths),
-    ...result.alarmTypes.map((type) =>
-      labeledLine('alarm', `${type.toUpperCase()} is still active; run: etcdkit doctor`),
-    ),
+    ...result.alarms.map((alarm) => labeledLine('alarm', `${alarm} is still active; run: etcdkit doctor`)),
   ].join('');
 }

@@ -144,7 +144,7 @@ class Replacement {
   #report(ids: readonly ReplaceStepId[]): MemberReplacePlan {
     const model = this.#member.model;
     const { facts, serving, entry } = model;
-    const alarms = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type));
+    const alarms = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type.toUpperCase()));
     return {
       name: facts.settings.name,
       memberId: entry?.id ?? null,
@@ -153,7 +153,7 @@ class Replacement {
       sourceNames: serving.map(nameOfPeer),
       loss: (ids.includes('stop') && NEEDS.nothingLost(model)) || null,
       keptPaths: this.#member.keptPaths,
-      alarmTypes: [...new Set(alarms)],
+      alarms: [...new Set(alarms)],
       notes: describeUncompared(model),
     };
   }

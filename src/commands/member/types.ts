@@ -110,8 +110,8 @@ export interface MemberReplacePlan {
   loss: string | null;
   /** The paths under which the old data is kept. */
   keptPaths: string[];
-  /** The types of the active alarms: `nospace` or `corrupt`. */
-  alarmTypes: string[];
+  /** Names of the alarms that are active in the cluster, such as `NOSPACE`. */
+  alarms: string[];
   /** A sentence for each check that did not run. */
   notes: string[];
 }
