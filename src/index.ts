@@ -74,6 +74,8 @@ export { kvHistory } from './commands/kv/history-command.ts';
 export type { KvHistoryItem, KvHistoryOptions } from './commands/kv/history.ts';
 export { kvLs } from './commands/kv/ls-command.ts';
 export type { KvLsItem, KvLsOptions } from './commands/kv/ls.ts';
+export { open } from './commands/kv/open.ts';
+export type { KeyReader, KeySelection, OpenOptions } from './commands/kv/reader.ts';
 export type { StoredKey } from './commands/kv/stored-key.ts';
 export type { BinaryChange, ValueChangeJson } from './commands/kv/value-change-json.ts';
 export { migrate } from './commands/migrate/command.ts';

@@ -99,6 +99,11 @@ export class State {
   readonly report: FindingSink;
   /** Returns the first finding so far that is more than a note. */
   readonly firstDamage: () => Finding | undefined;
+  /**
+   * Throws `backup.changing` if the input has changed, and otherwise releases the findings that were held back.
+   * `readState` calls it at the end.
+   */
+  readonly settle: () => void;
 
   constructor(fields: Omit<State, 'valueOf' | 'valueParts' | 'assertDigest'>) {
     this.path = fields.path;
@@ -116,6 +121,7 @@ export class State {
     this.appliedFromLog = fields.appliedFromLog;
     this.report = fields.report;
     this.firstDamage = fields.firstDamage;
+    this.settle = fields.settle;
   }
 
   /** Returns the value of a live key. */
@@ -182,17 +188,28 @@ export async function readOpenedState<T>(
   const base = files.walDir !== undefined && !isLive ? await tryBase(input, findings) : undefined;
   using opened = base ?? withoutWal(copy ?? openDatabase(files.database));
   const { database } = opened;
+  const settle = (): void => {
+    opened.assertUnchanged();
+    findings.release(report);
+  };
   try {
     const state = await openState(
-      { path, input: files, databaseName: input.withDisplayPaths(files.database), database, base, isLive },
+      {
+        path,
+        input: files,
+        databaseName: input.withDisplayPaths(files.database),
+        database,
+        base,
+        isLive,
+        settle,
+      },
       options,
       findings,
       context,
     );
     damage.forEach(findings.add);
     const result = await read(state);
-    opened.assertUnchanged();
-    findings.release(report);
+    settle();
     return result;
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
@@ -273,12 +290,12 @@ class Damage {
   }
 }
 
-type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isLive'> & {
+type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle'> & {
   base: Base | undefined;
 };
 
 async function openState(
-  { path, input, databaseName, database, base, isLive }: Opening,
+  { path, input, databaseName, database, base, isLive, settle }: Opening,
   { revision: asked = 0, revisionFlag = '--rev', until, encryptionConfig, walDir }: StateOptions,
   damage: Damage,
   context: Context,
@@ -348,6 +365,7 @@ async function openState(
     appliedFromLog: log?.entryCount ?? 0,
     report: damage.add,
     firstDamage: () => damage.first,
+    settle,
   });
 }
 

@@ -11,21 +11,20 @@ const FIRST_KEY = Uint8Array.of(0);
 /** Range end that means no upper bound. */
 const NO_END = FIRST_KEY;
 
-interface KeyWords {
-  key: string;
-  /** Exclusive end of the range. */
-  end: string | undefined;
+/** The options that widen a key to a range. They exclude each other. */
+export interface RangeOptions {
+  /** Exclusive end of a range that starts at the key. */
+  rangeEnd?: string | undefined;
+  /** Selects all keys that begin with the key. An empty key selects all keys. */
+  prefix?: boolean | undefined;
+  /** Selects the key and all keys after it in byte order. */
+  fromKey?: boolean | undefined;
 }
 
-interface KeyFlags {
-  prefix: boolean;
-  'from-key': boolean;
-}
-
-/** Returns the range. Throws `usage` for conflicting flags or an empty key. */
-export function keyRangeOf(
-  { key, end }: KeyWords,
-  { prefix, 'from-key': isFrom }: KeyFlags,
+/** Returns the range. Throws `usage` for conflicting options or an empty key. */
+export function selectRange(
+  key: string,
+  { rangeEnd: end, prefix, fromKey: isFrom }: RangeOptions,
 ): Pick<RangeRequest, 'key' | 'rangeEnd'> {
   if (prefix && isFrom) throw contradiction('prefix', 'from-key');
   const bytes = Buffer.from(key);

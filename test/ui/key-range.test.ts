@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keyRangeOf } from '../../src/ui/key-range.ts';
+import { selectRange } from '../../src/ui/key-range.ts';
 import { UsageError } from '../../src/errors.ts';
 
-const NONE = { prefix: false, 'from-key': false };
-const PREFIX = { prefix: true, 'from-key': false };
-const FROM = { prefix: false, 'from-key': true };
+const NONE = { prefix: false, fromKey: false };
+const PREFIX = { prefix: true, fromKey: false };
+const FROM = { prefix: false, fromKey: true };
 
 test('builds ranges as etcdctl does', () => {
   const known: Array<[key: string, end: string | undefined, flags: typeof NONE, range: string]> = [
@@ -18,8 +18,8 @@ test('builds ranges as etcdctl does', () => {
     ['', undefined, FROM, '\0..\0'],
   ];
   for (const [key, end, flags, range] of known) {
-    const found = keyRangeOf({ key, end }, flags);
-    assert.equal([found.key, found.rangeEnd].map((one) => Buffer.from(one).toString()).join('..'), range);
+    const found = selectRange(key, { ...flags, rangeEnd: end });
+    assert.equal([found.key, found.rangeEnd].map((bound) => Buffer.from(bound).toString()).join('..'), range);
   }
 });
 
@@ -31,8 +31,8 @@ test('rejects conflicting arguments', () => {
     [{ key: 'a', end: 'b' }, FROM],
     [
       { key: 'a', end: undefined },
-      { prefix: true, 'from-key': true },
+      { prefix: true, fromKey: true },
     ],
   ] as const)
-    assert.throws(() => keyRangeOf(words, flags), UsageError);
+    assert.throws(() => selectRange(words.key, { ...flags, rangeEnd: words.end }), UsageError);
 });

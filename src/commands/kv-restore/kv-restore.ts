@@ -24,7 +24,7 @@ import { scanOf } from '../../store/mvcc/store.ts';
 import { readConnection, readConnectionOrHost } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { assertHostFlag } from '../../ui/host-flags.ts';
-import { keyRangeOf } from '../../ui/key-range.ts';
+import { selectRange } from '../../ui/key-range.ts';
 import { readUntil } from '../../ui/until.ts';
 import { isAsInSource, isWrite, makePlan, nameKey, type Plan } from './plan.ts';
 import { RestoreRecord } from './record.ts';
@@ -50,9 +50,7 @@ export async function kvRestore(
       'usage.arguments',
       `kv restore needs ${flagText('endpoints')} or ${flagText('host')}`,
     );
-  const range = scanOf(
-    keyRangeOf({ key, end: undefined }, { prefix: options.prefix ?? false, 'from-key': false }),
-  );
+  const range = scanOf(selectRange(key, options));
   const until = readUntil({ until: options.until?.toString(), rev: options.rev ?? 0 }, context.notice);
   assertGuard(options);
   const { signal, disk } = context;

@@ -8,10 +8,11 @@ import { encodeRevision } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { flagText } from '../../ui/flags.ts';
+import { type RangeOptions, selectRange } from '../../ui/key-range.ts';
 import type { ItemOptions } from '../../ui/operation.ts';
 import { shownKeyParts, type ShownKey } from '../../ui/shown-key.ts';
 import { decodeHead, PreviousRecords } from './previous.ts';
-import { type RangeOptions, readInput, type KeyReadOptions, selectRange } from './read.ts';
+import { readInput, type KeyReadOptions } from './read.ts';
 
 /** The options of `kvEvents`. */
 export interface KvEventsOptions extends KeyReadOptions, RangeOptions {

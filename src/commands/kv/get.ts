@@ -17,17 +17,11 @@ import { planOf, type RangePlan } from '../../store/apply/range-plan.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { flagText } from '../../ui/flags.ts';
-import { contradiction } from '../../ui/key-range.ts';
+import { contradiction, type RangeOptions, selectRange } from '../../ui/key-range.ts';
 import type { ItemOptions } from '../../ui/operation.ts';
 import type { ShownKey } from '../../ui/shown-key.ts';
 import { type Order, OrderedKeys } from './ordered.ts';
-import {
-  type RangeOptions,
-  readInput,
-  type KeyReadOptions,
-  type RevisionOptions,
-  selectRange,
-} from './read.ts';
+import { readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';
 import { ValueReader } from './value-reader.ts';
 
 /** The options of `kvGet`. */

@@ -10,17 +10,12 @@ import { decodeMark, FINISHED_KEY } from '../../store/mvcc/marks.ts';
 import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
+import { selectRange } from '../../ui/key-range.ts';
 import { type KeyJson, keyJson } from '../../ui/key-text.ts';
 import type { ItemOptions } from '../../ui/operation.ts';
 import { shownKeyParts } from '../../ui/shown-key.ts';
 import { PreviousRecords } from './previous.ts';
-import {
-  type DecryptionOptions,
-  readInput,
-  type KeyReadOptions,
-  type RevisionOptions,
-  selectRange,
-} from './read.ts';
+import { type DecryptionOptions, readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';
 import { toLeaseId } from './stored-key.ts';
 import type { ValueChangeJson } from './value-change-json.ts';
 import type { ValueChange } from './value-diff/values.ts';

@@ -1,9 +1,7 @@
 /** Opens the state that the options of a reading function select. */
 import type { Context } from '../../context.ts';
 import { throwDamage } from '../../errors.ts';
-import type { RangeRequest } from '../../format/proto/rpcpb.ts';
 import { readState, type State, type StateOptions } from '../../replay/state.ts';
-import { keyRangeOf } from '../../ui/key-range.ts';
 import type { DamageOptions, RunOptions } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 
@@ -27,16 +25,6 @@ export interface DecryptionOptions {
   encryptionConfig?: string | undefined;
 }
 
-/** The options that widen a key to a range. They exclude each other. */
-export interface RangeOptions {
-  /** Exclusive end of a range that starts at the key. */
-  rangeEnd?: string | undefined;
-  /** Selects all keys that begin with the key. An empty key selects all keys. */
-  prefix?: boolean | undefined;
-  /** Selects the key and all keys after it in byte order. */
-  fromKey?: boolean | undefined;
-}
-
 type InputOptions = KeyReadOptions & RevisionOptions & DecryptionOptions;
 
 /** Opens the state and passes it to `read`. Throws like `readState`, and `usage` for an invalid point. */
@@ -50,16 +38,6 @@ export async function readInput<T>(
 }
 
 export function toStateOptions(options: InputOptions, { notice }: Context): StateOptions {
-  const { rev = 0, until, walDir, encryptionConfig, onFinding = throwDamage } = options;
-  const text = until instanceof Date ? until.toISOString() : until?.toString();
-  const point = readUntil({ until: text, rev }, notice);
-  return { revision: rev, until: point, walDir, encryptionConfig, report: onFinding };
-}
-
-/** Returns the range as etcdctl sends it. Throws `usage` for conflicting options or an empty key. */
-export function selectRange(
-  key: string,
-  { rangeEnd, prefix = false, fromKey = false }: RangeOptions,
-): Pick<RangeRequest, 'key' | 'rangeEnd'> {
-  return keyRangeOf({ key, end: rangeEnd }, { prefix, 'from-key': fromKey });
+  const { rev, walDir, encryptionConfig, onFinding = throwDamage } = options;
+  return { revision: rev, until: readUntil(options, notice), walDir, encryptionConfig, report: onFinding };
 }

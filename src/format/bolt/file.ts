@@ -43,7 +43,7 @@ export interface LeavesOptions extends WalkOptions {
   checker?: PageChecker | undefined;
 }
 
-export interface OpenOptions {
+export interface BoltFileOptions {
   /** Receives findings. Without it, the first damage is thrown. */
   report?: FindingSink | undefined;
   /** Allows the caller to read a page more than once. This disables the check for multiple references to a page. */
@@ -63,7 +63,7 @@ export class BoltFile {
   #buckets: Bucket[] | undefined;
 
   /** Throws if neither meta page is valid. The caller remains responsible for closing `source`. */
-  constructor(source: Source, options: OpenOptions = {}) {
+  constructor(source: Source, options: BoltFileOptions = {}) {
     this.source = source;
     this.metas = readMetas(source);
     const { pageSize, highWaterMark } = this.live;

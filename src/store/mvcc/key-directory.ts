@@ -5,7 +5,7 @@
  */
 import type { Disk } from '../../base/fs/disk.ts';
 import { crc32c } from '../../base/hash/crc32c.ts';
-import { compareRuns } from '../../base/bytes/order.ts';
+import { compareRuns, latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { FindingSink } from '../../errors.ts';
 import type { BackendView, ScanRange } from '../backend/backend.ts';
@@ -109,19 +109,27 @@ export class KeyDirectory {
 
   /**
    * Yields every key that has a record, including deleted keys. Pass `isSorted: false` for speed if the order does not
-   * matter.
+   * matter. Otherwise `from` is the first key, which a binary search finds.
    */
-  *entries({ isSorted = true } = {}): Generator<KeyEntry, void> {
+  *entries({ isSorted = true, from }: { isSorted?: boolean } & Pick<ScanRange, 'from'> = {}): Generator<
+    KeyEntry,
+    void
+  > {
     if (!this.#spilled) {
-      for (const packed of isSorted ? this.#last.sorted() : this.#last.unsorted()) yield unpackEntry(packed);
+      for (const packed of isSorted ? this.#last.sorted(from) : this.#last.unsorted())
+        yield unpackEntry(packed);
       return;
     }
-    yield* merged([...this.#spilled.runs(), this.#last.sorted()].map((run) => new Head(run)));
+    yield* merged([...this.#spilled.runs(from), this.#last.sorted(from)].map((run) => new Head(run)));
   }
 
-  /** Yields the keys that are not deleted, in byte order. */
-  *live(): Generator<KeyEntry, void> {
-    for (const entry of this.entries()) if (!entry.isDeleted) yield entry;
+  /** Yields the keys of a range that are not deleted, in byte order. */
+  *live({ from, to }: ScanRange = {}): Generator<KeyEntry, void> {
+    const end = to && latin1(to);
+    for (const entry of this.entries({ from })) {
+      if (end !== undefined && entry.key >= end) return;
+      if (!entry.isDeleted) yield entry;
+    }
   }
 
   close(): void {

@@ -2,6 +2,7 @@
  * A sortable hash table of the keys in a run of records, which arrive in revision order. Uses about 100 bytes per key,
  * plus the key itself.
  */
+import { partitionPoint } from '../../base/bytes/order.ts';
 import { KeyArena } from './key-arena.ts';
 import { ENTRY_WORDS, FLOAT, type PackedEntry, WORD } from './key-entry.ts';
 import { hashOf, secretFactors } from './key-hash.ts';
@@ -140,7 +141,11 @@ export class KeyRun implements KeysToSort {
   compareIds(a: number, b: number): number {
     this.#select(b);
     const key = this.#arena.view(this.#words[this.#at + WORD.address]!, this.#words[this.#at + WORD.size]!);
-    this.#select(a);
+    return this.#compareKey(a, key);
+  }
+
+  #compareKey(id: number, key: Uint8Array): number {
+    this.#select(id);
     return this.#arena.compare(
       this.#words[this.#at + WORD.address]!,
       this.#words[this.#at + WORD.size]!,
@@ -148,13 +153,14 @@ export class KeyRun implements KeysToSort {
     );
   }
 
-  /** Yields the packed entries in key order. Each entry and its key are valid only until the next entry is read. */
-  sorted(): Generator<PackedEntry, void> {
+  /** Yields the packed entries in key order, starting at `from`. Each is valid only until the next entry is read. */
+  sorted(from?: Uint8Array): Generator<PackedEntry, void> {
     if (this.#order.length !== this.size) {
       this.#order = new Uint32Array(this.size).map((_, id) => id);
       sortKeys(this.#order, this);
     }
-    return this.#entries(this.#order);
+    const first = from ? partitionPoint(this.#order, (id) => this.#compareKey(id, from) < 0) : 0;
+    return this.#entries(this.#order.subarray(first));
   }
 
   /** Yields the packed entries in insertion order. This is faster than `sorted`. */

@@ -1,4 +1,5 @@
 /** Sorted runs of keys in a temporary file. Each packed entry is followed by its key, padded to 8 bytes. */
+import { compareBytes, partitionPoint } from '../../base/bytes/order.ts';
 import type { Disk } from '../../base/fs/disk.ts';
 import { ScratchFile } from '../../base/fs/scratch-file.ts';
 import { ENTRY_WORDS, type PackedEntry, WORD } from './key-entry.ts';
@@ -7,6 +8,8 @@ const ENTRY_SIZE = ENTRY_WORDS * 4;
 const ALIGNMENT = 8;
 /** Size of one read or write. */
 const CHUNK_SIZE = 1 << 20;
+/** Distance between two marks, and the size of a read that starts at one. */
+const MARK_SPACING = 16 << 10;
 
 const roomFor = (keySize: number): number => ENTRY_SIZE + Math.ceil(keySize / ALIGNMENT) * ALIGNMENT;
 
@@ -21,9 +24,15 @@ function bufferOf(size: number): Buffered {
   return { bytes, words: new Uint32Array(bytes.buffer), floats: new Float64Array(bytes.buffer) };
 }
 
+/** The key of an entry with its file offset. Marks stay in memory, so that a search reads little of a run. */
+interface Mark {
+  key: Uint8Array;
+  at: number;
+}
+
 export class SpilledKeys {
   readonly #file: ScratchFile;
-  readonly #runs: Array<{ start: number; end: number }> = [];
+  readonly #runs: Array<{ start: number; end: number; marks: Mark[] }> = [];
 
   constructor(disk: Disk) {
     this.#file = new ScratchFile(disk);
@@ -34,6 +43,7 @@ export class SpilledKeys {
     const start = this.#file.size;
     let chunk = bufferOf(CHUNK_SIZE);
     let used = 0;
+    const marks: Mark[] = [];
     const flush = (): void => {
       this.#file.append(chunk.bytes.subarray(0, used));
       used = 0;
@@ -42,20 +52,27 @@ export class SpilledKeys {
       const room = roomFor(key.length);
       if (used + room > chunk.bytes.length) flush();
       if (room > chunk.bytes.length) chunk = bufferOf(room);
+      const offset = this.#file.size + used;
+      if (offset - (marks.at(-1)?.at ?? start) >= MARK_SPACING)
+        marks.push({ key: new Uint8Array(key), at: offset });
       chunk.words.set(words.subarray(at, at + ENTRY_WORDS), used >>> 2);
       chunk.bytes.set(key, used + ENTRY_SIZE);
       used += room;
     }
     flush();
-    this.#runs.push({ start, end: this.#file.size });
+    this.#runs.push({ start, end: this.#file.size, marks });
   }
 
   /**
-   * Returns one iterator per run, oldest run first. Each entry is valid only until the next entry of the same run is
-   * read.
+   * Returns one iterator per run, oldest run first, which starts at the key `from`. Each entry is valid only until the
+   * next entry of the same run is read.
    */
-  runs(): Array<Generator<PackedEntry, void>> {
-    return this.#runs.map(({ start, end }) => new RunReader(this.#file, start, end).entries());
+  runs(from?: Uint8Array): Array<Generator<PackedEntry, void>> {
+    return this.#runs.map(({ start, end, marks }) => {
+      const mark = from && marks[partitionPoint(marks, ({ key }) => compareBytes(key, from) <= 0) - 1];
+      const part = { start: mark?.at ?? start, end, chunkSize: from ? MARK_SPACING : CHUNK_SIZE };
+      return new RunReader(this.#file, part).entries(from);
+    });
   }
 
   close(): void {
@@ -73,14 +90,18 @@ class RunReader {
   #filled = 0;
   #at = 0;
 
-  constructor(file: ScratchFile, start: number, end: number) {
+  constructor(
+    file: ScratchFile,
+    { start, end, chunkSize }: { start: number; end: number; chunkSize: number },
+  ) {
     this.#file = file;
     this.#next = start;
     this.#end = end;
-    this.#chunk = bufferOf(Math.min(CHUNK_SIZE, end - start));
+    this.#chunk = bufferOf(Math.min(chunkSize, end - start));
   }
 
-  *entries(): Generator<PackedEntry, void> {
+  /** Skips the keys before `from`. */
+  *entries(from?: Uint8Array): Generator<PackedEntry, void> {
     while (this.#next < this.#end || this.#at < this.#filled) {
       this.#need(ENTRY_SIZE);
       const keySize = this.#chunk.words[(this.#at >>> 2) + WORD.size]!;
@@ -88,7 +109,8 @@ class RunReader {
       this.#need(room);
       const keyStart = this.#at + ENTRY_SIZE;
       const { words, floats, bytes } = this.#chunk;
-      yield { words, floats, at: this.#at >>> 2, key: bytes.subarray(keyStart, keyStart + keySize) };
+      const key = bytes.subarray(keyStart, keyStart + keySize);
+      if (!from || compareBytes(key, from) >= 0) yield { words, floats, at: this.#at >>> 2, key };
       this.#at += room;
     }
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { realDisk } from '../../../src/base/fs/disk.ts';
+import { ScratchFile } from '../../../src/base/fs/scratch-file.ts';
 import { crc32c } from '../../../src/base/hash/crc32c.ts';
 import { Pacer } from '../../../src/base/work/pacer.ts';
 import type { BackendView, Pair } from '../../../src/store/backend/backend.ts';
@@ -103,6 +104,39 @@ describe('lists keys in byte order with their summaries', () => {
       }
       assert.equal(directory.revision, rows.length + 1);
       directory.close();
+    });
+  }
+});
+
+describe('starts a listing at any key', () => {
+  const names = Array.from({ length: 6000 }, (_, number) => `k${number}`.padEnd(number % 50, '-'));
+  const deleted = new Set(names.filter((_, number) => number % 7 === 0));
+  const rows = [
+    ...names.map((name, number) => put(number + 2, name)),
+    ...[...deleted].map((name, number) => deletion(number + 7000, name)),
+  ];
+  const live = names.filter((name) => !deleted.has(name)).sort();
+
+  for (const [name, memoryMax] of [
+    ['in memory', 64 << 20],
+    ['through a file', 700_000],
+  ] as const) {
+    test(name, async (t) => {
+      using directory = await KeyDirectory.read(viewOf(rows), { ...options, memoryMax });
+      const reads = t.mock.method(ScratchFile.prototype, 'readInto');
+      const starts = ['', 'l', ...Array.from({ length: 300 }, () => names[random.below(names.length)]!)];
+      for (const from of starts) {
+        const to = `${from}1`;
+        const entries = directory.live({ from: Buffer.from(from), to: Buffer.from(to) });
+        assert.deepEqual(
+          Array.from(entries, ({ key }) => key),
+          live.filter((key) => key >= from && key < to),
+        );
+      }
+      const readBytes = reads.mock.calls.reduce((sum, call) => sum + call.arguments[1].length, 0);
+      assert.equal(readBytes > 0, memoryMax < 1 << 20);
+      // The file has about 500 kB.
+      assert.ok(readBytes / starts.length < 100_000, `${readBytes} bytes`);
     });
   }
 });
