@@ -20,7 +20,7 @@ export interface GroupReport {
 const GROUPS_MAX = 20_000;
 
 export const noChanges = (): ChangeCounts => ({ added: 0, removed: 0, changed: 0 });
-export const sumOf = ({ added, removed, changed }: ChangeCounts): number => added + removed + changed;
+export const countChanges = ({ added, removed, changed }: ChangeCounts): number => added + removed + changed;
 
 export class GroupCounts {
   readonly #rows = new Map<string, GroupRow>();
@@ -46,7 +46,7 @@ export class GroupCounts {
 
   /** Returns the `rowsMax` largest groups and the totals of the rest. */
   report(rowsMax: number): GroupReport {
-    const rows = [...this.#rows.values()].sort((a, b) => sumOf(b) - sumOf(a));
+    const rows = [...this.#rows.values()].sort((a, b) => countChanges(b) - countChanges(a));
     const others = { ...this.#others };
     for (const row of rows.splice(rowsMax)) {
       others.groupCount++;

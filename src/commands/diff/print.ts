@@ -16,7 +16,7 @@ import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../kv/print-value-changes.ts';
 import { toLeaseId } from '../kv/stored-key.ts';
 import type { ComparedState, DiffReport, KeyDifference } from './diff.ts';
-import { type ChangeCounts, CHANGES, GroupCounts, sumOf } from './group-counts.ts';
+import { type ChangeCounts, CHANGES, GroupCounts, countChanges } from './group-counts.ts';
 import { type DiffGroup, type DiffResult, toDiffItem } from './result.ts';
 import { parseSide } from './side-name.ts';
 
@@ -87,7 +87,7 @@ export class DiffPrinter {
     else if (this.#listing !== 'keys') this.#form.groups(this.#groups);
     this.#form.end(report, this.#states);
     const endings = this.#damages.map((damage, side) => damage.finish(this.#paths[side]!));
-    if (!endings.includes('damage')) return sumOf(report) > 0 ? 'different' : 'good';
+    if (!endings.includes('damage')) return countChanges(report) > 0 ? 'different' : 'good';
     writeError('  hint: damage can cause false differences or hide real ones\n');
     return 'damage';
   }

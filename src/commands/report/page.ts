@@ -9,7 +9,7 @@ import type { Facts, VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, verdictLimitsOf } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { isDirectoryKind } from '../../datadir/paths.ts';
-import { CHANGES, type ChangeCounts, sumOf } from '../diff/group-counts.ts';
+import { CHANGES, type ChangeCounts, countChanges } from '../diff/group-counts.ts';
 import { VERSION } from '../../version.ts';
 import { explainSpace } from './explanation.ts';
 import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
@@ -148,7 +148,7 @@ function differences(
 
 function changes(diff: DiffFigures, redaction: Redaction): Markup {
   const { by, groups, changes } = diff;
-  if (sumOf(diff) === 0) return markup`<p>The inputs have the same keys, values and leases.</p>`;
+  if (countChanges(diff) === 0) return markup`<p>The inputs have the same keys, values and leases.</p>`;
   const row = (name: string, counts: ChangeCounts): Content[] => [
     name,
     ...CHANGES.map((change) => countData(counts[change])),
@@ -159,7 +159,7 @@ function changes(diff: DiffFigures, redaction: Redaction): Markup {
   rows.push(row('(in all)', diff));
   const keys = changes.map(({ key, change }) => [redaction.name('key', key), change]);
   const title =
-    keys.length < sumOf(diff) ? `The first ${keys.length} keys that differ` : 'The keys that differ';
+    keys.length < countChanges(diff) ? `The first ${keys.length} keys that differ` : 'The keys that differ';
   return markup`${htmlTable('diff-groups', [by, ...CHANGES], rows)}
     ${collapsed(title, htmlTable('diff-keys', ['key', 'change'], keys))}`;
 }
