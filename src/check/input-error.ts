@@ -11,9 +11,9 @@ import { kindOfPath, MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../format/datadir.
 import { splitArchivePath } from '../input/archive.ts';
 import type { Context } from '../context.ts';
 import { findFileCause, withCause } from '../input/file-cause.ts';
-import { displayNameOf } from '../input/input.ts';
+import { inputDisplayName } from '../input/input.ts';
 import { isNamedAsBackup } from '../input/layouts.ts';
-import { localPathOf } from '../input/sources.ts';
+import { toLocalPath } from '../input/sources.ts';
 import { recognise } from '../datadir/paths.ts';
 import { advised } from './advice.ts';
 
@@ -47,7 +47,7 @@ export async function explainInputError(
   const operand = findFailedOperand(error, operands);
   const isAboutInput = error instanceof CorruptError || UNRECOGNISED.includes(error.code);
   if (operand === undefined || !isAboutInput) return classified(error);
-  const name = displayNameOf(operand);
+  const name = inputDisplayName(operand);
   const cause = context.fileCauses?.get(name) ?? (await findLocalCause(error, operand, context));
   if (!cause || !explains(cause, error)) return advised(classified(error), name, walDir);
   const explained = withCause(advised(error, name, walDir) as ToolError, cause);
@@ -66,7 +66,7 @@ function isFailedWrite({ code, where }: ToolError): boolean {
 function findFailedOperand({ where }: ToolError, operands: readonly string[]): string | undefined {
   const file = where?.file;
   if (file === undefined) return new Set(operands).size === 1 ? operands[0] : undefined;
-  return operands.find((operand) => firstNameBelow(displayNameOf(operand), file) !== '..');
+  return operands.find((operand) => firstNameBelow(inputDisplayName(operand), file) !== '..');
 }
 
 /** Returns the first name on the way from `directory` to `path`: empty for the same path, and `..` for one outside. */
@@ -79,7 +79,7 @@ async function findLocalCause(
   { signal }: Pick<Context, 'signal'>,
 ): Promise<ToolError | undefined> {
   const { where } = error;
-  const path = where?.file !== undefined && isFile(where.file) ? where.file : localPathOf(operand);
+  const path = where?.file !== undefined && isFile(where.file) ? where.file : toLocalPath(operand);
   if (path === undefined || splitArchivePath(path)) return undefined;
   if (isFile(path)) {
     // The reader of a raft snapshot or a segment knows more than one of databases.

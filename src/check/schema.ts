@@ -14,7 +14,7 @@ import { role, user } from '../format/proto/authpb.ts';
 import { decodeObject } from '../format/proto/member-json.ts';
 import { ALARM_TYPE, type AlarmMember, alarmName } from '../format/proto/rpcpb.ts';
 import { findPeerUrlProblem } from '../format/urls.ts';
-import { unsupportedVersionOf } from '../datadir/data-version.ts';
+import { findUnsupportedVersion } from '../datadir/data-version.ts';
 import { nonUtf8Name } from '../datadir/upgrade.ts';
 import { checkBucketsExist } from '../store/database.ts';
 import { SCHEDULED_KEY } from '../store/mvcc/marks.ts';
@@ -69,7 +69,7 @@ export function checkSchema(walk: DatabaseWalk, sink: FindingSink): SchemaState 
 
   // Without the root page every bucket is missing. The pages layer has already reported the cause.
   if (walk.bolt.isRootLost) return state;
-  const older = unsupportedVersionOf(state, undefined);
+  const older = findUnsupportedVersion(state, undefined);
   if (older !== undefined && !walk.incomplete.has('schema')) sink(olderVersionFinding(older, file));
   checkBuckets(walk, report);
   // A row that was not read must not be reported as one that does not exist.
@@ -159,7 +159,7 @@ function checkMeta(walk: DatabaseWalk, state: SchemaState, report: Report): void
     if (!has('term') && has('consistent_index'))
       report('schema.meta', 'lossy', 'term is missing although the storage version is written', 'meta');
   } else if (!schemaTraitsOf(state).storesTerm) {
-    if (unsupportedVersionOf(state, undefined) === undefined)
+    if (findUnsupportedVersion(state, undefined) === undefined)
       report('schema.version', 'note', 'probably written by etcd 3.4: no term is stored', 'meta');
   }
   if (state.term !== undefined && state.term < 1)

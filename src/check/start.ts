@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { type ErrorCode, ignoreDamage, type Severity } from '../errors.ts';
 import { formatId } from '../format/ids.ts';
 import type { AlarmMember } from '../format/proto/rpcpb.ts';
-import { type MemberState, memberStateOf, snapAt, startIndex } from '../datadir/member-state.ts';
+import { type MemberState, buildMemberState, snapAt, startIndex } from '../datadir/member-state.ts';
 import { hasPlaceholderMember, isOwnerRemoved } from '../datadir/membership.ts';
 import { isNewer, obstaclesAsIs, obstaclesInDatabase } from '../datadir/upgrade.ts';
 import type { WalScan } from '../datadir/wal-scan.ts';
@@ -41,7 +41,7 @@ export async function judgeStart(
     found('log.start', 'fatal', `no server can start: ${obstacle}`);
     return noStart(obstacle);
   }
-  const member = memberStateOf(state, scan.wal, scan);
+  const member = buildMemberState(state, scan.wal, scan);
   const isRemoved = isOwnerRemoved(scan.wal, member);
   if (isRemoved) {
     const owner = formatId(scan.wal.reader.metadata!.nodeId);
@@ -56,7 +56,7 @@ export async function judgeStart(
     const isReceived = typeof start === 'number' && start > (state.consistentIndex ?? 0);
     if (isReceived) received.set(start, await checkReceived(start));
   }
-  const writer = writerOf(member);
+  const writer = newestWriterVersion(member);
   const starts = VERSIONS.map((version): StartReport => {
     const start = startIndex(version, member);
     if (typeof start === 'string') return { version, obstacle: start };
@@ -163,7 +163,10 @@ function foreignSnapshot(start: number, member: MemberState, { wal }: WalScan): 
  * Returns the newest etcd version recorded in the data. The cluster version is considered as well as the storage
  * version, because a server updates the cluster version first.
  */
-export function writerOf({ schema, log }: Pick<MemberState, 'schema' | 'log'>): Version | undefined {
+export function newestWriterVersion({
+  schema,
+  log,
+}: Pick<MemberState, 'schema' | 'log'>): Version | undefined {
   const inLog = log.events.findLast((event) => event.kind === 'version')?.version;
   const marks = [schemaVersionOf(schema), schema.clusterVersion, inLog];
   const versions = marks.map((mark) => (mark === undefined ? undefined : knownVersion(mark)));

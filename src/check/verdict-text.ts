@@ -13,7 +13,7 @@ const stopsBolt = ({ code, where }: Finding): boolean =>
   code === 'bolt.page.id' && (where.page ?? 0) > 1 && basename(where.file ?? '') === 'db';
 
 /** Returns the facts that limit the use of an undamaged input. */
-export function verdictLimitsOf({ verdict, kind, facts, origin, next }: VerifyReport): string[] {
+export function listVerdictLimits({ verdict, kind, facts, origin, next }: VerifyReport): string[] {
   if (verdict !== 'GOOD' && verdict !== 'GOOD with notes') return [];
   const isMember = isMemberKind({ kind });
   const alarms = (facts.alarms ?? []).map((alarm) =>
@@ -32,7 +32,7 @@ export function verdictLimitsOf({ verdict, kind, facts, origin, next }: VerifyRe
 /** Returns the verdict with its consequence, such as `GOOD, but read-only after a restore (NOSPACE)`. */
 export function describeVerifyVerdict(report: VerifyReport): string {
   const { verdict, starts, facts } = report;
-  const limits = verdictLimitsOf(report);
+  const limits = listVerdictLimits(report);
   if (limits.length > 0) return `GOOD, but ${limits.join(', and ')}`;
   if (verdict === 'GOOD with notes') return 'GOOD';
   const alarms = facts.alarms?.map((name) => `, alarm ${name} is active`).join('') ?? '';

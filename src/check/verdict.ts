@@ -7,7 +7,7 @@ import { DATABASE_NAME } from '../format/datadir.ts';
 import { formatId } from '../format/ids.ts';
 import { ALARM_TYPE, type AlarmMember, alarmName } from '../format/proto/rpcpb.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import { unsupportedVersionOf } from '../datadir/data-version.ts';
+import { findUnsupportedVersion } from '../datadir/data-version.ts';
 import { memberAround } from '../datadir/locate.ts';
 import { type InputKind, isDirectoryKind } from '../datadir/paths.ts';
 import { type SchemaState, schemaVersionOf } from '../store/schema/state.ts';
@@ -26,7 +26,7 @@ type Judged = Pick<
 > & { alarms: readonly AlarmMember[] };
 
 /** Returns the report of a completed check. */
-export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): VerifyReport {
+export function buildVerifyReport(findings: Findings, { bytes, kind, ...rest }: Judged): VerifyReport {
   const verdict = findings.verdict();
   const hasPages = findings.layers().some(({ layer, status }) => layer === 'pages' && status !== 'skipped');
   const isDatabaseIntact = findings
@@ -58,7 +58,7 @@ export function reportOf(findings: Findings, { bytes, kind, ...rest }: Judged): 
  * lost, and does not show an old version.
  */
 export function versionFacts(state: SchemaState, { isComplete }: { isComplete: boolean }): Facts {
-  const version = unsupportedVersionOf(state, undefined) ?? schemaVersionOf(state);
+  const version = findUnsupportedVersion(state, undefined) ?? schemaVersionOf(state);
   const hasMeta = isComplete && state.consistentIndex !== undefined;
   const storageVersion = state.storageVersion ?? (hasMeta ? `before 3.6 (schema of ${version})` : undefined);
   return {

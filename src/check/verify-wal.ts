@@ -5,14 +5,14 @@
 import { Pacer } from '../base/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { CHANGED, retryIfChanged } from '../datadir/changing-files.ts';
-import { fingerprintOf } from '../datadir/fingerprint.ts';
-import { memberDatabaseOf, recogniseWal, type WalPaths } from '../datadir/paths.ts';
+import { readMemberFingerprint } from '../datadir/fingerprint.ts';
+import { memberDatabasePath, recogniseWal, type WalPaths } from '../datadir/paths.ts';
 import { readSchemaLeniently } from '../datadir/schema-reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type VerifyReport } from './report.ts';
 import { newerVersionFinding } from './schema.ts';
-import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
+import { changed, buildVerifyReport, TRIES, unreadable, versionFacts } from './verdict.ts';
 import type { CheckOptions } from './verify.ts';
 import { checkWal } from './wal.ts';
 
@@ -36,13 +36,13 @@ async function verifyInput(path: string, options: LogOptions): Promise<VerifyRep
     return unreadable(path, 'unknown', error, options.damage);
   }
   const attempt = async (): Promise<VerifyReport | typeof CHANGED> => {
-    const before = fingerprintOf(input);
+    const before = readMemberFingerprint(input);
     try {
       const report = await checkOnce(path, input, options);
-      return fingerprintOf(input) === before ? report : CHANGED;
+      return readMemberFingerprint(input) === before ? report : CHANGED;
     } catch (error) {
       // Try again if the files changed, because a running server may have renamed or removed some of them.
-      if (fingerprintOf(input) !== before) return CHANGED;
+      if (readMemberFingerprint(input) !== before) return CHANGED;
       if (error instanceof ToolError && error.code === 'interrupted') throw error;
       return unreadable(path, input.kind, error, options.damage);
     }
@@ -57,14 +57,14 @@ async function checkOnce(path: string, input: WalPaths, options: LogOptions): Pr
   options.damage?.forEach(sink);
   const { memberDir, database } = input;
   const { state, facts = {} } =
-    memberDir === undefined ? {} : readState(database ?? memberDatabaseOf(memberDir), sink);
+    memberDir === undefined ? {} : readState(database ?? memberDatabasePath(memberDir), sink);
   const pacer = new Pacer({ signal: options.signal, progress: options.progress });
   const report = { path, kind: input.kind, bytes: [], facts };
   const newer = state && newerVersionFinding(state, database!);
   if (newer) sink(newer);
   const start = newer ? { starts: [] } : await checkWal({ ...report, input, state, sink, pacer });
   await options.checkFacts?.(facts, sink);
-  return reportOf(findings, { ...report, ...start, alarms: start.alarms ?? state?.alarms ?? [] });
+  return buildVerifyReport(findings, { ...report, ...start, alarms: start.alarms ?? state?.alarms ?? [] });
 }
 
 /** Reads the small buckets, and reports their damage. The WAL cannot be compared with a lost row. */

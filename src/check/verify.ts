@@ -17,7 +17,7 @@ import { assertEtcdBuckets, beginsWithZeros, foreignFile, hasDatabaseRemains } f
 import type { LevelCheck } from '../input/level.ts';
 import { CHANGED, retryIfChanged } from '../datadir/changing-files.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
-import { fingerprintOf } from '../datadir/fingerprint.ts';
+import { readMemberFingerprint } from '../datadir/fingerprint.ts';
 import { type InputPaths, recognise, type RecogniseOptions } from '../datadir/paths.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
 import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
@@ -41,7 +41,7 @@ import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './r
 import { alarmNote, checkSchema } from './schema.ts';
 import type { StartOutcome } from './start.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
-import { changed, reportOf, TRIES, unreadable, versionFacts } from './verdict.ts';
+import { changed, buildVerifyReport, TRIES, unreadable, versionFacts } from './verdict.ts';
 
 export interface CheckOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
   /** Layers to check; all of them by default. */
@@ -243,7 +243,7 @@ class Pass {
     const { checkWal } = await import('./wal.ts');
     const input = { ...this.#input, walDir: this.#input.walDir! };
     const isComparable = this.#layers.has('history') && this.#isTreeIntact;
-    const before = fingerprintOf(input);
+    const before = readMemberFingerprint(input);
     const sink = this.#findings.layer('WAL');
     const lineCount = this.#bytes.length;
     try {
@@ -259,13 +259,13 @@ class Pass {
       });
     } catch (error) {
       // The error may be caused by a running server that renamed or removed a file.
-      if (fingerprintOf(input) !== before) return CHANGED;
+      if (readMemberFingerprint(input) !== before) return CHANGED;
       if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
       // Report the error instead of throwing it, because the findings about the database are still valid.
       sink(findingOf(error, 'fatal'));
       this.#bytes.splice(lineCount, Infinity, ...accountUnread(this.#input));
     }
-    return fingerprintOf(input) === before ? undefined : CHANGED;
+    return readMemberFingerprint(input) === before ? undefined : CHANGED;
   }
 
   async #walk(database: Database, sinks: DatabaseSinks, pacer: Pacer): Promise<SchemaState | undefined> {
@@ -366,7 +366,7 @@ class Pass {
     }
     const { starts, receivedIndex } = this.#start;
     const memberName = this.#members.find(({ id }) => formatId(id) === this.#facts.memberId)?.name;
-    return reportOf(this.#findings, {
+    return buildVerifyReport(this.#findings, {
       path: this.#path,
       kind,
       bytes: this.#bytes,

@@ -20,9 +20,9 @@ import { envelope } from '../format/proto/snappb.ts';
 import { parseReceivedName, parseSnapName, receivedName } from '../format/snap/file.ts';
 import { listSegments, type WalReader } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
-import { dataVersionOf, unsupportedVersionOf } from '../datadir/data-version.ts';
+import { detectDataVersion, findUnsupportedVersion } from '../datadir/data-version.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
-import { findStrayEntry, memberDatabaseOf, type WalPaths } from '../datadir/paths.ts';
+import { findStrayEntry, memberDatabasePath, type WalPaths } from '../datadir/paths.ts';
 import { readSnap, type Snap } from '../datadir/snap-reader.ts';
 import { RESTORE_TERM } from '../datadir/start.ts';
 import { endsInFullSegment, missingCommitted, scanWal } from '../datadir/wal-reading.ts';
@@ -95,7 +95,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
       'note',
       'the last segment is full, so a later one with newer writes is probably missing',
     );
-  const older = unsupportedVersionOf(state, wal);
+  const older = findUnsupportedVersion(state, wal);
   if (older !== undefined) {
     sink(olderVersionFinding(older, walDir));
     addFacts(scan, facts);
@@ -109,7 +109,7 @@ export async function checkWal(options: WalCheckOptions): Promise<StartOutcome> 
   if (obstacle !== undefined) return noStart(obstacle);
   if (!state) return { starts: [] };
   if (compared.ownObstacle !== undefined)
-    return { starts: [{ version: dataVersionOf(state, wal), obstacle: compared.ownObstacle }] };
+    return { starts: [{ version: detectDataVersion(state, wal), obstacle: compared.ownObstacle }] };
   const start = await judgeStart(scan, state, found, (index) =>
     readReceived(index, { wal, skipped }, options),
   );
@@ -276,7 +276,7 @@ function checkSnaps({ input, sink, bytes }: WalCheckOptions): {
   const skipped: SkippedFiles = new Map();
   for (const name of names) {
     const path = join(directory, name);
-    if (path === memberDatabaseOf(input.memberDir!)) continue;
+    if (path === memberDatabasePath(input.memberDir!)) continue;
     const size = entrySize(path);
     const parsed = parseSnapName(name);
     if (!parsed) {

@@ -1,7 +1,7 @@
 /** The answer of a command that reads one backup to a directory of backups. */
 import { argument, joinedOption, sh, withOperands } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
-import { listBackups, looksLikeBackup, newestBackupOf } from '../input/backup-list.ts';
+import { listBackups, looksLikeBackup, findNewestBackup } from '../input/backup-list.ts';
 import { plainContext } from '../context.ts';
 import { FAILED_SUFFIX } from '../input/backup-name.ts';
 import { describeLaterDeltas } from '../input/gardener.ts';
@@ -19,7 +19,7 @@ export async function withNewestBackup(
   const [directory = '', ...others] = operands;
   const list = await listBackups(directory, {}, plainContext());
   const backups = list.backups.filter(({ sizeBytes }) => sizeBytes !== undefined);
-  const newest = list.isFolder ? newestBackupOf({ ...list, backups }) : undefined;
+  const newest = list.isFolder ? findNewestBackup({ ...list, backups }) : undefined;
   if (newest === undefined || newest.path === directory) return error;
   const count = backups.length === 1 ? 'one backup' : `${backups.length} backups`;
   const words = flags

@@ -2,7 +2,7 @@
 import { labelWhere, ToolError } from '../errors.ts';
 import { namedWalDir } from '../ui/input-access.ts';
 import type { CommandLine } from './argv.ts';
-import { failureOf } from '../ui/exit.ts';
+import { describeFailure } from '../ui/exit.ts';
 import { hasWrittenOutput, withoutLogins, writeReport } from '../ui/output.ts';
 import { encodeJson } from '../ui/print/json.ts';
 
@@ -39,10 +39,10 @@ export async function writeJsonFailure(error: unknown, { command, given }: Comma
   const kubectlFormat = command?.flags['output']?.kind === 'choice' ? given.get('output') : undefined;
   const format = given.get('json') === 'true' ? 'json' : (given.get('write-out') ?? kubectlFormat);
   if (format !== 'jsonl' && (format !== 'json' || hasWrittenOutput())) return;
-  const { formOf } = await import('../output/name.ts');
+  const { detectOutputForm } = await import('../output/name.ts');
   const outputs = [...given].filter(([name]) => command?.flags[name]?.writes);
-  if (outputs.some(([, value]) => formOf(value) === 'stdout')) return;
-  const { code, message, where, hint } = failureOf(error);
+  if (outputs.some(([, value]) => detectOutputForm(value) === 'stdout')) return;
+  const { code, message, where, hint } = describeFailure(error);
   writeReport(
     withoutLogins(`${encodeJson({ error: { code, message, where: where && labelWhere(where), hint } })}\n`),
   );

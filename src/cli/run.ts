@@ -5,7 +5,7 @@ import { sh } from '../base/text/shell.ts';
 import { type ToolError, UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
-import { localPathOf, streamSourceOf } from '../input/sources.ts';
+import { toLocalPath, findStreamSource } from '../input/sources.ts';
 import { type CommandLine, isSpelledOut, readCommandLine } from './argv.ts';
 import { readCompletionRequest } from '../ui/completion.ts';
 import type { Command, CommandCall, Invocation } from '../ui/command.ts';
@@ -14,7 +14,7 @@ import {
   describeError,
   type ExitStatus,
   exitStatusOf,
-  exitCodeOf,
+  toExitCode,
 } from '../ui/exit.ts';
 import { flagText, flagValues } from '../ui/flags.ts';
 import type { NamedOutput } from '../ui/output-names.ts';
@@ -22,11 +22,11 @@ import { endOutput, writeError, writeOut } from '../ui/output.ts';
 import { setInputFlags } from '../ui/print/text.ts';
 import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
 import { withOneSpelling } from './spellings.ts';
-import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, styleOf } from '../ui/style.ts';
+import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, createStyle } from '../ui/style.ts';
 
 /** Runs the command and returns its exit code. Never throws. */
 export async function run(invocation: Invocation): Promise<number> {
-  let style = styleOf(undefined);
+  let style = createStyle(undefined);
   let line: CommandLine | undefined;
   const fileCauses = new Map<string, ToolError>();
   try {
@@ -40,7 +40,7 @@ export async function run(invocation: Invocation): Promise<number> {
       await printCompletions(request, chooseStyle(surroundings).program, (argv) =>
         run({ ...invocation, argv }),
       );
-      return exitCodeOf('good', style);
+      return toExitCode('good', style);
     }
     // Prefixes expand differently under --compat, so the line is read again once the style is known.
     const native = await readCommandLine(argv, 'etcdkit');
@@ -82,7 +82,7 @@ async function runCommand(
   const { command } = line;
   if (command === undefined || line.wantsHelp) {
     await printHelp(line, style);
-    return exitCodeOf('good', style);
+    return toExitCode('good', style);
   }
 
   const flags: CommandCall['flags'] = flagValues({ ...GLOBAL_FLAGS, ...command.flags }, line.flags);
@@ -101,7 +101,7 @@ async function runCommand(
   };
   const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;
-    const path = command.isHashed && operand !== undefined ? localPathOf(operand) : undefined;
+    const path = command.isHashed && operand !== undefined ? toLocalPath(operand) : undefined;
     if (path !== undefined) (await import('../base/hash/sha256.ts')).prepareSha256(path);
     return command.run(call);
   };
@@ -144,13 +144,13 @@ function chooseExitCode(
   style: Style,
   { command, error }: { command: Command | undefined; error?: unknown },
 ): number {
-  return command?.isComparison ? COMPARISON_EXIT_CODES[ending] : exitCodeOf(ending, style, error);
+  return command?.isComparison ? COMPARISON_EXIT_CODES[ending] : toExitCode(ending, style, error);
 }
 
 async function openContext(command: Command, call: CommandCall): ReturnType<CommandCall['context']> {
   const { makeContext } = await import('../ui/process-context.ts');
-  const { inputAccessOf } = await import('../ui/input-access.ts');
-  const access = inputAccessOf(call);
+  const { readInputAccess } = await import('../ui/input-access.ts');
+  const access = readInputAccess(call);
   setInputFlags(access.inputFlags ?? sh``);
   return {
     ...makeContext({ ...call, caller: command.name.replace(' ', '/') }),
@@ -176,7 +176,7 @@ function checkStreams(command: Command, operands: readonly string[]): void {
   if (!command.operands.areInputs) return;
   for (const [index, operand] of operands.entries()) {
     assertNotSecretKey(operand);
-    const stream = streamSourceOf(operand);
+    const stream = findStreamSource(operand);
     if (stream?.label && operands.indexOf(operand) < index)
       throw new UsageError(
         'usage.arguments',

@@ -2,7 +2,7 @@
 import { UsageError } from '../errors.ts';
 import type { CommandLine } from './argv.ts';
 import { IGNORED_FLAGS } from '../ui/command.ts';
-import { verbOf } from './commands.ts';
+import { commandVerb } from './commands.ts';
 import { writeNotice } from '../ui/output.ts';
 import { flagText, type GivenFlag } from '../ui/flags.ts';
 
@@ -55,7 +55,9 @@ function withoutIgnoredFlags(line: CommandLine): CommandLine {
   const { name: command, ignoresConnection } = line.command!;
   const ignored = Object.keys(IGNORED_FLAGS).filter((name) => line.given.has(name));
   if (!ignoresConnection || ignored.length === 0) return line;
-  writeNotice(`${verbOf(command)} connects to no server, and ignores ${ignored.map(flagText).join(', ')}`);
+  writeNotice(
+    `${commandVerb(command)} connects to no server, and ignores ${ignored.map(flagText).join(', ')}`,
+  );
   return withFlags(
     line,
     line.flags.filter(({ name }) => !ignored.includes(name)),

@@ -2,7 +2,7 @@
 import { UsageError } from '../errors.ts';
 import { flagText } from '../ui/flags.ts';
 import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
-import { COMMAND_NAMES, loadCommand, verbOf } from './commands.ts';
+import { COMMAND_NAMES, loadCommand, commandVerb } from './commands.ts';
 import { findCtlCommand } from '../commands/ctl/line.ts';
 import { CTL_COMMANDS } from '../commands/ctl/table.ts';
 import { parseFlags, type Selection, unknownCommand } from '../ui/parser.ts';
@@ -44,5 +44,5 @@ async function hasOnlyServerFlags(argv: readonly string[]): Promise<boolean> {
 
 function commandsWithVerb(word: string): string[] {
   const verb = word === 'list' ? 'ls' : word;
-  return COMMAND_NAMES.filter((name) => verbOf(name) === verb);
+  return COMMAND_NAMES.filter((name) => commandVerb(name) === verb);
 }

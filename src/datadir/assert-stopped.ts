@@ -5,7 +5,7 @@ import { RefusedError, ToolError } from '../errors.ts';
 import { WAL_DIRECTORY } from '../format/datadir.ts';
 import { listSegments } from '../format/wal/reader.ts';
 import { levelLockPath } from './locate.ts';
-import { memberDatabaseOf } from './paths.ts';
+import { memberDatabasePath } from './paths.ts';
 
 /**
  * Returns whether a server runs on a database. A process in a container sees no flock of the host. It does see the lock
@@ -14,7 +14,7 @@ import { memberDatabaseOf } from './paths.ts';
 export function isInUse(database: string): boolean {
   if (isLockedByOther(database)) return true;
   const memberDir = dirname(dirname(resolve(database)));
-  if (memberDatabaseOf(memberDir) !== resolve(database)) return false;
+  if (memberDatabasePath(memberDir) !== resolve(database)) return false;
   try {
     const last = listSegments(join(memberDir, WAL_DIRECTORY)).segments.at(-1);
     return last !== undefined && isSegmentLocked(last.path);

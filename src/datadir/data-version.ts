@@ -17,7 +17,7 @@ import type { EffectiveWal } from './effective-wal.ts';
  * Returns the newer of the database's schema version and cluster version. For a missing or new database, returns the
  * last cluster version in the WAL, or else `fallback`.
  */
-export function dataVersionOf(
+export function detectDataVersion(
   schema: SchemaState | undefined,
   wal: EffectiveWal | undefined,
   fallback: Version = DEFAULT_VERSION,
@@ -34,7 +34,7 @@ export function dataVersionOf(
  * Returns the version of data that is older than every known version, such as `3.2`. The last cluster version in the
  * WAL counts as well, because the database of an upgraded member can lag behind it.
  */
-export function unsupportedVersionOf(
+export function findUnsupportedVersion(
   schema: SchemaState | undefined,
   wal: Pick<EffectiveWal, 'cluster'> | undefined,
 ): string | undefined {

@@ -7,18 +7,18 @@
  */
 import { compareMinor, type MinorVersion, parseVersion, traitsOf } from '../store/versions.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
-import { clusterOf } from './membership.ts';
+import { currentCluster } from './membership.ts';
 import { isNewer } from './upgrade.ts';
 import { replayMembership } from './v2-membership.ts';
 
 /** Returns the diverging changes of a migration to `target`. The list is empty for a cluster of one member. */
-export function divergenceOf(
+export function listDivergingChanges(
   target: MinorVersion,
   member: MemberState,
   { hasFix }: { hasFix: boolean },
 ): string[] {
   if (!hasPeers(member)) return [];
-  const { clusterVersion } = clusterOf(member);
+  const { clusterVersion } = currentCluster(member);
   const changes: string[] = [];
   // A raft snapshot carries the storage version to the peers, which may run a server as old as the cluster version.
   // A server without a storage version ignores the field.
@@ -46,7 +46,7 @@ function isOlder(text: string | undefined, than: MinorVersion): boolean {
 
 /** Returns whether the cluster has other members, at the last applied entry or at the end of the WAL. */
 function hasPeers(member: MemberState): boolean {
-  const applied = clusterOf(member);
+  const applied = currentCluster(member);
   const tail = { after: member.schema.consistentIndex ?? 0, upTo: member.lastIndex };
   return [applied, replayMembership(applied, member.log.events, tail)].some(
     ({ members }) => members.length > 1,

@@ -5,7 +5,7 @@
  * Source: etcd v3.6 server/storage/wal/wal.go.
  */
 import { closing } from '../base/closing.ts';
-import { prefixOf } from '../base/fs/source.ts';
+import { limitSource } from '../base/fs/source.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError } from '../errors.ts';
 import { confChange, entry as entryMessage, ENTRY_TYPE, type HardState } from '../format/proto/raftpb.ts';
@@ -410,7 +410,7 @@ function termIn(runs: readonly Run[], index: number): number | undefined {
 
 /** Reads the entries of a run. `window` holds the whole run, so the data of all entries stays valid. */
 function readRun(segment: Segment, run: Run, window: Uint8Array): WalEntry[] {
-  using source = closing(prefixOf(segment.open(), run.end));
+  using source = closing(limitSource(segment.open(), run.end));
   const reader = new SegmentReader(source, { offset: run.start, window, isCrcSkipped: true });
   const entries: WalEntry[] = [];
   while (run.firstIndex + entries.length <= run.lastIndex) {

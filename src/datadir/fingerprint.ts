@@ -2,7 +2,7 @@
 import { type BigIntStats, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { listNames } from '../base/fs/directory.ts';
-import { memberDatabaseOf } from './paths.ts';
+import { memberDatabasePath } from './paths.ts';
 
 /** Directories of an input. They are undefined if the input is a single file, whose fingerprint never changes. */
 interface Surroundings {
@@ -11,9 +11,9 @@ interface Surroundings {
 }
 
 /** Returns a string that changes with every write to the WAL or the raft snapshots. The database is ignored. */
-export function fingerprintOf({ memberDir, walDir }: Surroundings): string {
+export function readMemberFingerprint({ memberDir, walDir }: Surroundings): string {
   const lines: string[] = [];
-  const database = memberDir && memberDatabaseOf(memberDir);
+  const database = memberDir && memberDatabasePath(memberDir);
   const directories = [walDir, memberDir && join(memberDir, 'snap')];
   for (const directory of directories.filter((path) => path !== undefined)) {
     for (const name of listNames(directory)) {

@@ -19,7 +19,7 @@ const FIRST_LEADER_TERM = 2;
  * Returns the member id, cluster id and term. The ids are read from the WAL. A backup has no WAL, so the first of
  * `memberIds` is used as its member id. Throws `CorruptError` if the stored term is malformed.
  */
-export function walOwnerOf(
+export function readWalOwner(
   rows: BackendView,
   memberIds: readonly bigint[],
   segments: readonly Segment[],

@@ -32,7 +32,7 @@ export function findLevelDatabase(path: string): string | undefined {
  * Returns the path of the database. Throws `io.not-found`, or `kind.unknown` if `path` is a directory that contains no
  * database.
  */
-export function databaseOf(path: string): string {
+export function locateDatabase(path: string): string {
   try {
     if (!statSync(path).isDirectory()) return path;
   } catch (error) {

@@ -54,7 +54,7 @@ export function snapAt(
 }
 
 /** Combines what was read from the database, the WAL and the snap directory. */
-export function memberStateOf(
+export function buildMemberState(
   schema: SchemaState,
   wal: EffectiveWal,
   { snaps, snapNames }: Pick<MemberState, 'snaps' | 'snapNames'>,

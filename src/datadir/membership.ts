@@ -27,11 +27,11 @@ export interface MembershipDifference {
   is: 'missing' | 'gone' | 'a learner' | 'a voter';
 }
 
-/** Returns how the rows of the database differ from {@link clusterOf}. */
+/** Returns how the rows of the database differ from {@link currentCluster}. */
 export function membershipDifferences(member: MemberState): MembershipDifference[] {
   const differences: MembershipDifference[] = [];
   const stored = new Map(member.schema.members.map((row) => [row.id, row]));
-  for (const { id, isLearner } of clusterOf(member).members) {
+  for (const { id, isLearner } of currentCluster(member).members) {
     const row = stored.get(id);
     if (!row) differences.push({ id, is: 'missing' });
     else if (row.isLearner !== isLearner) differences.push({ id, is: isLearner ? 'a learner' : 'a voter' });
@@ -61,7 +61,7 @@ export function describeDifferences(differences: readonly MembershipDifference[]
  * Returns the members, the removed members and the cluster version. Each is taken from the source (the database, or the
  * .snap file and the WAL) that is authoritative in the etcd version that wrote the data.
  */
-export function clusterOf(member: MemberState): V2Store {
+export function currentCluster(member: MemberState): V2Store {
   const { members, removedMembers, clusterVersion, storageVersion } = member.schema;
   const stored = { members, removedMembers, ...(clusterVersion === undefined ? {} : { clusterVersion }) };
   const replayed = replayedCluster(member);
@@ -116,7 +116,7 @@ function countedStore({ store, confState: { voters, learners } }: Snap): V2Store
 
 /** Returns whether the owner of the WAL was removed. A member can stop before its database records the removal. */
 export function isOwnerRemoved(wal: EffectiveWal, member: MemberState): boolean {
-  const { members, removedMembers } = clusterOf(member);
+  const { members, removedMembers } = currentCluster(member);
   const { consistentIndex = 0 } = member.schema;
   const nodeId = wal.reader.metadata?.nodeId;
   if (nodeId === undefined) return false;
@@ -134,7 +134,7 @@ export function describePeers(memberCount: number): string[] {
 }
 
 /** Returns the ids of the members that are not learners. */
-export function voterIdsOf(members: readonly Member[]): bigint[] {
+export function listVoterIds(members: readonly Member[]): bigint[] {
   return members.flatMap(({ id, isLearner }) => (isLearner ? [] : id));
 }
 

@@ -37,7 +37,7 @@ export interface RecogniseOptions {
 }
 
 /** Returns the path of the database in a member directory. Unlike `InputPaths.database`, it never refers to a copy. */
-export const memberDatabaseOf = (memberDir: string): string => join(memberDir, 'snap', 'db');
+export const memberDatabasePath = (memberDir: string): string => join(memberDir, 'snap', 'db');
 
 /** Returns whether the path is a WAL on its own, as on a separate disk: segments, and no other file. */
 export function isSeparateWal(path: string): boolean {
@@ -98,7 +98,7 @@ export function recognise(path: string, options: RecogniseOptions = {}): InputPa
   if (memberDir !== undefined) {
     return {
       kind: memberDir === path ? 'member directory' : 'data directory',
-      database: options.databaseCopy ?? memberDatabaseOf(memberDir),
+      database: options.databaseCopy ?? memberDatabasePath(memberDir),
       memberDir,
       walDir: options.walDir ?? join(memberDir, WAL_DIRECTORY),
     };
@@ -126,7 +126,7 @@ export function findMemberDir(directory: string): string | undefined {
   return [join(directory, MEMBER_DIRECTORY), directory].find((memberDir) => {
     const parts = [SNAP_DIRECTORY, WAL_DIRECTORY].map((name) => join(memberDir, name)).filter(isThere);
     if (parts.length === 0) return false;
-    if (isThere(memberDatabaseOf(memberDir))) return true;
+    if (isThere(memberDatabasePath(memberDir))) return true;
     const files = parts.flatMap(filesIn);
     if (files.some((file) => kindOfPath(file) !== 'foreign')) return true;
     return ![...files, ...filesIn(directory)].some(isBackup);

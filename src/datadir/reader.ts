@@ -9,8 +9,8 @@ import type { V2Store } from '../format/snap/v2store.ts';
 import { listSegments, type Segment } from '../format/wal/reader.ts';
 import type { SchemaState } from '../store/schema/state.ts';
 import { EffectiveWal } from './effective-wal.ts';
-import { type MemberState, memberStateOf } from './member-state.ts';
-import { clusterOf } from './membership.ts';
+import { type MemberState, buildMemberState } from './member-state.ts';
+import { currentCluster } from './membership.ts';
 import { type InputPaths } from './paths.ts';
 import { readDatabaseSchema } from './schema-reader.ts';
 import { readUsableSnaps } from './snap-reader.ts';
@@ -75,7 +75,7 @@ export async function readBeside(
   pacer: Pacer,
 ): Promise<{ state: MemberState; wal: EffectiveWal }> {
   const wal = await readWal(walDir, pacer);
-  return { state: memberStateOf(schema, wal, readUsableSnaps(snapDir, log)), wal };
+  return { state: buildMemberState(schema, wal, readUsableSnaps(snapDir, log)), wal };
 }
 
 /**
@@ -96,7 +96,7 @@ export async function readFinalCluster(
     const tail = { after: schema.consistentIndex ?? 0, upTo: Math.min(indexMax, state.lastIndex) };
     // The learner limit has been a flag since etcd 3.6.
     const limit = schema.storageVersion === undefined ? {} : { learnersMax: Infinity };
-    return replayMembership(clusterOf(state), state.log.events, { ...tail, ...limit });
+    return replayMembership(currentCluster(state), state.log.events, { ...tail, ...limit });
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
     return undefined;

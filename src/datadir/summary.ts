@@ -14,7 +14,7 @@ import { openDatabase } from '../store/database.ts';
 import { compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION, newestRevision } from '../store/mvcc/newest-revision.ts';
 import type { SchemaState } from '../store/schema/state.ts';
-import { memberDatabaseOf } from './paths.ts';
+import { memberDatabasePath } from './paths.ts';
 import { readFinalCluster } from './reader.ts';
 import { schemaOfBolt } from './schema-reader.ts';
 import { readUsableSnaps } from './snap-reader.ts';
@@ -60,7 +60,7 @@ export function readMemberSummary({
   walDir: string;
 }): MemberSummary {
   const summary: MemberSummary = { wal: 'unknown' };
-  for (const read of [() => readWalPart(walDir), () => readDatabasePart(memberDatabaseOf(memberDir))]) {
+  for (const read of [() => readWalPart(walDir), () => readDatabasePart(memberDatabasePath(memberDir))]) {
     try {
       Object.assign(summary, read());
     } catch (error) {
@@ -70,7 +70,7 @@ export function readMemberSummary({
   }
   if (!summary.schema && summary.accessError === undefined)
     unlessDamaged(() => {
-      using source = openFile(memberDatabaseOf(memberDir));
+      using source = openFile(memberDatabasePath(memberDir));
       summary.isDatabaseUnreadable = source.size > 0;
     });
   return summary;
@@ -84,7 +84,7 @@ export function readRevisionWithBumps(paths: { memberDir: string; walDir: string
   const { revision = EMPTY_STORE_REVISION, memberId } = readMemberSummary(paths);
   let result: number | undefined;
   unlessDamaged(() => {
-    using database = openDatabase(memberDatabaseOf(paths.memberDir));
+    using database = openDatabase(memberDatabasePath(paths.memberDir));
     if (schemaOfBolt(database.bolt).members.some(({ id }) => id === memberId))
       result = Math.max(revision, compactRevisionOf(readMarks(database.bolt)));
   });

@@ -16,7 +16,12 @@ import { CLUSTER_VERSION, DOWNGRADE } from '../store/schema/buckets.ts';
 import { setRow } from '../store/schema/migrate.ts';
 import type { MinorVersion } from '../store/versions.ts';
 import type { MemberState } from './member-state.ts';
-import { clusterOf, describeDifferences, findMarkedMembers, membershipDifferences } from './membership.ts';
+import {
+  currentCluster,
+  describeDifferences,
+  findMarkedMembers,
+  membershipDifferences,
+} from './membership.ts';
 import type { Snap } from './snap-reader.ts';
 import type { SnapPoint } from './start.ts';
 import { clusterVersionFor } from './upgrade.ts';
@@ -46,7 +51,7 @@ export interface Fix {
  */
 export function planFix(target: MinorVersion, member: MemberState, nodeId: bigint): Fix {
   const point = appliedPoint(member);
-  const found = clusterOf(member);
+  const found = currentCluster(member);
   const marked = findMarkedMembers(member, found);
   const cluster = { ...found, removedMembers: found.removedMembers.filter((id) => !marked.includes(id)) };
   if (!cluster.members.some(({ id }) => id === nodeId)) {

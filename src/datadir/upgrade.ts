@@ -28,7 +28,7 @@ import {
 import type { ClusterEvent, ClusterLog } from './cluster-log.ts';
 import { type MemberState, snapAt, startIndex } from './member-state.ts';
 import {
-  clusterOf,
+  currentCluster,
   describeDifferences,
   findMarkedMembers,
   listLearners,
@@ -343,7 +343,7 @@ function membershipObstacles(
   const isKnownVoter = (id: bigint): boolean =>
     snap?.store?.members.some((listed) => listed.id === id && !listed.isLearner) ?? false;
   const learners = listLearners(member.schema.members).filter(({ id }) => !isKnownVoter(id));
-  const max = learnersMax ?? Math.max(1, listLearners(clusterOf(member).members).length);
+  const max = learnersMax ?? Math.max(1, listLearners(currentCluster(member).members).length);
   const isTooMany = learners.length > max;
   if (isTooMany) {
     const ids = learners.map(({ id }) => formatId(id)).join(', ');
@@ -369,7 +369,7 @@ function membershipObstacles(
 /** Returns whether a majority of the voters in the database are still members. */
 function hasQuorum(member: MemberState): boolean {
   const voters = member.schema.members.filter((row) => !row.isLearner);
-  const { members } = clusterOf(member);
+  const { members } = currentCluster(member);
   const present = voters.filter(({ id }) => members.some((listed) => listed.id === id));
   return present.length > voters.length / 2;
 }

@@ -1,10 +1,10 @@
 /** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
 import { dirname, join, relative, resolve } from 'node:path';
-import { isDirectory, isThere, realPathOf } from '../base/fs/directory.ts';
+import { isDirectory, isThere, resolveLinks } from '../base/fs/directory.ts';
 import { isLockedByOther } from '../base/fs/lock.ts';
-import { identityIfVisible, isSameFile, writersOf } from '../base/fs/open-file-holders.ts';
+import { identityIfVisible, isSameFile, findWriterPids } from '../base/fs/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
-import { memberDatabaseOf } from '../datadir/paths.ts';
+import { memberDatabasePath } from '../datadir/paths.ts';
 import { dataDirOf, findMisleadingLink, type Host } from './host.ts';
 import { findProgram } from './program.ts';
 import { readContainers } from './readers/container.ts';
@@ -74,7 +74,7 @@ function listNativeServices(root: Root, units: ReturnType<typeof readUnits>): Ho
   const others = [...readRancherServers(root), ...readStaticPods(root)];
   // A package can leave a unit that is never used.
   const used = units.filter(
-    (unit) => unit.isEnabled || isLockedByOther(memberDatabaseOf(`${dataDirOf(unit)}/member`)),
+    (unit) => unit.isEnabled || isLockedByOther(memberDatabasePath(`${dataDirOf(unit)}/member`)),
   );
   if (others.length + used.length > 0) return [...others, ...used];
   const withData = units.filter((unit) => isDirectory(`${dataDirOf(unit)}/member`));
@@ -96,12 +96,12 @@ export function openRoot(path = defaultRootPath()): Root {
 
 /** Returns whether an etcd with the peer port of the host has the same path open on this machine, but another file. */
 function runsOutsideRoot(host: Host): boolean {
-  const database = memberDatabaseOf(`${dataDirOf(host)}/member`);
+  const database = memberDatabasePath(`${dataDirOf(host)}/member`);
   const original = join('/', relative(host.root.path, database));
   const identity = isSameFile(original, database) ? undefined : identityIfVisible(original);
   const portsOf = (one: Host | undefined): string | undefined =>
     one && settingText(one.settings, 'listen-peer-urls');
-  const writers = identity ? writersOf(identity) : [];
+  const writers = identity ? findWriterPids(identity) : [];
   return writers.some((pid) => portsOf(readMemberProcess(new Root(), pid)) === portsOf(host));
 }
 
@@ -162,7 +162,7 @@ export function findHost({ root: path, installation }: HostOptions = {}, { isCli
 export function assertDataReachable(host: Host): void {
   const link = findMisleadingLink(host);
   if (!link) return;
-  const relativeTarget = relative(realPathOf(dirname(link.path)), link.target);
+  const relativeTarget = relative(resolveLinks(dirname(link.path)), link.target);
   const remedy =
     host.view.mounts.length > 0
       ? 'check the data alone, by its real paths: etcdkit verify MEMBER_DIR --wal-dir WAL_DIR'

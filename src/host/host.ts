@@ -4,7 +4,7 @@ import { basename, dirname, join, posix } from 'node:path';
 import { isDirectory, isFile, isReadDenied, listNames } from '../base/fs/directory.ts';
 import { identityIfVisible, isSameFile } from '../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
-import { memberDatabaseOf } from '../datadir/paths.ts';
+import { memberDatabasePath } from '../datadir/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
 import { type Account, linkAt, type Root } from './root.ts';
 import type { ServeFlag } from './settings/flags.ts';
@@ -167,7 +167,7 @@ export const dataDirOf = ({ view, settings }: Host): string => localPathIn(view,
 
 /** Returns the time of the last write to the database in a data directory, or 0 if none is visible. */
 export function writtenMsOf(dataDir: string): number {
-  const database = memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY));
+  const database = memberDatabasePath(join(dataDir, MEMBER_DIRECTORY));
   return identityIfVisible(database) ? statSync(database).mtimeMs : 0;
 }
 

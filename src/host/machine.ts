@@ -2,10 +2,15 @@
 import { createServer, isIP, isIPv6 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { basename, join } from 'node:path';
-import { identityIfVisible, isSameFile, findLockerPids, writersOf } from '../base/fs/open-file-holders.ts';
+import {
+  identityIfVisible,
+  isSameFile,
+  findLockerPids,
+  findWriterPids,
+} from '../base/fs/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
 import { addressOf, isLoopbackUrl } from '../format/urls.ts';
-import { memberDatabaseOf } from '../datadir/paths.ts';
+import { memberDatabasePath } from '../datadir/paths.ts';
 import { type MinorVersion } from '../store/versions.ts';
 import { withListenHost } from './certificates.ts';
 import { dataDirOf, etcdDataDirOf, type Host, hostWalDirOf, isRancher, lacksSettings } from './host.ts';
@@ -102,9 +107,9 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
   const sockets = listSockets();
   if (!sockets) return undefined;
   const urls = LISTEN_FLAGS.flatMap((flag) => settingList(host.settings, flag));
-  const databasePath = memberDatabaseOf(join(dataDirOf(host), 'member'));
+  const databasePath = memberDatabasePath(join(dataDirOf(host), 'member'));
   const database = identityIfVisible(databasePath);
-  const writers = database ? writersOf(database) : [];
+  const writers = database ? findWriterPids(database) : [];
   const hasDeleted = (pid: number): boolean =>
     listOpenFiles(pid).some(({ target }) => target === `${databasePath} (deleted)`);
   // A defragmentation closes the database for a moment.

@@ -1,9 +1,9 @@
 /** Compares the mounts that a host is set up to have with those of the kernel. */
 import { basename, dirname, join } from 'node:path';
-import { isFile, realPathOf } from '../base/fs/directory.ts';
+import { isFile, resolveLinks } from '../base/fs/directory.ts';
 import { identityIfVisible, isSameFile } from '../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY } from '../format/datadir.ts';
-import { memberDatabaseOf } from '../datadir/paths.ts';
+import { memberDatabasePath } from '../datadir/paths.ts';
 import { dataDirOf, type DataPlace, type Host, hostWalDirOf } from './host.ts';
 import { readProcessFile } from './processes.ts';
 import type { Root } from './root.ts';
@@ -76,7 +76,7 @@ export function findMissingMount(root: Root, paths: readonly string[]): MissingM
     const isVisible = identityIfVisible(point) !== undefined;
     // systemd creates the point of a unit.
     if (!isVisible && one.unit === undefined) continue;
-    if (!mounted.includes(realPathOf(point))) return { ...one, point, source };
+    if (!mounted.includes(resolveLinks(point))) return { ...one, point, source };
     if (isVisible && source && identityIfVisible(source) && !isSameFile(point, source))
       return { ...one, point, source, isOccupied: true };
   }
@@ -85,7 +85,7 @@ export function findMissingMount(root: Root, paths: readonly string[]): MissingM
 
 /** Returns the first mount that the database or the WAL of a host needs and lacks. */
 export function findUnmounted(host: Host): MissingMount | undefined {
-  const database = memberDatabaseOf(join(dataDirOf(host), MEMBER_DIRECTORY));
+  const database = memberDatabasePath(join(dataDirOf(host), MEMBER_DIRECTORY));
   return findMissingMount(host.root, [database, hostWalDirOf(host)]);
 }
 

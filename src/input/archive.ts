@@ -3,7 +3,7 @@ import { type Stats, statSync } from 'node:fs';
 import { dirname, relative, sep } from 'node:path';
 import { containerOf } from '../format/archive/container.ts';
 import type { Context } from '../context.ts';
-import { streamSourceOf } from './sources.ts';
+import { findStreamSource } from './sources.ts';
 
 export interface PackedPath {
   /** Path of the archive, or the label of a stream. */
@@ -26,7 +26,7 @@ export function findPackedPath(
   options: { sizeBytes?: number | undefined },
   context: Context,
 ): PackedPath | undefined {
-  const source = streamSourceOf(operand);
+  const source = findStreamSource(operand);
   if (!source) return splitArchivePath(operand);
   const { label = operand } = source;
   return {

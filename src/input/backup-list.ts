@@ -12,7 +12,7 @@ import { isBackup } from '../datadir/locate.ts';
 import { recogniseWal } from '../datadir/paths.ts';
 import { doubtAboutNewest, FAILED_SUFFIX } from './backup-name.ts';
 import type { Context } from '../context.ts';
-import { childOf, type FolderEntry } from './folder-entry.ts';
+import { childPath, type FolderEntry } from './folder-entry.ts';
 import { type Folder, readFolder } from './folder.ts';
 import {
   type BackupLayout,
@@ -26,7 +26,7 @@ import {
   layoutOfFolder,
   reasonToSkip,
   timeInName,
-  zoneErrorOf,
+  zoneUncertaintyMs,
 } from './layouts.ts';
 import { locate } from './location.ts';
 import { isLocalDirectory } from './operand.ts';
@@ -153,8 +153,8 @@ async function statRemoteDatabase(
   if (!isS3Url(folder)) return undefined;
   const { statObject } = await import('./s3/read.ts');
   return (
-    (await statObject(childOf(folder, 'member/snap/db'), context)) ??
-    (await statObject(childOf(folder, 'snap/db'), context))
+    (await statObject(childPath(folder, 'member/snap/db'), context)) ??
+    (await statObject(childPath(folder, 'snap/db'), context))
   );
 }
 
@@ -179,11 +179,11 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
   const deltaCount = folder.entries.filter(({ name }) => isDelta(name)).length;
   if (deltaCount > 0) {
     const reason = `${plural(deltaCount, 'delta')} of gardener, which etcdkit does not read`;
-    list.skipped.push({ path: childOf(folder.path, 'Incr-*'), reason, isKnown: true });
+    list.skipped.push({ path: childPath(folder.path, 'Incr-*'), reason, isKnown: true });
   }
   for (const entry of folder.entries.filter(({ name }) => !isDelta(name))) {
     const { name, sizeBytes, modifiedMs } = entry;
-    const path = childOf(folder.path, name);
+    const path = childPath(folder.path, name);
     const known = findSkipReason([name, [...parents, name].join('/'), path], layout, walk.isExcluded);
     const reason = reasonToSkip(name);
     if (known !== undefined) list.skipped.push({ path, reason: known, isKnown: true });
@@ -194,13 +194,16 @@ async function addFolder(list: BackupList, folder: Folder, parents: string[], wa
   const expected = layout?.folder?.backup;
   const isLost = list.backups.length === countBefore && folder.entries.every(({ name }) => name !== expected);
   if (expected !== undefined && isLost && !walk.isExcluded(expected))
-    list.backups.push({ path: childOf(folder.path, expected), modifiedMs: newestModifiedMs(folder.entries) });
+    list.backups.push({
+      path: childPath(folder.path, expected),
+      modifiedMs: newestModifiedMs(folder.entries),
+    });
 
   list.backups.push(...backupsLostBesideCompanions(folder, walk));
 
   while (directories.length > 0) {
     const batch = directories.splice(0, LISTINGS_AT_ONCE);
-    const paths = batch.map(({ name }) => childOf(folder.path, name));
+    const paths = batch.map(({ name }) => childPath(folder.path, name));
     const inner = await Promise.all(
       paths.map(async (path) => (parents.length < DEPTH_MAX ? readSubfolder(path, walk.context) : undefined)),
     );
@@ -223,7 +226,7 @@ function backupsLostBesideCompanions({ path, entries }: Folder, { isExcluded }: 
     const isAbandoned = (file: FolderEntry): boolean =>
       isNamedAsTemporary(file.name) && Date.now() - (file.modifiedMs ?? Infinity) > WRITING_MS_MAX;
     const isLost = entries.every((file) => !file.name.startsWith(expected) || isAbandoned(file));
-    return isLost ? { path: childOf(path, expected), modifiedMs } : [];
+    return isLost ? { path: childPath(path, expected), modifiedMs } : [];
   });
 }
 
@@ -237,14 +240,16 @@ function backupsOfMember(
   const [backup] = backupIn(folder);
   // Writing the backup can be the last change of the folder, but the member is older.
   if (backup) return [{ ...own, modifiedMs: backup.modifiedMs }, backup];
-  return folder && name !== undefined && isNightly ? [own, { ...own, path: childOf(own.path, name) }] : [own];
+  return folder && name !== undefined && isNightly
+    ? [own, { ...own, path: childPath(own.path, name) }]
+    : [own];
 }
 
 /** Returns the backup that a layout has put into a copy of a data directory. */
 function backupIn(folder: Folder | undefined): ListedBackup[] {
   const name = folder && layoutOfFolder(basename(folder.path), [])?.folder?.backup;
   const entry = folder?.entries.find((candidate) => candidate.name === name);
-  return entry ? [{ ...entry, path: childOf(folder!.path, entry.name) }] : [];
+  return entry ? [{ ...entry, path: childPath(folder!.path, entry.name) }] : [];
 }
 
 /** Returns the files beside a member that are named like backups. */
@@ -258,7 +263,7 @@ async function datedFilesIn(folder: Folder | undefined, { exclude }: ListOptions
   );
   return [
     ...backupIn(folder),
-    ...dated.map((entry) => ({ ...entry, path: childOf(folder!.path, entry.name) })),
+    ...dated.map((entry) => ({ ...entry, path: childPath(folder!.path, entry.name) })),
   ];
 }
 
@@ -282,7 +287,7 @@ function newestModifiedMs(entries: readonly FolderEntry[]): number | undefined {
 /** Returns the time in a name from a layout, unless it is in the future. A copy or an upload gives the file a new time. */
 function pastTimeInName(path: string, nowMs: number): number | undefined {
   const timeMs = isNamedAsBackup(path) ? timeInName(path) : NaN;
-  return timeMs <= nowMs + CLOCK_SKEW_MS + zoneErrorOf(path) ? timeMs : undefined;
+  return timeMs <= nowMs + CLOCK_SKEW_MS + zoneUncertaintyMs(path) ? timeMs : undefined;
 }
 
 /** Orders files from oldest to newest: by the name for a layout, and otherwise by the modification time. An unknown time comes last. */
@@ -331,13 +336,13 @@ export const looksLikeBackup = ({ path }: ListedBackup): boolean =>
   isS3Url(path) || isBackup(path) || isArchive(path);
 
 /** Returns the newest backup. Returns undefined if no local file looks like a backup. */
-export function newestBackupOf({ backups }: BackupList): ListedBackup | undefined {
+export function findNewestBackup({ backups }: BackupList): ListedBackup | undefined {
   const { ordered, postdated } = byTime(backups);
   return backups.some(looksLikeBackup) ? (ordered.at(-1) ?? postdated.at(-1)) : undefined;
 }
 
 /** Returns a backup whose time in the future makes the order unknown, if there is one. */
-export function postdatedBackupOf({ backups }: BackupList): ListedBackup | undefined {
+export function findPostdatedBackup({ backups }: BackupList): ListedBackup | undefined {
   return backups.length > 1 ? byTime(backups).postdated[0] : undefined;
 }
 

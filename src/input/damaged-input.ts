@@ -3,7 +3,7 @@ import { isFile } from '../base/fs/directory.ts';
 import { ToolError } from '../errors.ts';
 import type { Context } from '../context.ts';
 import { type InputOptions, OpenedInput, openInput } from './input.ts';
-import { streamSourceOf } from './sources.ts';
+import { findStreamSource } from './sources.ts';
 
 /** Like `openInput`, but treats a file whose first sector is unreadable as a plain file. */
 export async function openDamagedInput(
@@ -15,7 +15,7 @@ export async function openDamagedInput(
     return await openInput(path, options, context);
   } catch (error) {
     const cause = error instanceof ToolError ? (error.cause as NodeJS.ErrnoException | undefined) : undefined;
-    if (cause?.code !== 'EIO' || streamSourceOf(path) || !isFile(path)) throw error;
+    if (cause?.code !== 'EIO' || findStreamSource(path) || !isFile(path)) throw error;
     return new OpenedInput(path, options, context);
   }
 }

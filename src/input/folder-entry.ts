@@ -12,7 +12,7 @@ export interface FolderEntry {
 }
 
 /** Returns the path or URL of `name` in a folder. */
-export function childOf(folder: string, name: string): string {
+export function childPath(folder: string, name: string): string {
   if (!isS3Url(folder)) return join(folder, name);
   return name === '.' ? folder : `${folder.replace(/\/$/, '')}/${name}`;
 }

@@ -14,7 +14,7 @@ import { findMemberDir } from '../datadir/paths.ts';
 import { isV2Database, V2_DATABASE_SIZE_MAX } from '../datadir/v2-backup.ts';
 import type { Context } from '../context.ts';
 import { isLevelFile } from './file-type.ts';
-import { childOf, type FolderEntry } from './folder-entry.ts';
+import { childPath, type FolderEntry } from './folder-entry.ts';
 import { type BackupLayout, layoutOfFolder, mayBeKubespray } from './layouts.ts';
 import { isS3Url } from './s3/url.ts';
 
@@ -74,7 +74,7 @@ function looksLikeMember(path: string, entries: readonly FolderEntry[]): boolean
 
 /** A data directory can have lost its database, or have received that of a v2 backup, so the WAL counts too. */
 async function holdsV2Backup(folder: string, context: Context): Promise<boolean> {
-  const database = await readDatabaseKind(childOf(folder, MEMBER_DATABASE), context);
+  const database = await readDatabaseKind(childPath(folder, MEMBER_DATABASE), context);
   const hasLayoutName = layoutOfFolder(basename(resolve(folder)), []) !== undefined;
   if (database === 'other' || (database === 'absent' && !hasLayoutName)) return false;
   const wal = await readWalKind(folder, context);
@@ -96,7 +96,7 @@ async function readDatabaseKind(path: string, context: Context): Promise<'v2' | 
 
 /** Returns `v3` if the WAL has a v3 request, and `unknown` if it is damaged before the first one, or is in S3. */
 async function readWalKind(folder: string, context: Context): Promise<'v2' | 'v3' | 'unknown'> {
-  const walDir = childOf(folder, `${MEMBER_DIRECTORY}/${WAL_DIRECTORY}`);
+  const walDir = childPath(folder, `${MEMBER_DIRECTORY}/${WAL_DIRECTORY}`);
   if ((await listFolder(walDir, context)).length === 0) return 'v2';
   if (isS3Url(folder)) return 'unknown';
   const { readUsableWal } = await import('../datadir/wal-reading.ts');

@@ -14,11 +14,11 @@ import { Pacer } from '../base/work/pacer.ts';
 import { type Finding, ToolError, UsageError } from '../errors.ts';
 import type { ArchiveLimits } from '../format/archive/archive.ts';
 import { isInUse } from '../datadir/assert-stopped.ts';
-import { fingerprintOf } from '../datadir/fingerprint.ts';
-import { databaseOf, findLevelDatabase, levelLockPath } from '../datadir/locate.ts';
+import { readMemberFingerprint } from '../datadir/fingerprint.ts';
+import { locateDatabase, findLevelDatabase, levelLockPath } from '../datadir/locate.ts';
 import {
   findMemberDir,
-  memberDatabaseOf,
+  memberDatabasePath,
   type InputKind,
   type InputPaths,
   recognise,
@@ -28,7 +28,7 @@ import {
 import { splitArchivePath, type PackedPath, findPackedPath } from './archive.ts';
 import type { Context } from '../context.ts';
 import { assertSound } from './damage.ts';
-import { childOf } from './folder-entry.ts';
+import { childPath } from './folder-entry.ts';
 import type { Folder } from './folder.ts';
 import { assertNotDelta, assertNotGardenerFolder, describeLaterDeltas } from './gardener.ts';
 import type { LevelCheck } from './level.ts';
@@ -36,7 +36,7 @@ import { locate, type Location } from './location.ts';
 import type { Manifest } from './manifest.ts';
 import { isS3Url } from './s3/url.ts';
 import type { Scratch, ScratchOrigin } from './scratch.ts';
-import { streamSourceOf } from './sources.ts';
+import { findStreamSource } from './sources.ts';
 
 export interface InputOptions {
   /** Whether the caller changes the input. A folder of backups is then not read as the backup in it. */
@@ -80,7 +80,7 @@ export async function openInput(
 }
 
 async function noteFileCause(input: OpenedInput, causes: Map<string, ToolError>): Promise<void> {
-  const path = input.isFile ? input.path : memberDatabaseOf(findMemberDir(input.path) ?? input.path);
+  const path = input.isFile ? input.path : memberDatabasePath(findMemberDir(input.path) ?? input.path);
   const { findFileCause } = await import('./file-cause.ts');
   const pacer = new Pacer({ signal: input.context.signal });
   const cause = await findFileCause({ path, isUnpacked: true, isOfMember: !input.isFile }, pacer);
@@ -103,7 +103,7 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
     return new OpenedInput(operand, options, context);
 
   const prepare = async (): Promise<Scratch> => {
-    const scratch = new (await import('./scratch.ts')).Scratch(displayNameOf(operand), context);
+    const scratch = new (await import('./scratch.ts')).Scratch(inputDisplayName(operand), context);
     await scratch.prepare(
       { ...origin, archive: origin?.archive && { ...origin.archive, walInner } },
       options,
@@ -150,7 +150,7 @@ function borrowed(scratch: Scratch, options: InputOptions): OpenedInput {
 /** Returns the backup in a folder that its layout makes for one backup. */
 function findOnlyBackup({ path, layout, entries }: Folder): string | undefined {
   const entry = entries.find(({ name }) => name === layout?.folder?.backup);
-  return entry && childOf(path, entry.name);
+  return entry && childPath(path, entry.name);
 }
 
 function severalBackups(url: string): ToolError {
@@ -203,8 +203,8 @@ export function sharingInputs(context: Context): Context & AsyncDisposable {
 }
 
 /** Returns the name by which a suggested command refers to the input. */
-export function displayNameOf(operand: string): string {
-  return streamSourceOf(operand)?.label ? STREAM_NAME : operand;
+export function inputDisplayName(operand: string): string {
+  return findStreamSource(operand)?.label ? STREAM_NAME : operand;
 }
 
 export class OpenedInput implements Disposable {
@@ -277,7 +277,7 @@ export class OpenedInput implements Disposable {
 
   /** Path of the database, for commands that read nothing else. Throws if a directory has none. */
   get database(): string {
-    return this.databaseCopy ?? databaseOf(this.path);
+    return this.databaseCopy ?? locateDatabase(this.path);
   }
 
   /** Returns whether a server runs on the database. */
@@ -288,7 +288,7 @@ export class OpenedInput implements Disposable {
 
   /** Returns a string that changes with every write to the WAL or the raft snapshots. */
   fingerprint(): string {
-    return fingerprintOf(this.files);
+    return readMemberFingerprint(this.files);
   }
 
   /** Notifies the operator if the input is a directory, of which the command reads only the database. */

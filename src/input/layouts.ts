@@ -133,7 +133,7 @@ export function timeInName(path: string, modifiedMs = 0): number {
 }
 
 /** Returns by how much {@link timeInName} can be off, in milliseconds. A name without a zone can have a local time. */
-export function zoneErrorOf(path: string): number {
+export function zoneUncertaintyMs(path: string): number {
   const [name = '', folder = ''] = path.split('/').toReversed();
   const match = longestDateIn(name) ?? longestDateIn(folder, { needsTime: true });
   const hasZone = match && (match[8] !== undefined || match.input[match.index + match[1]!.length] === 'Z');

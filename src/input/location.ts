@@ -6,7 +6,7 @@ import type { Context } from '../context.ts';
 import type { FolderEntry } from './folder-entry.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { isS3Url, parseS3Url } from './s3/url.ts';
-import { streamSourceOf } from './sources.ts';
+import { findStreamSource } from './sources.ts';
 
 /** All fields are absent for a local file and for a stream. */
 export interface Location {
@@ -24,7 +24,7 @@ export async function locate(operand: string, context: Context): Promise<Locatio
       hint: 'pass s3://BUCKET/KEY, or download the file with curl and pass its path',
     });
   try {
-    const isFolder = !streamSourceOf(operand) && isDirectory(operand);
+    const isFolder = !findStreamSource(operand) && isDirectory(operand);
     return isFolder ? { folder: await readFolder(operand, context) } : {};
   } catch (error) {
     if (error instanceof ToolError) return {};

@@ -11,7 +11,7 @@ import { parseSnapName } from '../format/snap/file.ts';
 import { parseSegmentName } from '../format/wal/name.ts';
 import { splitArchivePath } from './archive.ts';
 import { DisplayNames } from '../base/text/display-names.ts';
-import { streamSourceOf } from './sources.ts';
+import { findStreamSource } from './sources.ts';
 
 export interface LinkedMember {
   /** The data directory. */
@@ -24,7 +24,7 @@ export interface LinkedMember {
 export function linkLooseFiles(paths: readonly string[]): LinkedMember {
   const places = new Map<string, string>();
   for (const path of paths) {
-    const stream = streamSourceOf(path);
+    const stream = findStreamSource(path);
     if (stream) throw new UsageError('usage.arguments', `${stream.label ?? path} must be bundled by itself`);
     if (splitArchivePath(path)?.inner)
       throw new UsageError('usage.arguments', `${path} is in an archive, which must be bundled by itself`);

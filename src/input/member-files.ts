@@ -139,7 +139,7 @@ export function listRenamedSegments(walDir: string): Segment[] {
 }
 
 /** Returns the index of a raft snapshot or of its database, even if the file name has a suffix such as `.broken`. */
-export function snapIndexOf(path: string): number | undefined {
+export function parseSnapIndex(path: string): number | undefined {
   const name = /^.+?\.snap/.exec(basename(path))?.[0] ?? '';
   return parseSnapName(name)?.index ?? parseReceivedName(`${name}.db`);
 }

@@ -28,11 +28,11 @@ const STREAM_SOURCES: readonly StreamSource[] = [
 ];
 
 /** Returns the source of a stream, or undefined if the operand is a local path. */
-export function streamSourceOf(operand: string): StreamSource | undefined {
+export function findStreamSource(operand: string): StreamSource | undefined {
   return STREAM_SOURCES.find((source) => source.matches(operand));
 }
 
 /** Returns the local path that an operand names, or undefined for a stream. */
-export function localPathOf(operand: string): string | undefined {
-  return streamSourceOf(operand) ? undefined : operand;
+export function toLocalPath(operand: string): string | undefined {
+  return findStreamSource(operand) ? undefined : operand;
 }

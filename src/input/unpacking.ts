@@ -26,7 +26,7 @@ import { Contents } from './contents.ts';
 import type { Context } from '../context.ts';
 import { assertSound } from './damage.ts';
 import { HEAD_SIZE } from './file-type.ts';
-import { childOf } from './folder-entry.ts';
+import { childPath } from './folder-entry.ts';
 import { readFolder } from './folder.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
 import { isNamedAsBackup, mayBeKubespray, parseGardenerName } from './layouts.ts';
@@ -154,7 +154,7 @@ async function unpackSelection(
   if (openStream && writer.sizeBytes === 0 && damage.length === 0) throw emptyFile(path);
   for (const lost of contents.lostBackups(directories)) {
     const message = `${path} lacks ${lost}, so ${name} may not be the newest backup`;
-    const hint = `to use that one, pass ${argument(childOf(packed.address, name))}`;
+    const hint = `to use that one, pass ${argument(childPath(packed.address, name))}`;
     damage.push({ code: 'bundle.part', severity: 'lossy', message, where: { file: path }, hint });
   }
   const place = join(directory, name);
@@ -164,7 +164,7 @@ async function unpackSelection(
   if (rest !== '' && !splitArchivePath(place)) throw nothingAt(packed);
   return {
     place,
-    address: childOf(packed.address, name),
+    address: childPath(packed.address, name),
     rest,
     sizeBytes: writer.sizeBytes,
     damage,
@@ -266,7 +266,7 @@ function chosen(contents: Contents, packed: PackedFile, count: number): string {
     const selectors = choices
       .flatMap((choice) => contents.selectingPath(choice) ?? [])
       .sort((a, b) => rank(a) - rank(b));
-    const names = selectors.slice(0, SHOWN_CHOICES).map((name) => argument(childOf(address, name)));
+    const names = selectors.slice(0, SHOWN_CHOICES).map((name) => argument(childPath(address, name)));
     const rest = selectors.length - names.length;
     const other = selectors.length < choices.length ? '; for the files around them, unpack the archive' : '';
     throw new UsageError(

@@ -10,7 +10,7 @@ import { FileSource } from '../base/fs/source.ts';
 import { type StagedFile, stageFile } from '../base/fs/staging.ts';
 import { UsageError } from '../errors.ts';
 import type { Context } from '../context.ts';
-import { assertOutputName, formOf } from './name.ts';
+import { assertOutputName, detectOutputForm } from './name.ts';
 import { assertAbsent, assertOutside } from './path.ts';
 
 const PRIVATE_MODE = 0o600;
@@ -33,7 +33,7 @@ export class OutputFile {
     this.#canReplace = options.canReplace ?? false;
     this.#context = context;
     assertOutputName(name, 'stream', 'this operation');
-    if (formOf(name) === 'stdout') {
+    if (detectOutputForm(name) === 'stdout') {
       if (!context.stdout) throw new UsageError('usage', 'the context has no standard output');
       return;
     }
@@ -43,7 +43,7 @@ export class OutputFile {
 
   /** Lets `fill` write and verify the plain content, and then commits it. A failure of `fill` leaves no output. */
   async write<T>(fill: (staged: StagedFile) => T | Promise<T>): Promise<T> {
-    const form = formOf(this.#name);
+    const form = detectOutputForm(this.#name);
     const path = form === 'stdout' ? join(tmpdir(), 'etcdkit-stdout') : this.#name;
     using staged = stageFile(this.#context.disk, path, { mode: PRIVATE_MODE });
     const result = await fill(staged);
@@ -61,7 +61,7 @@ export class OutputFile {
   async #send(path: string): Promise<void> {
     const { signal, progress, stdout } = this.#context;
     using source = new FileSource(path);
-    const isStdout = formOf(this.#name) === 'stdout';
+    const isStdout = detectOutputForm(this.#name) === 'stdout';
     const chunks = extentChunks(source, {
       signal,
       progress: progress?.(isStdout ? 'sending' : 'compressing'),

@@ -22,7 +22,7 @@ const ACCEPTED: Readonly<Record<OutputKind, readonly OutputForm[]>> = {
   archive: ['plain', 'stdout', 'gzip', 'packed'],
 };
 
-export function formOf(name: string): OutputForm {
+export function detectOutputForm(name: string): OutputForm {
   if (STDOUT_NAMES.includes(name)) return 'stdout';
   if (PACKED_SUFFIX.test(name)) return 'packed';
   return /\.gz$/i.test(name) ? 'gzip' : 'plain';
@@ -35,7 +35,7 @@ export function assertOutputName(name: string, kind: OutputKind, label: string):
   };
   if (/^[a-z][a-z0-9]+:\//i.test(name))
     refuse('to this URL', 'pass a local path; only the command backup writes to s3://BUCKET/PREFIX');
-  const form = formOf(name);
+  const form = detectOutputForm(name);
   if (form === 'stdout') {
     if (!ACCEPTED[kind].includes(form)) refuse('to standard output', 'give a path');
   } else if (!ACCEPTED[kind].includes(form)) {

@@ -1,7 +1,7 @@
 /** Checks the path of a target before a command writes to it. */
 import { dirname, join, resolve } from 'node:path';
 import { entryAt, isFile, listNames, nearestExisting } from '../base/fs/directory.ts';
-import { identityOf } from '../base/fs/open-file-holders.ts';
+import { readFileIdentity } from '../base/fs/open-file-holders.ts';
 import { RefusedError, UsageError } from '../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 
@@ -53,7 +53,7 @@ export function assertOutside(output: string, ...inputs: readonly string[]): voi
 /** Returns the device and inode of a file. Returns undefined on error; opening the file reports that error later. */
 function identify(path: string): string | undefined {
   try {
-    const file = identityOf(path);
+    const file = readFileIdentity(path);
     return file && `${file.dev} ${file.ino}`;
   } catch {
     return undefined;

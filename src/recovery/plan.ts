@@ -6,7 +6,7 @@ import type { Pacer } from '../base/work/pacer.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { OTHER_WRITES, decodeV3Request } from '../check/agreement/writes.ts';
 import { CorruptError, type ErrorCode, RefusedError, ToolError, UnsupportedError } from '../errors.ts';
-import { dataVersionOf } from '../datadir/data-version.ts';
+import { detectDataVersion } from '../datadir/data-version.ts';
 import type { Replay } from '../datadir/replay.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
 import { findDisputedKeys } from '../replay/comparison.ts';
@@ -301,7 +301,7 @@ async function startPlanning(
   if (foreign && !options.ignoreClusterId) throw foreign;
   if (foreign) warnings.push(`${foreign.message}; the result can mix the data of two clusters`);
   const applied = trees.map((tree) => ({ index: tree!.index!, term: tree!.schema.term }));
-  const version = dataVersionOf(schema, wals[0]?.wal, '3.5');
+  const version = detectDataVersion(schema, wals[0]?.wal, '3.5');
   const readable = { databases, wals, wal: new MergedWal(wals, applied), version, pacer };
   const { targetVersion = version, keepTail = false } = options;
   return { ...readable, candidates: await listCandidates(readable), targetVersion, keepTail, derived };

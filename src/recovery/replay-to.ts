@@ -3,7 +3,7 @@ import { fromLatin1, latin1 } from '../base/bytes/order.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { ToolError } from '../errors.ts';
 import type { WalEntry } from '../datadir/effective-wal.ts';
-import { voterIdsOf } from '../datadir/membership.ts';
+import { listVoterIds } from '../datadir/membership.ts';
 import { type Replay, replayEntries } from '../datadir/replay.ts';
 import { resolveUntil } from '../replay/until.ts';
 import type { Applier } from '../store/apply/applier.ts';
@@ -74,7 +74,7 @@ export async function replayTo(
   const isAtGoal = (): boolean => revision >= goal.revision || (point?.index ?? 0) >= goal.index;
   function* select({ cluster, keys }: Applier): Generator<WalEntry> {
     for (const entry of wal.entriesAfter(base.point!, {
-      voters: () => voterIdsOf(cluster.members()),
+      voters: () => listVoterIds(cluster.members()),
       keepTail,
     })) {
       yield salvaged ? withLostCompares(entry, salvaged) : entry;

@@ -24,9 +24,9 @@ import { BoltFile } from '../format/bolt/file.ts';
 import { isFreelistDamage } from '../format/bolt/freelist.ts';
 import { withOlderMeta } from '../format/bolt/meta.ts';
 import { parseSnapName, receivedName } from '../format/snap/file.ts';
-import { dataVersionOf } from '../datadir/data-version.ts';
+import { detectDataVersion } from '../datadir/data-version.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
-import { fingerprintOf } from '../datadir/fingerprint.ts';
+import { readMemberFingerprint } from '../datadir/fingerprint.ts';
 import type { InputPaths } from '../datadir/paths.ts';
 import { assertContinues } from '../datadir/replay.ts';
 import { schemaOfBolt } from '../datadir/schema-reader.ts';
@@ -75,7 +75,7 @@ type Choice = Pick<Base, 'kind' | 'database' | 'schema' | 'warnings' | 'damage'>
  * `RefusedError` if the WAL belongs to another cluster or begins too late.
  */
 export async function openBase(input: InputPaths, options: BaseOptions): Promise<Base> {
-  const fingerprint = fingerprintOf(input);
+  const fingerprint = readMemberFingerprint(input);
   const files: Database[] = [];
   const open = (path: string): Database => {
     files.push(openDatabase(path));
@@ -83,7 +83,8 @@ export async function openBase(input: InputPaths, options: BaseOptions): Promise
   };
   const handle = {
     assertUnchanged(): void {
-      if (fingerprintOf(input) !== fingerprint) throw changedWhileRead({ source: { name: input.database } });
+      if (readMemberFingerprint(input) !== fingerprint)
+        throw changedWhileRead({ source: { name: input.database } });
       for (const file of files) assertUnchanged(file);
     },
     close: (): void => files.forEach((file) => file.close()),
@@ -175,7 +176,7 @@ function* fallbacks(
   // An empty database is a candidate only if the WAL has a normal entry. A WAL without one could belong to a restored
   // member and be cut off before the record of the restore.
   if (wal.whyIncomplete === undefined && wal.hasNormalEntry)
-    yield ['empty database', () => emptyDatabase(path, dataVersionOf(undefined, wal))];
+    yield ['empty database', () => emptyDatabase(path, detectDataVersion(undefined, wal))];
 }
 
 /** Throws unless the candidate is undamaged and agrees with the WAL. */

@@ -39,7 +39,7 @@ export async function findDeletion(
     isGone = record.isTombstone;
     const requestedAt = isGone
       ? undefined
-      : deletionTimeOf(decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object);
+      : deleteRequestTime(decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object);
     if (isGone || requestedAt !== undefined)
       found ??= {
         revision: record.main,
@@ -54,7 +54,7 @@ export async function findDeletion(
 }
 
 /** Returns the time of the delete request. Kubernetes stores the end of the grace period instead. */
-export function deletionTimeOf(object: JsonObject | undefined): string | undefined {
+export function deleteRequestTime(object: JsonObject | undefined): string | undefined {
   const { deletionTimestamp, deletionGracePeriodSeconds } = membersOf(object?.['metadata']);
   if (typeof deletionTimestamp !== 'string') return undefined;
   const time = new Date(Date.parse(deletionTimestamp) - Number(deletionGracePeriodSeconds ?? 0) * 1000);

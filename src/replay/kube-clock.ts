@@ -73,7 +73,7 @@ async function bracket(
     const key = latin1(value, record.keyStart, record.keyEnd);
     if (record.isTombstone || !isDecoded(key)) return;
     const { object } = decodeKubeValue(value.subarray(record.valueStart, record.valueEnd));
-    clock.add(record.main, newestTimeOf(object), isLeaseKey(key));
+    clock.add(record.main, lastChangeTime(object), isLeaseKey(key));
   });
   const dated = clock.dated();
   const count = partitionPoint(dated, (point) => point.timeMs <= limitMs);
@@ -81,7 +81,7 @@ async function bracket(
 }
 
 /** Returns the newest time at which the object was changed, or 0 if it has none. */
-export function newestTimeOf(object: JsonObject = {}): number {
+export function lastChangeTime(object: JsonObject = {}): number {
   const { creationTimestamp, managedFields } = membersOf(object['metadata']);
   const renewal = object['kind'] === 'Lease' ? membersOf(object['spec'])['renewTime'] : undefined;
   const times = [creationTimestamp, renewal, ...itemsOf(managedFields).map(({ time }) => time)];

@@ -2,7 +2,7 @@
 import { plural } from '../base/text/humanize.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { countWrites } from '../check/agreement/writes.ts';
-import { dataVersionOf } from '../datadir/data-version.ts';
+import { detectDataVersion } from '../datadir/data-version.ts';
 import { type Replay, replayWal } from '../datadir/replay.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
@@ -48,7 +48,7 @@ export async function replayMember(
 ): Promise<{ rows: Overlay; replay: MemberReplay }> {
   const { kind, schema, wal } = base;
   const commit = keepTail ? wal.lastIndex : base.commit;
-  const dataVersion = dataVersionOf(schema, wal);
+  const dataVersion = detectDataVersion(schema, wal);
   const version = targetVersion ?? dataVersion;
   const rows = new Overlay(view);
   const replay = await replayWal(rows, wal, {

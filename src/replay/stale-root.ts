@@ -7,7 +7,7 @@ import type { Pacer } from '../base/work/pacer.ts';
 import { isForeignWal } from '../check/agreement/position.ts';
 import { ignoreDamage } from '../errors.ts';
 import { readMetas, withOlderMeta } from '../format/bolt/meta.ts';
-import { dataVersionOf } from '../datadir/data-version.ts';
+import { detectDataVersion } from '../datadir/data-version.ts';
 import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { replayWal } from '../datadir/replay.ts';
 import { schemaOfView } from '../datadir/schema-reader.ts';
@@ -36,7 +36,7 @@ export async function hasStaleRoot(source: Source, wal: EffectiveWal, pacer: Pac
     if (consistentIndex + 1 < wal.firstIndex) return true;
     await assertUndamaged(olderSource, pacer);
     const { revision } = await replayWal(rows, wal, {
-      version: dataVersionOf(live, wal),
+      version: detectDataVersion(live, wal),
       commit: older.index,
       upTo: older.index,
       hasTerm: false,

@@ -105,7 +105,7 @@ export class State {
    */
   readonly settle: () => void;
 
-  constructor(fields: Omit<State, 'valueOf' | 'valueParts' | 'assertDigest'>) {
+  constructor(fields: Omit<State, 'readValue' | 'valueParts' | 'assertDigest'>) {
     this.path = fields.path;
     this.input = fields.input;
     this.databaseName = fields.databaseName;
@@ -125,7 +125,7 @@ export class State {
   }
 
   /** Returns the value of a live key. */
-  valueOf(entry: KeyEntry): Uint8Array {
+  readValue(entry: KeyEntry): Uint8Array {
     const [only = new Uint8Array()] = this.valueParts(entry, Infinity);
     return only;
   }

@@ -61,7 +61,7 @@ export function exitStatusOf(error: unknown): ExitStatus {
   return isInterruption(error) ? 'interrupted' : 'failed';
 }
 
-export function exitCodeOf(ending: ExitStatus, style: Style, error?: unknown): number {
+export function toExitCode(ending: ExitStatus, style: Style, error?: unknown): number {
   if (!style.compat) return EXIT_CODES[ending];
   const byCode = error instanceof ToolError ? UPSTREAM_BY_CODE[error.code] : undefined;
   return byCode ?? UPSTREAM_EXIT_CODES[ending];
@@ -73,7 +73,7 @@ function isInterruption(error: unknown): boolean {
 }
 
 /** Returns the fields of any thrown value that a script receives. */
-export function failureOf(error: unknown): {
+export function describeFailure(error: unknown): {
   code: ErrorCode;
   message: string;
   where?: Where | undefined;
@@ -105,7 +105,7 @@ export function describeError(
   }
   if (style.compat) return `Error: ${error.upstream ?? error.message}\n`;
 
-  const { message, where: place, hint } = failureOf(error);
+  const { message, where: place, hint } = describeFailure(error);
   const where = place ? describeWhere(place) : '';
   const { steps } = error;
   return [

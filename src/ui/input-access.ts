@@ -10,7 +10,7 @@ export function identityFlags(paths: readonly string[]): ShellText {
 }
 
 /** Throws if an identity file is unreadable, or holds no secret key of age. */
-export function inputAccessOf({
+export function readInputAccess({
   flags,
   given,
 }: Pick<FlagCall<{}>, 'flags' | 'given'>): Pick<Context, 'identities' | 'inputFlags' | 'networkTimeoutMs'> {

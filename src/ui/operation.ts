@@ -12,7 +12,7 @@ import type { Flags, FlagValues } from './flags.ts';
 import { iterate } from './iterate.ts';
 import { type CamelCase, type DamageOptions, type Filled, type RunOptions, toOptions } from './options.ts';
 import { DamageReport } from './print/damage.ts';
-import { formatOf, type ResultText, writeResult } from './print/printer.ts';
+import { chooseFormat, type ResultText, writeResult } from './print/printer.ts';
 
 /** An operation: `(...inputs, options, context)`. No parameter may have a default, because their number is counted. */
 type Operation = (...parameters: never[]) => Promise<unknown>;
@@ -140,7 +140,7 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
       const call = withPositions(definition.flags, given);
       // An unknown format fails before the work. A command with formats of its own checks them itself.
       const ignoresFormat = definition.ignoresFormatUpstream && call.style.compat;
-      if (!('write-out' in definition.flags) && !ignoresFormat) formatOf(call);
+      if (!('write-out' in definition.flags) && !ignoresFormat) chooseFormat(call);
       const { perform, finish } = startCommand(definition, call);
       const print = (result: Result<Op>): ExitStatus => {
         const status = definition.status?.(result) ?? 'good';

@@ -2,7 +2,7 @@
 import { fstatSync, statSync } from 'node:fs';
 import { isFile } from '../base/fs/directory.ts';
 import { UsageError } from '../errors.ts';
-import { assertOutputName, formOf, type OutputKind } from '../output/name.ts';
+import { assertOutputName, detectOutputForm, type OutputKind } from '../output/name.ts';
 import { isTerminalOutput, withStdoutReserved } from './output.ts';
 
 const STDOUT = 1;
@@ -25,7 +25,7 @@ export function withOutputs<T>(
   run: () => Promise<T>,
 ): Promise<T> {
   for (const { name, kind, label } of outputs) assertOutputName(name, kind, label);
-  const piped = outputs.find(({ name }) => formOf(name) === 'stdout');
+  const piped = outputs.find(({ name }) => detectOutputForm(name) === 'stdout');
   if (!piped) return run();
   if (isTerminalOutput(STDOUT)) {
     throw new UsageError('usage.arguments', `${piped.label} cannot write to a terminal`, {

@@ -47,18 +47,18 @@ export interface Surroundings {
   flag?: string | undefined;
 }
 
-export function styleOf(compat: SupportedVersion | undefined): Style {
+export function createStyle(compat: SupportedVersion | undefined): Style {
   if (compat === undefined) return { shapes: TOOLS_VERSION, program: 'etcdkit' };
   return { compat, shapes: compat, program: 'etcdutl' };
 }
 
 /** Returns the style. Throws `usage` for an unknown etcdutl version. */
 export function chooseStyle({ programPath, variable, flag }: Surroundings): Style {
-  if (isNamedEtcd(programPath)) return { ...styleOf(undefined), isEtcd: true };
-  if (flag !== undefined) return styleOf(readCompat(flag, flagText('compat')));
-  if (variable !== undefined && variable !== '') return styleOf(readCompat(variable, COMPAT_VARIABLE));
+  if (isNamedEtcd(programPath)) return { ...createStyle(undefined), isEtcd: true };
+  if (flag !== undefined) return createStyle(readCompat(flag, flagText('compat')));
+  if (variable !== undefined && variable !== '') return createStyle(readCompat(variable, COMPAT_VARIABLE));
   const name = programPath.slice(Math.max(programPath.lastIndexOf('/'), programPath.lastIndexOf('\\')) + 1);
-  return styleOf(/^etcdutl(\.[cm]?js)?$/.test(name) ? TOOLS_VERSION : undefined);
+  return createStyle(/^etcdutl(\.[cm]?js)?$/.test(name) ? TOOLS_VERSION : undefined);
 }
 
 /** Returns whether the executable, or the link to it, is named `etcd`. */

@@ -14,7 +14,7 @@ export interface Terminal {
 }
 
 /** Describes stdout. Colours require a terminal and are disabled by `NO_COLOR` (no-color.org). */
-export function terminalOf(environment: Readonly<Record<string, string | undefined>>): Terminal {
+export function detectTerminal(environment: Readonly<Record<string, string | undefined>>): Terminal {
   const isTerminal = isTerminalOutput(STDOUT);
   const isPlain = !isTerminal || (environment['NO_COLOR'] ?? '') !== '' || environment['TERM'] === 'dumb';
   return {

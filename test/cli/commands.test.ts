@@ -3,7 +3,13 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readCommandLine } from '../../src/cli/argv.ts';
-import { COMMAND_NAMES, commandsOf, FIRST_WORDS, loadCommands, NOUNS } from '../../src/cli/commands.ts';
+import {
+  COMMAND_NAMES,
+  listCommandsUnder,
+  FIRST_WORDS,
+  loadCommands,
+  NOUNS,
+} from '../../src/cli/commands.ts';
 import { CTL_FLAGS } from '../../src/commands/ctl/global-flags.ts';
 import { CTL_COMMANDS } from '../../src/commands/ctl/table.ts';
 import { type Flags, flagValues } from '../../src/ui/flags.ts';
@@ -21,7 +27,7 @@ test('lists every command under its own name, with a short summary', () => {
     COMMAND_NAMES,
   );
   for (const { summary } of commands) assert.ok(summary.length <= 80, summary);
-  for (const noun of FIRST_WORDS) if (commandsOf(noun).length > 0) assert.ok(NOUNS[noun], noun);
+  for (const noun of FIRST_WORDS) if (listCommandsUnder(noun).length > 0) assert.ok(NOUNS[noun], noun);
 });
 
 test('every example is valid and fits on one line', async () => {

@@ -1,8 +1,8 @@
 /** Runs `serve` on a disk that starts failing on SIGUSR2: `node serve-victim.js ILLNESS --flag=value…`. */
 import type { CommandCall } from '../../src/ui/command.ts';
-import { describeError, exitStatusOf, endWith, exitCodeOf } from '../../src/ui/exit.ts';
+import { describeError, exitStatusOf, endWith, toExitCode } from '../../src/ui/exit.ts';
 import { serveWith } from '../../src/commands/serve/run-server.ts';
-import { styleOf } from '../../src/ui/style.ts';
+import { createStyle } from '../../src/ui/style.ts';
 import { startServer } from '../../src/server/server.ts';
 import { ailingDisk, ILLNESSES } from '../support/ailing-disk.ts';
 
@@ -11,7 +11,7 @@ const ailing = ailingDisk();
 process.on('SIGUSR2', () => {
   ailing.illness = ILLNESSES[name as keyof typeof ILLNESSES];
 });
-const style = styleOf(undefined);
+const style = createStyle(undefined);
 const given = new Map(
   flags.map((flag) => {
     const [, key, value] = /^--([^=]+)=(.*)$/.exec(flag)!;
@@ -24,5 +24,5 @@ try {
   endWith(0);
 } catch (error) {
   process.stderr.write(describeError(error, style));
-  endWith(exitCodeOf(exitStatusOf(error), style, error));
+  endWith(toExitCode(exitStatusOf(error), style, error));
 }

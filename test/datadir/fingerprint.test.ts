@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fingerprintOf } from '../../src/datadir/fingerprint.ts';
+import { readMemberFingerprint } from '../../src/datadir/fingerprint.ts';
 import type { WalPaths } from '../../src/datadir/paths.ts';
 import { scratch } from '../support/scratch.ts';
 
@@ -40,24 +40,24 @@ const changes: Array<[what: string, change: (at: { wal: string; snap: string }) 
 for (const [what, change] of changes) {
   test(`changes after ${what}`, (t) => {
     const { input, ...at } = plant(t);
-    const before = fingerprintOf(input);
-    assert.equal(fingerprintOf(input), before);
+    const before = readMemberFingerprint(input);
+    assert.equal(readMemberFingerprint(input), before);
     change(at);
-    assert.notEqual(fingerprintOf(input), before);
+    assert.notEqual(readMemberFingerprint(input), before);
   });
 }
 
 test('ignores writes to the database', (t) => {
   const { input, snap } = plant(t);
-  const before = fingerprintOf(input);
+  const before = readMemberFingerprint(input);
   appendFileSync(join(snap, 'db'), 'x');
-  assert.equal(fingerprintOf(input), before);
+  assert.equal(readMemberFingerprint(input), before);
 });
 
 test('ignores missing directories and dangling links', (t) => {
   const { input, wal, snap } = plant(t);
   symlinkSync('/nonexistent/file', join(snap, 'link'));
   rmSync(wal, { recursive: true });
-  assert.match(fingerprintOf(input), /1\.snap/);
-  assert.doesNotMatch(fingerprintOf(input), /link|wal/);
+  assert.match(readMemberFingerprint(input), /1\.snap/);
+  assert.doesNotMatch(readMemberFingerprint(input), /link|wal/);
 });

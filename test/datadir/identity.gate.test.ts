@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { openFile } from '../../src/base/fs/source.ts';
 import { listSegments } from '../../src/format/wal/reader.ts';
-import { walOwnerOf } from '../../src/datadir/identity.ts';
+import { readWalOwner } from '../../src/datadir/identity.ts';
 import { BoltView } from '../../src/store/backend/bolt-view.ts';
 import { schemaRows } from '../../src/store/backend/stored-rows.ts';
 import { decodeSchema } from '../../src/store/schema/state.ts';
@@ -29,7 +29,7 @@ for (const version of VERSIONS) {
       const rows = new BoltView(source);
       const { members } = decodeSchema(schemaRows(rows), { file: path });
       const ids = members.map(({ id }) => id);
-      assert.deepEqual(walOwnerOf(rows, ids, log), expected);
+      assert.deepEqual(readWalOwner(rows, ids, log), expected);
       source.close();
     }
   });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { databaseOf, findLevelDatabase } from '../../src/datadir/locate.ts';
+import { locateDatabase, findLevelDatabase } from '../../src/datadir/locate.ts';
 import { scratch } from '../support/scratch.ts';
 
 const cases: Array<[what: string, files: string[], path: string, found: string]> = [
@@ -18,7 +18,7 @@ for (const [what, files, path, found] of cases) {
       mkdirSync(dirname(join(root, file)), { recursive: true });
       writeFileSync(join(root, file), '');
     }
-    assert.equal(databaseOf(join(root, path)), join(root, found));
+    assert.equal(locateDatabase(join(root, path)), join(root, found));
   });
 }
 
@@ -27,18 +27,18 @@ test('a link to a directory is followed', (t) => {
   mkdirSync(join(root, 'data/snap'), { recursive: true });
   writeFileSync(join(root, 'data/snap/db'), '');
   symlinkSync(join(root, 'data'), join(root, 'link'));
-  assert.equal(databaseOf(join(root, 'link')), join(root, 'link/snap/db'));
+  assert.equal(locateDatabase(join(root, 'link')), join(root, 'link/snap/db'));
 });
 
 test('rejects a missing path', (t) => {
   const path = join(scratch(t), 'none');
-  assert.throws(() => databaseOf(path), { code: 'io.not-found' });
+  assert.throws(() => locateDatabase(path), { code: 'io.not-found' });
 });
 
 test('rejects a directory without a database, with a hint', (t) => {
   const root = scratch(t);
   mkdirSync(join(root, 'member/snap'), { recursive: true });
-  assert.throws(() => databaseOf(root), {
+  assert.throws(() => locateDatabase(root), {
     code: 'kind.unknown',
     message: /member\/snap\/db/,
     hint: /data directory/,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { encodeMember, type Member } from '../../src/format/proto/member-json.ts';
-import { clusterOf, describeDifferences, membershipDifferences } from '../../src/datadir/membership.ts';
+import { currentCluster, describeDifferences, membershipDifferences } from '../../src/datadir/membership.ts';
 import { obstaclesTo } from '../../src/datadir/upgrade.ts';
 import { RESTORED, restoredMemberDir, unpacked, VERSIONS } from '../support/fixtures.ts';
 import { copyFixture, copyMember, editRows } from '../support/member-copy.ts';
@@ -51,7 +51,7 @@ for (const version of ['3.5', '3.6', '3.7'] as const) {
     const { state } = await membersIn(dataDir);
     assert.equal(describeDifferences(membershipDifferences(state)), '4d is no longer a member');
     assert.deepEqual(
-      clusterOf(state).members.map(({ id }) => id),
+      currentCluster(state).members.map(({ id }) => id),
       state.schema.members.map(({ id }) => id).filter((id) => id !== 77n),
     );
     // One vote of two is not a majority. With a second real member, two of three would be.

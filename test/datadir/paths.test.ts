@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { databaseOf } from '../../src/datadir/locate.ts';
+import { locateDatabase } from '../../src/datadir/locate.ts';
 import { recognise, recogniseWal } from '../../src/datadir/paths.ts';
 import { asNobody } from '../support/as-nobody.ts';
 import { needs } from '../support/needs.ts';
@@ -121,7 +121,7 @@ test('reports a permission error for the data directory of another user', (t) =>
   const denied = { code: 'io.permission', message: /permission denied/ };
   try {
     assert.throws(() => asNobody(() => recognise(join(root, 'data'))), denied);
-    assert.throws(() => asNobody(() => databaseOf(join(root, 'data'))), denied);
+    assert.throws(() => asNobody(() => locateDatabase(join(root, 'data'))), denied);
   } finally {
     chmodSync(member, 0o700);
   }

@@ -6,7 +6,7 @@ import {
   type BackupList,
   listBackups,
   type ListOptions,
-  newestBackupOf,
+  findNewestBackup,
 } from '../../src/input/backup-list.ts';
 import { plainContext } from '../../src/context.ts';
 import { plantMember } from '../check/directories.ts';
@@ -52,7 +52,7 @@ test('finds the newest backup among all files that verify checks', async (t) => 
   copyFileSync(fixture('snap/snap-3.6.db'), join(folder, 'old.db'));
   utimesSync(join(folder, 'old.db'), 1, 1);
   copyFileSync(fixture('datadir/datadir-3.6.tar.gz'), join(folder, 'new.tar.gz'));
-  assert.equal(newestBackupOf(await listOf(folder))?.path, join(folder, 'new.tar.gz'));
+  assert.equal(findNewestBackup(await listOf(folder))?.path, join(folder, 'new.tar.gz'));
 });
 
 test('lists the dated files beside a stray member for the nightly check', async (t) => {

@@ -9,7 +9,7 @@ import { type Finding, ToolError, UnsupportedError } from '../../src/errors.ts';
 import type { ArchiveLimits } from '../../src/format/archive/archive.ts';
 import { plainContext } from '../../src/context.ts';
 import { openInput, sharingInputs } from '../../src/input/input.ts';
-import { inPlacePathOf } from '../../src/input/operand.ts';
+import { requireLocalPath } from '../../src/input/operand.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { restoreSnapshot } from '../../src/commands/restore/restore.ts';
 import { verifySnapshot } from '../../src/commands/verify/verify.ts';
@@ -195,8 +195,8 @@ describe('an input', () => {
 
   test('rejects an archive for operations that write in place', () => {
     const path = given('written.db.gz', gzipSync(backup));
-    assert.throws(() => inPlacePathOf(path, 'defrag'), { code: 'kind.packed' });
-    inPlacePathOf(given('written.db', backup), 'defrag');
+    assert.throws(() => requireLocalPath(path, 'defrag'), { code: 'kind.packed' });
+    requireLocalPath(given('written.db', backup), 'defrag');
   });
 
   test('ignores the entries of GNU tar that hold no file', async () => {

@@ -9,7 +9,7 @@ import { adviceText } from '../../src/check/advice.ts';
 import type { VerifyReport } from '../../src/check/report.ts';
 import { plainContext } from '../../src/context.ts';
 import { openInput } from '../../src/input/input.ts';
-import { inPlacePathOf } from '../../src/input/operand.ts';
+import { requireLocalPath } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
 import { checkUpgrade } from '../../src/commands/upgrade-check/upgrade-check.ts';
@@ -64,7 +64,7 @@ test('reads a LevelDB directly, in a member directory and in an archive', async 
   writeFileSync(packed, gzipSync(tarOf(Object.fromEntries(files) as Record<string, Uint8Array>)));
   for (const path of [level, join(level, 'member'), bare, packed])
     assert.deepEqual(await hashkv(path, newest, context), expected, path);
-  assert.throws(() => inPlacePathOf(packed, 'defrag'), { code: 'kind.packed', message: /is an archive/ });
+  assert.throws(() => requireLocalPath(packed, 'defrag'), { code: 'kind.packed', message: /is an archive/ });
 });
 
 test('restores a LevelDB member with its WAL to an etcd data directory', async () => {

@@ -18,7 +18,7 @@ import {
   MANIFEST_NAME,
   MANIFEST_SIZE_MAX,
 } from '../../src/input/manifest.ts';
-import { inPlacePathOf } from '../../src/input/operand.ts';
+import { requireLocalPath } from '../../src/input/operand.ts';
 import { createBundle } from '../../src/commands/bundle/bundle.ts';
 import type { VerifyResult } from '../../src/commands/verify/result.ts';
 import { verifySnapshot } from '../../src/commands/verify/verify.ts';
@@ -264,7 +264,7 @@ test('does not pass over a database or a WAL beside a good backup', async (t) =>
 });
 
 test('refuses to change standard input in place', () => {
-  assert.throws(() => inPlacePathOf('-', 'defrag'), { code: 'kind.packed' });
+  assert.throws(() => requireLocalPath('-', 'defrag'), { code: 'kind.packed' });
 });
 
 test('checks the manifest of a bundle below a folder', async (t) => {

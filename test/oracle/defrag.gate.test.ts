@@ -7,7 +7,7 @@ import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { realDisk } from '../../src/base/fs/disk.ts';
 import { lockExclusive } from '../../src/base/fs/lock.ts';
-import { identityOf, writersOf } from '../../src/base/fs/open-file-holders.ts';
+import { readFileIdentity, findWriterPids } from '../../src/base/fs/open-file-holders.ts';
 import { verify } from '../../src/check/verify.ts';
 import { ToolError } from '../../src/errors.ts';
 import { plainContext } from '../../src/context.ts';
@@ -310,7 +310,7 @@ test(
       startQuick('3.6', { dataDir }),
       /exited before it was healthy[^]*invalid database/,
     );
-    await until(() => writersOf(identityOf(path)!).length > 0);
+    await until(() => findWriterPids(readFileIdentity(path)!).length > 0);
     // `defrag` would see this etcd and refuse. In a container it does not, and takes these steps.
     copyFileSync(path, `${path}.new`);
     assert.ok(invalidateAfter(realDisk(), path, () => renameSync(`${path}.new`, path)));

@@ -36,7 +36,7 @@ async function see(path: string, options: Partial<StateOptions> = {}, meanwhile?
       keys[entry.key] = text;
     }
     for (const entry of directory.live())
-      assert.equal(Buffer.from(state.valueOf(entry)).toString('latin1'), keys[entry.key]);
+      assert.equal(Buffer.from(state.readValue(entry)).toString('latin1'), keys[entry.key]);
     meanwhile?.();
     return { keys, revision: state.revision, appliedFromLog: state.appliedFromLog, findings };
   });

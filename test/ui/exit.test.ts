@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMPARISON_EXIT_CODES, describeError, exitStatusOf, exitCodeOf } from '../../src/ui/exit.ts';
-import { styleOf } from '../../src/ui/style.ts';
+import { COMPARISON_EXIT_CODES, describeError, exitStatusOf, toExitCode } from '../../src/ui/exit.ts';
+import { createStyle } from '../../src/ui/style.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../src/errors.ts';
 
-const native = styleOf(undefined);
-const compat = styleOf('3.6');
+const native = createStyle(undefined);
+const compat = createStyle('3.6');
 
 test('maps errors to native and etcdutl exit codes', () => {
   const cases: [unknown, native: number, compat: number][] = [
@@ -24,11 +24,11 @@ test('maps errors to native and etcdutl exit codes', () => {
     ['thrown text', 1, 1],
   ];
   for (const [error, nativeCode, compatCode] of cases) {
-    assert.equal(exitCodeOf(exitStatusOf(error), native, error), nativeCode, String(error));
-    assert.equal(exitCodeOf(exitStatusOf(error), compat, error), compatCode, String(error));
+    assert.equal(toExitCode(exitStatusOf(error), native, error), nativeCode, String(error));
+    assert.equal(toExitCode(exitStatusOf(error), compat, error), compatCode, String(error));
   }
-  assert.equal(exitCodeOf('good', native), 0);
-  assert.equal(exitCodeOf('good', compat), 0);
+  assert.equal(toExitCode('good', native), 0);
+  assert.equal(toExitCode('good', compat), 0);
 });
 
 test('reserves exit code 1 for a difference in comparisons', () => {

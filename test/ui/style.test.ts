@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chooseStyle, styleOf } from '../../src/ui/style.ts';
+import { chooseStyle, createStyle } from '../../src/ui/style.ts';
 
 test('defaults to the native style', () => {
   assert.deepEqual(chooseStyle({ programPath: '/usr/bin/etcdkit' }), { shapes: '3.6', program: 'etcdkit' });
-  assert.deepEqual(chooseStyle({ programPath: '/usr/bin/etcdkit', variable: '' }), styleOf(undefined));
-  assert.deepEqual(chooseStyle({ programPath: '' }), styleOf(undefined));
+  assert.deepEqual(chooseStyle({ programPath: '/usr/bin/etcdkit', variable: '' }), createStyle(undefined));
+  assert.deepEqual(chooseStyle({ programPath: '' }), createStyle(undefined));
 });
 
 test('enables compatibility by program name; the variable and the flag override it', () => {

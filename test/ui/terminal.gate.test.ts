@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { terminalOf } from '../../src/ui/terminal.ts';
+import { detectTerminal } from '../../src/ui/terminal.ts';
 
 test('reports no width and no colours for a pipe', () => {
   // Uses a child process, because the stdout of the test runner may be a terminal.
@@ -14,6 +14,6 @@ test('reports no width and no colours for a pipe', () => {
 });
 
 test('disables colours with NO_COLOR', () => {
-  assert.equal(terminalOf({ NO_COLOR: '1' }).paint('red', 'x'), 'x');
-  assert.equal(terminalOf({ TERM: 'dumb' }).paint('red', 'x'), 'x');
+  assert.equal(detectTerminal({ NO_COLOR: '1' }).paint('red', 'x'), 'x');
+  assert.equal(detectTerminal({ TERM: 'dumb' }).paint('red', 'x'), 'x');
 });

@@ -83,7 +83,7 @@ export function isDirectory(path: string): boolean {
 }
 
 /** Resolves the links in the part of a path that exists. Returns the absolute path if that fails. */
-export function realPathOf(path: string): string {
+export function resolveLinks(path: string): string {
   try {
     const existing = nearestExisting(resolve(path));
     return join(realpathSync(existing), relative(existing, resolve(path)));

@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RefusedError, ToolError } from '../../errors.ts';
 import { isDirectory, isFile } from './directory.ts';
 import { ioError } from './io-error.ts';
-import { type FileIdentity, identityOf } from './open-file-holders.ts';
+import { type FileIdentity, readFileIdentity } from './open-file-holders.ts';
 import { withResolved } from './resolution.ts';
 
 const RETRY_MS = 50;
@@ -140,7 +140,7 @@ export function isSegmentLocked(path: string): boolean {
 function describeHolder(path: string): string | undefined {
   let pid: string | undefined;
   try {
-    const file = identityOf(path);
+    const file = readFileIdentity(path);
     // `/proc/locks` is slow to read on a busy host, so it is read only if the file exists.
     pid =
       file &&

@@ -13,13 +13,14 @@ export interface FileIdentity {
 }
 
 /** Returns the identity of the file at `path`, or undefined if the file does not exist. */
-export function identityOf(path: string): FileIdentity | undefined {
+export function readFileIdentity(path: string): FileIdentity | undefined {
   const stat = statSync(path, { bigint: true, throwIfNoEntry: false });
   return stat && { dev: stat.dev, ino: stat.ino };
 }
 
-/** Like {@link identityOf}, but returns undefined for any error. */
-export const identityIfVisible = (path: string): FileIdentity | undefined => attempt(() => identityOf(path));
+/** Like {@link readFileIdentity}, but returns undefined for any error. */
+export const identityIfVisible = (path: string): FileIdentity | undefined =>
+  attempt(() => readFileIdentity(path));
 
 /** Returns whether two paths lead to one existing file, also through a link or a bind mount. */
 export function isSameFile(path: string, otherPath: string): boolean {
@@ -31,7 +32,7 @@ export function isSameFile(path: string, otherPath: string): boolean {
  * Returns the pids of other processes that have the file open for writing. Misses processes that the system hides, such
  * as those of other users or containers.
  */
-export function writersOf(file: FileIdentity): number[] {
+export function findWriterPids(file: FileIdentity): number[] {
   return process.platform === 'darwin' ? writersByLsof(file) : findHolderPids(file, isWritable);
 }
 
@@ -51,7 +52,7 @@ function writersByLsof({ dev, ino }: FileIdentity): number[] {
   return [...writers];
 }
 
-/** Like {@link writersOf}, for the processes that hold a flock on the file. A child inherits the lock of its parent. */
+/** Like {@link findWriterPids}, for the processes that hold a flock on the file. A child inherits the lock of its parent. */
 export const findLockerPids = (file: FileIdentity): number[] =>
   findHolderPids(file, (fdinfo) => /^lock:\s+\d+: FLOCK /m.test(fdinfo));
 

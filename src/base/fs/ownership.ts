@@ -9,7 +9,7 @@ export interface FileAttributes {
   owner: Owner | undefined;
 }
 
-export function fileAttributesOf(path: string): FileAttributes {
+export function readFileAttributes(path: string): FileAttributes {
   const { mode, uid, gid } = withResolved(path, 'read', (at) => statSync(at));
   return { mode: mode & 0o777, owner: { uid, gid } };
 }
@@ -18,7 +18,7 @@ export function fileAttributesOf(path: string): FileAttributes {
  * Returns the owner of `path` or of its nearest existing parent. Returns undefined if no chown is needed, or if the
  * process is not root.
  */
-export function ownerOf(path: string): Owner | undefined {
+export function readOwner(path: string): Owner | undefined {
   const { uid, gid } = statSync(nearestExisting(path));
   const isRoot = process.getuid?.() === 0;
   return isRoot && (uid !== 0 || gid !== process.getgid?.()) ? { uid, gid } : undefined;
@@ -26,11 +26,11 @@ export function ownerOf(path: string): Owner | undefined {
 
 /**
  * Returns the owner for a new target at `path` that is created from the member at `from`. The target inherits the owner
- * of that member. Falls back to `ownerOf(path)` if the target already exists, or if `from` is undefined, as it is when
+ * of that member. Falls back to `readOwner(path)` if the target already exists, or if `from` is undefined, as it is when
  * the input is an archive.
  */
 export function inheritedOwner(from: string | undefined, path: string): Owner | undefined {
-  return (from !== undefined && !entryAt(path) ? ownerOf(from) : undefined) ?? ownerOf(path);
+  return (from !== undefined && !entryAt(path) ? readOwner(from) : undefined) ?? readOwner(path);
 }
 
 /**

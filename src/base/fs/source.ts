@@ -40,7 +40,7 @@ export function readAt(source: Source, offset: number, length: number): Uint8Arr
 }
 
 /** Returns a view of the first `size` bytes of `source`. Closing it closes `source`. */
-export function prefixOf(source: Source, size: number): Source {
+export function limitSource(source: Source, size: number): Source {
   return {
     name: source.name,
     size: Math.min(size, source.size),

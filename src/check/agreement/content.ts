@@ -17,7 +17,7 @@ import {
 import { KeptParts } from './kept-parts.ts';
 import { checkLastWrite, type Description, lostWrite } from './last-write.ts';
 import { createAccessJudge } from './restrictions.ts';
-import { changeOf, keyOfChange, RevisionReader } from './revisions.ts';
+import { toStoredChange, keyOfChange, RevisionReader } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import { findUnreachedWrite } from './unreached-write.ts';
 import { differingPart, firstWrittenKey, flatten, decodeV3Request, toWriteOp } from './writes.ts';
@@ -98,7 +98,8 @@ async function leaseBefore(
   await eachRecord(rows, { pacer }, (record, { value }) => {
     const { main, keyStart, keyEnd, isEmpty } = record;
     if (isEmpty || main >= revision || keyEnd - keyStart !== key.length) return;
-    if (compareBytes(value.subarray(keyStart, keyEnd), key) === 0) lease = changeOf(record, value).lease;
+    if (compareBytes(value.subarray(keyStart, keyEnd), key) === 0)
+      lease = toStoredChange(record, value).lease;
   });
   return lease;
 }

@@ -30,7 +30,7 @@ import type { AlignmentInput } from './alignment.ts';
 import { listCertainOps, type LaterState, recordBefore } from './certain-ops.ts';
 import { findLastGrants, MissingKeys } from './missing-keys.ts';
 import type { WriteAccess } from './restrictions.ts';
-import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
+import { toStoredChange, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import {
   damageBetween,
@@ -407,7 +407,7 @@ class LiveValues {
     const revision = encodeRevision(this.#revision, this.#keys.words[this.#keys.at + SUB]!);
     const bytes = this.#subject.rows.get('key', revision)!;
     this.#record.decodeValue(bytes, 0, bytes.length);
-    return changeOf(this.#record, bytes);
+    return toStoredChange(this.#record, bytes);
   }
 }
 

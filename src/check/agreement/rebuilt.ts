@@ -5,7 +5,7 @@
 import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { lease } from '../../format/proto/leasepb.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import { replayWal } from '../../datadir/replay.ts';
 import { isSameTtl } from '../../store/apply/leases.ts';
 import { THROWAWAY_PASSWORD_COST } from '../../store/apply/users.ts';
@@ -32,7 +32,7 @@ const ROW_NAMES: Record<string, (key: Buffer) => string> = {
 export async function compareRebuilt({ file, rows, schema, wal, sink, pacer }: Subject): Promise<boolean> {
   if (wal.whyIncomplete !== undefined || wal.lastForcedIndex > 0) return false;
   const { consistentIndex: upTo = 0 } = schema;
-  const empty = new BoltView(emptyDatabase(file, dataVersionOf(schema, wal)).source);
+  const empty = new BoltView(emptyDatabase(file, detectDataVersion(schema, wal)).source);
   const rebuilt = new NewestRecords(empty, rows);
   // Replay with the rules of etcd 3.4. That version skips the most checks, so the replay finds every request whose
   // outcome depends on the etcd version.

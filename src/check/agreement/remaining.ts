@@ -10,7 +10,7 @@ import {
   type RequestOp,
   type AlarmMember,
 } from '../../format/proto/rpcpb.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import type { WalEntry } from '../../datadir/effective-wal.ts';
 import { entriesToApply } from '../../datadir/replay.ts';
 import { Applier } from '../../store/apply/applier.ts';
@@ -44,7 +44,7 @@ export async function checkRemaining(
   const backend = new Overlay(rows);
   const keys = appliesWrites ? await MvccStore.open(backend, pacer) : new MvccStore(backend);
   const applier = new Applier(backend, keys, { hasTerm: false, passwordCost: THROWAWAY_PASSWORD_COST });
-  const rules = REPLAY_RULES[dataVersionOf(schema, wal)];
+  const rules = REPLAY_RULES[detectDataVersion(schema, wal)];
   const trial = {
     applier,
     memberIds: knownMemberIds(subject),

@@ -18,7 +18,7 @@ export interface StoredChange {
 }
 
 /** Returns the change that `record` has decoded from `bytes`. */
-export function changeOf(record: RecordView, bytes: Uint8Array): StoredChange {
+export function toStoredChange(record: RecordView, bytes: Uint8Array): StoredChange {
   const { keyStart, keyEnd, valueStart, valueEnd, isTombstone } = record;
   const lease = record.hasLease ? record.lease : 0n;
   return { bytes, keyStart, keyEnd, valueStart, valueEnd, isTombstone, lease };
@@ -95,7 +95,7 @@ export class RevisionReader {
       const problem =
         record.decodeRevision(key, 0, key.length) ?? record.decodeValue(bytes, start, start + value.length);
       if (problem) throw malformedRecord(problem);
-      const change = changeOf(record, bytes);
+      const change = toStoredChange(record, bytes);
       const changes = revisions[record.main - first];
       if (changes) changes.push(change);
       else revisions[record.main - first] = [change];

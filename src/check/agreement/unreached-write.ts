@@ -15,7 +15,7 @@ import { BoltView } from '../../store/backend/bolt-view.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import type { AlignmentInput } from './alignment.ts';
 import { type Description, lostWrite } from './last-write.ts';
-import { changeOf, keyOfChange, type StoredChange } from './revisions.ts';
+import { toStoredChange, keyOfChange, type StoredChange } from './revisions.ts';
 import type { Subject } from './subject.ts';
 import { canProduce, flatten, REVOCATION, decodeV3Request, toWriteOp } from './writes.ts';
 
@@ -71,7 +71,7 @@ async function scanFirstChange(revision: number, file: PagedFile): Promise<Store
       if (record.decodeRevision(leaf.bytes, leaf.keyStart(i), leaf.keySize(i))) return;
       if (record.main !== revision) continue;
       const value = leaf.value(i).slice();
-      if (!record.decodeValue(value, 0, value.length)) found = changeOf(record, value);
+      if (!record.decodeValue(value, 0, value.length)) found = toStoredChange(record, value);
     }
   });
   return found;

@@ -1,6 +1,6 @@
 /** The `auth ls` command. */
 import { defineOperation } from '../../ui/operation.ts';
-import { formatOf, writeResult } from '../../ui/print/printer.ts';
+import { chooseFormat, writeResult } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { authRows, authText, goDocument } from './print.ts';
 
@@ -20,7 +20,7 @@ export const authLsCommand = defineOperation({
   entries: authRows,
   async run(call, { perform, print }) {
     const result = await perform();
-    if (!call.style.compat || formatOf(call) !== 'json') return print(result);
+    if (!call.style.compat || chooseFormat(call) !== 'json') return print(result);
     return writeResult(call, goDocument(result), {});
   },
 });

@@ -23,7 +23,7 @@ import { exceedsRatio } from '../../format/archive/archive.ts';
 import { formatId } from '../../format/ids.ts';
 import { type BackupName, describeFall, formatBackupName, parseBackupName } from '../../input/backup-name.ts';
 import type { Context } from '../../context.ts';
-import { childOf } from '../../input/folder-entry.ts';
+import { childPath } from '../../input/folder-entry.ts';
 import { readFolder } from '../../input/folder.ts';
 import { isS3Url } from '../../input/s3/url.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
@@ -135,7 +135,7 @@ export async function backup(
   const isUnchecked = damage !== undefined && leavesUnchecked(damage);
   const suffix = damage ? (isUnchecked ? '.unchecked' : '.damaged') : '';
   const name = formatBackupName(fetched, encryption !== undefined) + suffix;
-  const path = childOf(folder, name);
+  const path = childPath(folder, name);
   await destination.store(name, packed, createCheck(path));
 
   const { expired, falls, good } = planRetention(entries, name, options.keep);
@@ -158,7 +158,7 @@ export async function backup(
 
   let { failure } = pruning;
   for (const fall of falls) {
-    const paths = [fall.before, fall.after].map((side) => childOf(folder, side.name));
+    const paths = [fall.before, fall.after].map((side) => childPath(folder, side.name));
     const message = `${describeFall(fall)}, so ${paths.join(' and ')} are kept until you delete them`;
     if (fall.after.name === name)
       failure = new CorruptError('backup.regressed', message, {
@@ -175,7 +175,7 @@ export async function backup(
     revision,
     keyCount,
     sizeBytes: packed.size,
-    prunedPaths: pruning.removed.map((removed) => childOf(folder, removed)),
+    prunedPaths: pruning.removed.map((removed) => childPath(folder, removed)),
     keptCount: good.filter((stored) => !pruning.removed.includes(stored.name)).length,
     warnings,
     failure: failure?.code ?? null,

@@ -1,6 +1,6 @@
 /** The `backup` command. */
 import type { ToolError } from '../../errors.ts';
-import { locationOf } from '../../input/operand.ts';
+import { operandDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { type CommandSteps, defineOperation } from '../../ui/operation.ts';
@@ -66,7 +66,7 @@ async function run(
   file?.assertMetricsPath(output!, []);
   const context = await call.context();
   const writeMetrics = (result: BackupResult | undefined): void => {
-    const text = metricsText(backupGauges(result), locationOf(call.operands[0]!));
+    const text = metricsText(backupGauges(result), operandDirectory(call.operands[0]!));
     if (file) file.writeMetricsFile(output!, text, context);
     else if (format === 'prometheus') writeReport(text);
   };

@@ -8,7 +8,7 @@ import { isTemporaryName, withFinalNames } from '../../base/fs/temporary-name.ts
 import { argument, sh } from '../../base/text/shell.ts';
 import { type ErrorCode, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { childOf } from '../../input/folder-entry.ts';
+import { childPath } from '../../input/folder-entry.ts';
 import { isS3Url } from '../../input/s3/url.ts';
 import { assertOutputName } from '../../output/name.ts';
 import { NAME_START } from '../../input/backup-name.ts';
@@ -58,11 +58,11 @@ function inDirectory(directory: string, { disk, signal }: Context): BackupDestin
     disk.syncDirectory(dirname(path));
   };
   const remove = async (name: string): Promise<void> =>
-    unless('io.not-found', () => disk.remove(childOf(directory, name)));
+    unless('io.not-found', () => disk.remove(childPath(directory, name)));
   return {
     async store(name, content, check) {
       create(resolve(directory));
-      using staged = stageFile(disk, childOf(directory, name), { mode: FILE_MODE });
+      using staged = stageFile(disk, childPath(directory, name), { mode: FILE_MODE });
       let size = 0;
       for await (const chunk of extentChunks(content, { signal })) {
         staged.write(chunk, size);
@@ -98,7 +98,7 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
   }
   return {
     async store(name, content, check) {
-      const url = childOf(prefix, name);
+      const url = childPath(prefix, name);
       let isStored = false;
       try {
         await writeObject(url, content, context);
@@ -122,9 +122,9 @@ async function inS3(prefix: string, context: Context): Promise<BackupDestination
         throw new ToolError(error.code, message, { hint: 'delete that object if it exists', cause: error });
       }
     },
-    remove: (name) => removeObject(childOf(prefix, name), context),
+    remove: (name) => removeObject(childPath(prefix, name), context),
     async leftovers() {
-      const start = childOf(prefix, NAME_START);
+      const start = childPath(prefix, NAME_START);
       return (await listUploads(start, context)).map((upload) => ({
         name: upload.url.slice(start.length - NAME_START.length),
         remove: () => abortUpload(upload, context),

@@ -28,7 +28,7 @@ import {
 } from '../../input/manifest.ts';
 import { listRenamedSegments } from '../../input/member-files.ts';
 import { existsLocally } from '../../input/operand.ts';
-import { unsupportedVersionOf } from '../../datadir/data-version.ts';
+import { findUnsupportedVersion } from '../../datadir/data-version.ts';
 import {
   chooseMemberFiles,
   type WalSummary,
@@ -94,7 +94,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
   // Omit the schema unless it was fully read. Otherwise unreadable fields would be recorded as absent.
   const schema = isKnown ? state : undefined;
   const hasVersion =
-    schema && report.facts.storageVersion !== undefined && !unsupportedVersionOf(schema, undefined);
+    schema && report.facts.storageVersion !== undefined && !findUnsupportedVersion(schema, undefined);
   const { revision } = report.facts;
   const { metadata } = log?.reader ?? {};
   const manifest = {

@@ -26,8 +26,8 @@ import { encodeManifest, type Manifest, MANIFEST_NAME } from '../../input/manife
 import { DisplayNames } from '../../base/text/display-names.ts';
 import { isLockedLevel } from '../../input/operand.ts';
 import { isInUse } from '../../datadir/assert-stopped.ts';
-import { localPathOf } from '../../input/sources.ts';
-import { fingerprintOf } from '../../datadir/fingerprint.ts';
+import { toLocalPath } from '../../input/sources.ts';
+import { readMemberFingerprint } from '../../datadir/fingerprint.ts';
 import { memberAround } from '../../datadir/locate.ts';
 import { recognise, type InputPaths } from '../../datadir/paths.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
@@ -115,13 +115,13 @@ async function create(options: CreateOptions, context: Context, opened?: OpenedI
       context,
     );
     if (container === 'db.gz') await assertNothingLost(contents, source, context);
-    const fingerprint = fingerprintOf(contents.input);
+    const fingerprint = readMemberFingerprint(contents.input);
     const files = listFiles(contents, container, context);
     const content = {
       unpackedBytes: files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       async send(write: Write) {
         await writeArchive(files, container, write);
-        if (fingerprintOf(contents.input) !== fingerprint) throw changed(source);
+        if (readMemberFingerprint(contents.input) !== fingerprint) throw changed(source);
       },
       verify: (file: string) => assertReadsBack(file, files, context.signal),
     };
@@ -176,7 +176,7 @@ async function copyFrom(
     await fetchDatabase(server, { path: scratch, hasTrailer: true }, context);
     return { path: scratch };
   }
-  const local = localPathOf(path);
+  const local = toLocalPath(path);
   const input = local === undefined ? undefined : recognise(local, { walDir });
   if (input?.memberDir === undefined || input.walDir === undefined) {
     throw new UsageError('usage.arguments', `${path} is a file, but --endpoints requires a data directory`, {

@@ -4,7 +4,7 @@ import { UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { BundleKind } from '../../input/manifest.ts';
 import type { Destination } from '../../output/delivery.ts';
-import { formOf } from '../../output/name.ts';
+import { detectOutputForm } from '../../output/name.ts';
 import { type ConnectionOptions, onlyMember, readConnection } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { RunOptions } from '../../ui/options.ts';
@@ -188,7 +188,7 @@ function readTarget(
       'usage.arguments',
       `bundle create takes either ${flagText('output')} or ${flagText('to-command')}`,
     );
-  if (stdout && formOf(output) === 'stdout') return { to: { write: stdout }, container: 'tar.gz' };
+  if (stdout && detectOutputForm(output) === 'stdout') return { to: { write: stdout }, container: 'tar.gz' };
   const container = CONTAINERS.find(([ending]) => output.endsWith(ending))?.[1];
   if (container !== undefined) return { to: { file: output }, container };
   const endings = CONTAINERS.map(([ending]) => ending).join(', ');

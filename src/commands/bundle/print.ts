@@ -1,12 +1,13 @@
 /** The text of `bundle create`. */
 import { humanizeBytes } from '../../base/text/humanize.ts';
-import { formOf } from '../../output/name.ts';
+import { detectOutputForm } from '../../output/name.ts';
 import { labeledLine as line, tookLine } from '../../ui/print/text.ts';
 import type { BundleCreateResult } from './create.ts';
 
 export function bundleText(result: BundleCreateResult): string {
   const { output, wal, parts } = result;
-  const target = output !== null && formOf(output) === 'stdout' ? 'stdout' : (output ?? result.toCommand);
+  const target =
+    output !== null && detectOutputForm(output) === 'stdout' ? 'stdout' : (output ?? result.toCommand);
   let text = `bundled ${result.paths[0] ?? result.endpoint} as ${target}\n`;
   text += line('content', describeKind(result));
   text += line('revision', describeRevision(result));

@@ -11,7 +11,7 @@ import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { assertStopped } from '../../datadir/assert-stopped.ts';
-import { memberDatabaseOf } from '../../datadir/paths.ts';
+import { memberDatabasePath } from '../../datadir/paths.ts';
 import { readSegments } from '../../datadir/reader.ts';
 import { findV2Data } from '../../datadir/v2-data.ts';
 import type { RunOptions } from '../../ui/options.ts';
@@ -56,7 +56,7 @@ export async function checkV2store(
       hint: 'use --wal-dir if the WAL is elsewhere',
     });
   }
-  assertStopped(memberDatabaseOf(memberDir));
+  assertStopped(memberDatabasePath(memberDir));
   const wal = await readSegments(segments, pacer);
   const {
     snap,

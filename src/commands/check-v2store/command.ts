@@ -3,7 +3,7 @@ import { ToolError } from '../../errors.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeOut } from '../../ui/output.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import type { CheckV2storeResult } from './check-v2store.ts';
 
@@ -29,7 +29,7 @@ export const checkV2storeCommand = defineOperation({
   async run(call, { perform, print }) {
     const result = await perform();
     // etcdutl prints its message regardless of the output format.
-    if (!call.style.compat && formatOf(call) !== 'simple') return print(result);
+    if (!call.style.compat && chooseFormat(call) !== 'simple') return print(result);
     if (result.verdict !== 'ready') throw foundError(result);
     if (!call.flags.quiet) writeOut('No custom content found in both v2store and WAL records.\n');
     return 'good';

@@ -4,7 +4,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { countPossibleRevisions } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import type { EffectiveWal, EntryRange } from '../../datadir/effective-wal.ts';
 import { replayEntries } from '../../datadir/replay.ts';
 import { committedRecords } from '../../datadir/start.ts';
@@ -151,7 +151,7 @@ async function compareStates(
   // etcd 3.4 changes leases, users and roles without advancing its consistent index.
   const isIndexExact = schemaTraitsOf(reached.schema).keepsBucketsCurrent;
   if (entryCount > 0) {
-    const version = dataVersionOf(reached.schema, wal);
+    const version = detectDataVersion(reached.schema, wal);
     const options = { version, hasTerm: false, passwordCost: THROWAWAY_PASSWORD_COST, pacer };
     const replay = await replayEntries(rows, () => wal!.entries(range), options).catch(ignoreDamage);
     if (!replay || replay.ambiguous.length + replay.disputed.length > 0) return undefined;

@@ -11,7 +11,7 @@ import { ALARM_TYPE } from '../../format/proto/rpcpb.ts';
 import { parseSnapName, receivedName } from '../../format/snap/file.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { voterIdsOf } from '../../datadir/membership.ts';
+import { listVoterIds } from '../../datadir/membership.ts';
 import { readFinalCluster } from '../../datadir/reader.ts';
 import { schemaOfBolt } from '../../datadir/schema-reader.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
@@ -96,7 +96,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
   const pacer = new Pacer({ signal: input.context.signal });
   const committedIndex = Math.max(facts.logCommit ?? 0, consistentIndex ?? 0);
   const votersAt = async (index: number): Promise<bigint[]> =>
-    voterIdsOf((stored && (await readFinalCluster(stored.schema, files, pacer, index)))?.members ?? []);
+    listVoterIds((stored && (await readFinalCluster(stored.schema, files, pacer, index)))?.members ?? []);
   const voterIds = await votersAt(Infinity);
   const hasTail = (facts.logLastIndex ?? 0) > committedIndex;
   const segments =

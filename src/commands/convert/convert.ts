@@ -4,7 +4,7 @@
  */
 import { basename, join } from 'node:path';
 import { closing } from '../../base/closing.ts';
-import { ownedDisk, ownerOf, inheritedOwner } from '../../base/fs/ownership.ts';
+import { ownedDisk, readOwner, inheritedOwner } from '../../base/fs/ownership.ts';
 import { commit, stagedList, type StagedDirectory, stageWithin } from '../../base/fs/staging.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
@@ -20,7 +20,7 @@ import {
 import type { Context } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
 import { assertStopped } from '../../datadir/assert-stopped.ts';
-import { fingerprintOf } from '../../datadir/fingerprint.ts';
+import { readMemberFingerprint } from '../../datadir/fingerprint.ts';
 import type { EngineName } from '../../store/backend/engine-name.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { rewrite } from '../../store/rewrite.ts';
@@ -30,7 +30,7 @@ import { copyFile } from '../restore/database.ts';
 import { assertFree } from '../restore/target.ts';
 import {
   type DatabaseTarget,
-  engineOf,
+  detectEngine,
   ENGINES,
   type MaintenanceEngine,
 } from '../../output/rewrite/engines.ts';
@@ -120,7 +120,7 @@ export async function convert(
 function locateFiles({ path, walDir, database, isUnpacked }: OpenedInput): InputPaths {
   return {
     isUnpacked,
-    engine: engineOf(database),
+    engine: detectEngine(database),
     database,
     member: database !== path ? listDataDir(path, walDir === undefined ? {} : { walDir }) : undefined,
   };
@@ -135,7 +135,7 @@ async function convertFile(
   pacer: Pacer,
 ): Promise<Result> {
   assertAbsent(output);
-  const { staged, target } = ENGINES[to].stageTarget(context.disk, output, ownerOf(output));
+  const { staged, target } = ENGINES[to].stageTarget(context.disk, output, readOwner(output));
   using _ = stagedList(staged);
   const result = await convertDatabase(input, { path: staged.temporary, target }, pacer);
   pacer.check();
@@ -158,7 +158,7 @@ async function convertMember(
   for (const path of [input.database, ...files.map((file) => file.path)]) assertStopped(path);
   assertNothingReceived(join(member.memberPath, SNAP_DIRECTORY));
   const around = { memberDir: member.memberPath, walDir: member.walPath };
-  const fingerprint = fingerprintOf(around);
+  const fingerprint = readMemberFingerprint(around);
   using staged = stagedList<StagedDirectory>();
   const owner = inheritedOwner(input.isUnpacked ? undefined : member.memberPath, options.output);
   const disk = ownedDisk(context.disk, owner);
@@ -172,7 +172,7 @@ async function convertMember(
   const result = await ENGINES[options.to].create(disk, path, (target) =>
     convertDatabase(input, { path, target }, pacer),
   );
-  if (fingerprintOf(around) !== fingerprint) throw changedWhileRead({ source: { name: input.path } });
+  if (readMemberFingerprint(around) !== fingerprint) throw changedWhileRead({ source: { name: input.path } });
   pacer.check();
   await commit(staged);
   return result;

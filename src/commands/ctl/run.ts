@@ -15,7 +15,7 @@ import {
   readHostConnection,
 } from '../../ui/host-flags.ts';
 import { endOutput, writeError, writeOut } from '../../ui/output.ts';
-import { styleOf } from '../../ui/style.ts';
+import { createStyle } from '../../ui/style.ts';
 import {} from '../../ui/command.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
 import { openClient } from './connect.ts';
@@ -81,7 +81,9 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
       (await runWithClient(command, args, { ...invocation, environment, host }, program)) ?? CTL_EXIT.good
     );
   } catch (error) {
-    writeError(describeError(reworded(error), styleOf(undefined), { isVerbose: isDebug, isWrapped: false }));
+    writeError(
+      describeError(reworded(error), createStyle(undefined), { isVerbose: isDebug, isWrapped: false }),
+    );
     if (error instanceof UsageError && !error.hint)
       writeError(`  hint: run ${program} ${flagText('help')}\n`);
     if (error instanceof CtlError) return error.exitCode;
@@ -142,7 +144,7 @@ async function runWithClient(
       const logFlags = { 'log-level': flags.debug ? 'debug' : undefined, 'log-format': 'console' } as const;
       return makeContext({
         flags: logFlags,
-        style: styleOf(undefined),
+        style: createStyle(undefined),
         caller: `ctl/${command.name.replace(' ', '/')}`,
       });
     },

@@ -4,7 +4,7 @@ import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineListing, type ItemPrinter } from '../../ui/operation.ts';
 import { writeError } from '../../ui/output.ts';
-import { terminalOf } from '../../ui/terminal.ts';
+import { detectTerminal } from '../../ui/terminal.ts';
 import type { ExplainedPage } from './explain.ts';
 import { noteText, toAnnotation } from './explained.ts';
 import { type DbPageItem, summarizePage, toPageItem } from './page-item.ts';
@@ -68,7 +68,7 @@ function describeUnused(shownPage: ShownPage): string | undefined {
 
 function openPrinter(call: CommandCall<typeof FLAGS>): ItemPrinter<ShownPage> {
   const { all, explain, 'format-value': format } = call.flags;
-  const terminal = terminalOf(call.environment);
+  const terminal = detectTerminal(call.environment);
   let count = 0;
   const rows = openRows<ShownPage>(call, {
     *text(shown) {

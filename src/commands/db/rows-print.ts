@@ -4,7 +4,7 @@ import type { CommandCall } from '../../ui/command.ts';
 import type { ItemPrinter } from '../../ui/operation.ts';
 import { writeBuffered, writeOut } from '../../ui/output.ts';
 import { openList } from '../../ui/print/list.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
 import type { Parts } from './byte-format.ts';
 
@@ -18,7 +18,7 @@ interface RowForms<Row> {
 
 /** Returns a row printer. Throws `usage.format` for an unknown format, so call it before opening the input. */
 export function openRows<Row>(call: CommandCall, forms: RowForms<Row>): ItemPrinter<Row> {
-  const format = formatOf(call);
+  const format = chooseFormat(call);
   if (format === 'simple') return { add: (row) => writeParts(forms.text(row)), end: () => {} };
   const list = openList(call);
   const toEntries = (row: Row): ReportEntry[] =>

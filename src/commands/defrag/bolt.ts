@@ -1,6 +1,6 @@
 /** `defrag` of a bbolt file. Rows are checked while they are copied, and the result is verified before the rename. */
-import { identityOf } from '../../base/fs/open-file-holders.ts';
-import { fileAttributesOf, ownerOf } from '../../base/fs/ownership.ts';
+import { readFileIdentity } from '../../base/fs/open-file-holders.ts';
+import { readFileAttributes, readOwner } from '../../base/fs/ownership.ts';
 import { commit, stageFile } from '../../base/fs/staging.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
@@ -78,11 +78,11 @@ async function replace(
 ): Promise<RewriteResult> {
   const { path, trailer } = database;
   const isInPlace = path === output;
-  const attributes = fileAttributesOf(path);
+  const attributes = readFileAttributes(path);
   if (isInPlace) removeUnfinished(context.disk, path);
   // A file that replaces the database must have the same owner. A separate output file gets that owner only if the
   // process runs as root.
-  else attributes.owner = ownerOf(path);
+  else attributes.owner = readOwner(path);
   using staged = stageFile(context.disk, output, replacementOptions(context.disk, output, attributes));
   const target = boltTarget(staged.file, { hasTrailer: trailer !== undefined });
   const written = await rewriteCheckingHistory(database, target, (bolt, history, output) =>
@@ -92,7 +92,7 @@ async function replace(
   pacer.check();
   assertUnchanged(database);
   if (isInPlace) {
-    const old = identityOf(path);
+    const old = readFileIdentity(path);
     await staged.lock({ timeoutMs: SWAP_LOCK_MS, noLock: true });
     // Rolls back if an etcd has opened the old file in the meantime and waits for its lock.
     await commit([staged], { log: context.log, verify: () => assertNoWriter(path, old) });

@@ -11,7 +11,7 @@ import type { Context } from '../../context.ts';
 import { runningMember } from '../../datadir/assert-stopped.ts';
 import { UsageError } from '../../errors.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
-import { inPlacePathOf } from '../../input/operand.ts';
+import { requireLocalPath } from '../../input/operand.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
 import { assertDatabase, lockDatabase } from '../../output/rewrite/exclusive.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
@@ -68,7 +68,7 @@ export async function defrag(
   assertTarget(path, options);
   const { dryRun = false, noLock, timeout } = options;
   const isInPlace = options.output === undefined;
-  const source = isInPlace && !dryRun ? inPlacePathOf(path, 'defrag') : path;
+  const source = isInPlace && !dryRun ? requireLocalPath(path, 'defrag') : path;
   using input = await openInput(source, { skipsLevelCopy: true, isInPlace }, context);
   input.assertSound();
 

@@ -1,5 +1,5 @@
 /** `defrag` of a LevelDB: rewrites it without deleted and overwritten rows. */
-import { ownerOf } from '../../base/fs/ownership.ts';
+import { readOwner } from '../../base/fs/ownership.ts';
 import { commit, stageDirectory, stagedList } from '../../base/fs/staging.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
@@ -52,7 +52,7 @@ async function toNew(
   pacer: Pacer,
   context: Context,
 ): Promise<Converted> {
-  const disk = diskLike(context.disk, path, ownerOf(path));
+  const disk = diskLike(context.disk, path, readOwner(path));
   using staged = stageDirectory(disk, output);
   const written = await rewrite(source, undefined, levelTarget(disk, staged.temporary), pacer);
   pacer.check();

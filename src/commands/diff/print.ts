@@ -9,9 +9,9 @@ import { writeBuffered, writeError } from '../../ui/output.ts';
 import { DamageReport } from '../../ui/print/damage.ts';
 import { encodeJson } from '../../ui/print/json.ts';
 import { type ListPrinter, openList } from '../../ui/print/list.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { documentOf, toEntry } from '../../ui/report-entry.ts';
-import { type Terminal, terminalOf } from '../../ui/terminal.ts';
+import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
 import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../kv/print-value-changes.ts';
 import { toLeaseId } from '../kv/stored-key.ts';
@@ -58,7 +58,7 @@ export class DiffPrinter {
 
   /** Throws `usage.format` for an unknown format. */
   constructor(call: CommandCall, options: DiffPrinterOptions) {
-    const format = formatOf(call);
+    const format = chooseFormat(call);
     // JSON output does not switch from keys to groups when there are many changes.
     const isData = format === 'json' || format === 'jsonl';
     const listing = isData && options.listing === 'short' ? 'keys' : options.listing;
@@ -99,8 +99,8 @@ const GAP = '  ';
 class DiffText implements DiffForm {
   readonly #paint: Terminal['paint'];
 
-  constructor(environment: Parameters<typeof terminalOf>[0]) {
-    this.#paint = terminalOf(environment).paint;
+  constructor(environment: Parameters<typeof detectTerminal>[0]) {
+    this.#paint = detectTerminal(environment).paint;
   }
 
   begin(before: ComparedState, after: ComparedState): void {
@@ -153,7 +153,7 @@ class DiffList implements DiffForm {
 
   constructor(call: CommandCall, options: DiffPrinterOptions) {
     this.#list = openList(call);
-    this.#isDocument = formatOf(call) === 'json';
+    this.#isDocument = chooseFormat(call) === 'json';
     this.#options = options;
   }
 

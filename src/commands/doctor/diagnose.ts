@@ -11,7 +11,7 @@ import { assertDataReachable, findHost, type HostOptions } from '../../host/find
 import type { ClientFiles, Host } from '../../host/host.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
-import { divergenceOf } from '../../datadir/divergence.ts';
+import { listDivergingChanges } from '../../datadir/divergence.ts';
 import { membershipDifferences } from '../../datadir/membership.ts';
 import { obstaclesAsIs } from '../../datadir/upgrade.ts';
 import { formatMinor, traitsOf } from '../../store/versions.ts';
@@ -100,7 +100,7 @@ async function addStaleMembers(facts: DoctorFacts, context: Context): Promise<vo
     .filter(({ kind }) => kind === 'membership' || kind === 'marked-removed')
     .map(({ message }) => message);
   if (proof.length === 0) return;
-  const canFix = divergenceOf(version, member.state, { hasFix: true }).length === 0;
+  const canFix = listDivergingChanges(version, member.state, { hasFix: true }).length === 0;
   const fix = canFix ? ({ kind: 'migrate', version: formatMinor(version) } as const) : undefined;
   facts.local = facts.local.filter(({ id }) => id !== 'data-incompatible');
   facts.local.push({ id: 'stale-members', level: 'cause', proof, fix });

@@ -16,14 +16,14 @@ import {
   EXCLUDED,
   listBackups,
   type ListOptions,
-  newestBackupOf,
+  findNewestBackup,
   noBackupError,
-  postdatedBackupOf,
+  findPostdatedBackup,
 } from '../../input/backup-list.ts';
 import type { Context } from '../../context.ts';
 import { isNamedAsText } from '../../input/layouts.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
-import { memberDatabaseOf } from '../../datadir/paths.ts';
+import { memberDatabasePath } from '../../datadir/paths.ts';
 import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
 import { freeUrls, startDrillServer } from './server.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
@@ -111,7 +111,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const restoring = { ...options, until, target, initialCluster, bump: 0, disablesAuth: true };
   const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
-  const database = memberDatabaseOf(join(dataDir, 'member'));
+  const database = memberDatabasePath(join(dataDir, 'member'));
   const stored = await hashStoredKeys(database, context);
 
   const flags = {
@@ -187,7 +187,7 @@ async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: numb
 async function chooseBackup(operand: string, options: ListOptions, context: Context): Promise<ListedBackup> {
   const list = await listBackups(operand, options, context);
   if (list.error) throw list.error;
-  const postdated = postdatedBackupOf(list);
+  const postdated = findPostdatedBackup(list);
   if (postdated)
     throw new ToolError(
       'kind.several',
@@ -196,7 +196,7 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
         hint: 'name one backup, and check the clock of the host that wrote this one',
       },
     );
-  const newest = list.isFolder ? (newestBackupOf(list) ?? list.backups.at(-1)) : undefined;
+  const newest = list.isFolder ? (findNewestBackup(list) ?? list.backups.at(-1)) : undefined;
   if (newest && list.backups.length > 1)
     context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
   if (list.isFolder && !newest) throw noBackupError(list);

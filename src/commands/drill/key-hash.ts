@@ -47,7 +47,7 @@ export function hashStoredKeys(path: string, context: Context): Promise<KeyHash>
     using keys = await KeyDirectory.read(state.rows, { disk: context.disk, pacer });
     const hash = startKeyHash();
     for (const entry of keys.live()) {
-      hash.add({ ...entry, key: Buffer.from(entry.key, 'latin1'), value: state.valueOf(entry) });
+      hash.add({ ...entry, key: Buffer.from(entry.key, 'latin1'), value: state.readValue(entry) });
       if (pacer.isDue()) await pacer.yieldIfDue();
     }
     return hash.finish(state.revision);

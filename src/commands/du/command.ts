@@ -2,7 +2,7 @@
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
-import { terminalOf } from '../../ui/terminal.ts';
+import { detectTerminal } from '../../ui/terminal.ts';
 import { spaceRows, spaceText } from './print.ts';
 
 const FLAGS = {
@@ -56,7 +56,7 @@ export const duCommand = defineOperation({
   load: async () => (await import('./du.ts')).du,
   skipsDamage: true,
   text: (result, { flags, environment }) =>
-    spaceText(result, { ...flags, width: terminalOf(environment).width }),
+    spaceText(result, { ...flags, width: detectTerminal(environment).width }),
   entries: spaceRows,
 });
 

@@ -19,7 +19,7 @@ import type { Context } from '../../context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
 import { runningMember } from '../../datadir/assert-stopped.ts';
-import { unsupportedVersionOf } from '../../datadir/data-version.ts';
+import { findUnsupportedVersion } from '../../datadir/data-version.ts';
 import { memberAround } from '../../datadir/locate.ts';
 import { describePeers } from '../../datadir/membership.ts';
 import { readFinalCluster } from '../../datadir/reader.ts';
@@ -47,7 +47,7 @@ import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { OutputFile } from '../../output/file.ts';
-import { formOf } from '../../output/name.ts';
+import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
 import { assertSchema } from '../restore/source.ts';
 import { writeBackup } from '../../output/write-backup.ts';
@@ -180,7 +180,9 @@ export async function editDatabase(
       await writeBackup({ open: () => source, inputBytes: sizeBytes }, staged, context);
       original.assertUnchanged();
     });
-    next.push(restoreCommand(formOf(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []));
+    next.push(
+      restoreCommand(detectOutputForm(output!) === 'stdout' ? 'FILE' : output!, isMember ? [path] : []),
+    );
   }
   const tookMs = Math.round(performance.now() - began);
   return { path, output, dryRun, ...changed, sizeBeforeBytes, sizeBytes, hashKv: hash, next, tookMs };
@@ -257,7 +259,7 @@ async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer
     );
     const isRemoved = members.every(({ id }) => id !== base.wal.reader.metadata?.nodeId);
     const removal = `${input.name} is not a member of its cluster, so it lacks the later writes`;
-    const version = unsupportedVersionOf(base.schema, base.wal);
+    const version = findUnsupportedVersion(base.schema, base.wal);
     const unknownRules = version && `etcd ${version} wrote the WAL, and its rules are unknown`;
     if (!acceptLoss) {
       assertNoLoss('recover.loss', unknownRules, 'upgrade the cluster');

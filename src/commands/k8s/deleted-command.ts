@@ -2,7 +2,7 @@
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeError } from '../../ui/output.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { compactionLines, deletedEntries, deletedText } from './deleted-print.ts';
 import { KIND_OPERAND, REGISTRY_FLAGS } from './flags.ts';
@@ -41,7 +41,7 @@ export const k8sDeletedCommand = defineOperation({
   async run(call, { perform, print }) {
     const result = await perform();
     print(result);
-    if (formatOf(call) !== 'simple' && !call.flags.quiet) writeError(compactionLines(result));
+    if (chooseFormat(call) !== 'simple' && !call.flags.quiet) writeError(compactionLines(result));
   },
 });
 

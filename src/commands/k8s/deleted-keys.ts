@@ -2,7 +2,7 @@
 import { latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { decodeKubeValue } from '../../format/kube/value.ts';
-import { deletionTimeOf } from '../../replay/deletion.ts';
+import { deleteRequestTime } from '../../replay/deletion.ts';
 import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import { encodeRevision, type RecordView } from '../../store/mvcc/record.ts';
@@ -30,7 +30,7 @@ export async function findDeletedKeys(state: State, pacer: Pacer): Promise<Map<s
   await scan((record, { value: row }) => {
     const key = latin1(row, record.keyStart, record.keyEnd);
     const value = row.subarray(record.valueStart, record.valueEnd);
-    const isGoing = record.isTombstone || deletionTimeOf(decodeKubeValue(value).object) !== undefined;
+    const isGoing = record.isTombstone || deleteRequestTime(decodeKubeValue(value).object) !== undefined;
     const known = deleted.get(key);
     if (known?.existsAgain && isGoing)
       deleted.set(key, { revision: record.main, existsAgain: false, isRepeated: true });

@@ -11,8 +11,8 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { parseRegistryKey, type RegistryKey, registryRoot } from '../../format/kube/registry.ts';
 import { decodeKubeValue } from '../../format/kube/value.ts';
 import type { Context } from '../../context.ts';
-import { deletionTimeOf } from '../../replay/deletion.ts';
-import { type DatedRevision, isLeaseKey, KubeClock, newestTimeOf } from '../../replay/kube-clock.ts';
+import { deleteRequestTime } from '../../replay/deletion.ts';
+import { type DatedRevision, isLeaseKey, KubeClock, lastChangeTime } from '../../replay/kube-clock.ts';
 import { parseSince } from '../../replay/until-text.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';
@@ -275,8 +275,8 @@ async function readDeletions(
     const object = record.isTombstone
       ? undefined
       : decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object;
-    const requestedMs = Date.parse(deletionTimeOf(object) ?? '') || undefined;
-    times.add(record.main, Math.max(newestTimeOf(object), requestedMs ?? 0), isLeaseKey(key));
+    const requestedMs = Date.parse(deleteRequestTime(object) ?? '') || undefined;
+    times.add(record.main, Math.max(lastChangeTime(object), requestedMs ?? 0), isLeaseKey(key));
     if (!place) return;
     const life = lives.get(key) ?? { generated: false, encrypted: false };
     if (!record.isTombstone)

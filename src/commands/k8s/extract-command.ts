@@ -6,7 +6,7 @@ import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeError } from '../../ui/output.ts';
 import { DamageReport } from '../../ui/print/damage.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { hintLines, labeledLine, stepLines } from '../../ui/print/text.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent-print.ts';
@@ -61,7 +61,7 @@ export const k8sExtractCommand = defineOperation({
     if (isEmpty) writeError(describeNothing(result, path, call.flags));
     writeError(describeUnknownFields(result.unknownFields));
     damage.finish(path);
-    if (!isEmpty || formatOf(call) !== 'simple') print(result);
+    if (!isEmpty || chooseFormat(call) !== 'simple') print(result);
     for (const cause of new Set(unreadable.map((object) => object.cause)))
       writeError(hintLines(HINTS[cause]));
     return STATUSES[result.verdict];

@@ -8,7 +8,7 @@ import { flagText } from '../../ui/flags.ts';
 import type { ItemPrinter } from '../../ui/operation.ts';
 import { writeBuffered, writeError, writeOut } from '../../ui/output.ts';
 import { openList, printItems } from '../../ui/print/list.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { type ReportEntry, sizeItem } from '../../ui/report-entry.ts';
 import { describeNothing, describeUnknownFields } from './absent-print.ts';
 import type { FoundObject, K8sGetItem, ObjectHooks, ObjectsSummary } from './get.ts';
@@ -73,7 +73,7 @@ export function printList(call: GetCall): ObjectPrinter {
 
 /** Returns the formatter for the object. Throws `usage.format` before the input is opened. */
 function choosePrint(call: GetCall): (object: JsonObject) => string {
-  const format = formatOf(call);
+  const format = chooseFormat(call);
   const isText = format === 'simple';
   if (
     format === 'table' ||

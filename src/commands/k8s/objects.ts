@@ -300,7 +300,7 @@ export class KubeObjects {
     for (const entry of this.#directory.live()) {
       const place = parseRegistryKey(entry.key, this.#options.registryPrefix);
       if (place?.kind !== 'CustomResourceDefinition') continue;
-      const { object } = decodeKubeValue(this.state.valueOf(entry));
+      const { object } = decodeKubeValue(this.state.readValue(entry));
       this.#hasUnreadableDefinition ||= !object;
       const { group, names } = membersOf(object?.['spec']);
       const { plural, kind, shortNames, categories } = membersOf(names);
@@ -313,12 +313,12 @@ export class KubeObjects {
 
   /** Decodes the name and kind of an object. */
   decodeHead(object: StoredObject): KubeHead {
-    return this.#judged(object, decodeKubeHead(object.bytes ?? this.state.valueOf(object.entry)));
+    return this.#judged(object, decodeKubeHead(object.bytes ?? this.state.readValue(object.entry)));
   }
 
   /** Decodes the whole object. */
   decode(object: StoredObject): KubeValue {
-    return this.#judged(object, decodeKubeValue(object.bytes ?? this.state.valueOf(object.entry)));
+    return this.#judged(object, decodeKubeValue(object.bytes ?? this.state.readValue(object.entry)));
   }
 
   /** Reports a finding if the value failed to decode, and returns the value. */

@@ -5,7 +5,7 @@ import type { CommandCall } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeReport } from '../../ui/output.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { CONNECTION_FLAGS, OPTIONAL_HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { dryRunText, type NextRun, outcomeText, previewText } from './print.ts';
 import type { KvRestoreResult } from './types.ts';
@@ -72,7 +72,7 @@ export const kvRestoreCommand = defineOperation({
     return missedKeys.every(({ reason }) => reason === 'conflict') ? 'refused' : 'failed';
   },
   async run(call, { perform, print }) {
-    const showsPreview = formatOf(call) === 'simple' && !call.flags.quiet;
+    const showsPreview = chooseFormat(call) === 'simple' && !call.flags.quiet;
     const result = await perform(
       showsPreview ? { onPreview: (preview) => writeReport(previewText(preview)) } : {},
     );

@@ -33,7 +33,7 @@ export function* splitIntoBatches({ state, directory }: KeySource): Generator<So
       [batch, sizeBytes] = [[], 0];
     }
     const key = Buffer.from(entry.key, 'latin1');
-    batch.push({ index: index++, key, value: state.valueOf(entry), lease: entry.lease });
+    batch.push({ index: index++, key, value: state.readValue(entry), lease: entry.lease });
     sizeBytes += size;
   }
   if (batch.length > 0) yield batch;

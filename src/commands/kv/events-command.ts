@@ -1,7 +1,7 @@
 /** The `kv events` command. */
 import type { Flags } from '../../ui/flags.ts';
 import { defineListing } from '../../ui/operation.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { EVENT_PRINTERS } from './events-print.ts';
 import { type StoredKey, toStoredKey } from './stored-key.ts';
@@ -56,7 +56,7 @@ export const kvEventsCommand = defineListing({
     previous: previous ? toStoredKey(previous) : null,
   }),
   printer(call) {
-    const format = call.given.has('write-out') ? formatOf(call) : 'jsonl';
+    const format = call.given.has('write-out') ? chooseFormat(call) : 'jsonl';
     return EVENT_PRINTERS[format]({ isHex: call.flags.hex }, call);
   },
 });

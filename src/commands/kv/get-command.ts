@@ -2,7 +2,7 @@
 import { UsageError } from '../../errors.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineListing } from '../../ui/operation.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { ANSWER_PRINTERS } from './print-key-answer.ts';
 import { toStoredKey } from './stored-key.ts';
@@ -79,7 +79,7 @@ export const kvGetCommand = defineListing({
   toItem: toStoredKey,
   printer(call) {
     const { hex: isHex, 'print-value-only': isValueOnly, 'count-only': countOnly } = call.flags;
-    const format = formatOf(call);
+    const format = chooseFormat(call);
     if (isValueOnly && format !== 'simple')
       throw new UsageError('usage', `${flagText('print-value-only')} needs the output format simple`);
     return { ...ANSWER_PRINTERS[format]({ isHex, isValueOnly, isCountOnly: countOnly }, call), countOnly };

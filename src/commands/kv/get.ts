@@ -6,7 +6,7 @@ import { compareBytes } from '../../base/bytes/order.ts';
 import { isThere } from '../../base/fs/directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
-import { walOwnerOf } from '../../datadir/identity.ts';
+import { readWalOwner } from '../../datadir/identity.ts';
 import { schemaOfView } from '../../datadir/schema-reader.ts';
 import { UsageError } from '../../errors.ts';
 import type { ResponseHeader } from '../../format/proto/kvpb.ts';
@@ -184,5 +184,5 @@ export function readHeader({ rows, input, databaseName, newestRevision, report }
   const segments =
     input.walDir === undefined || !isThere(input.walDir) ? [] : listSegments(input.walDir).segments;
   const ids = members.map(({ id }) => id);
-  return { ...walOwnerOf(rows, ids, segments), revision: newestRevision };
+  return { ...readWalOwner(rows, ids, segments), revision: newestRevision };
 }

@@ -3,9 +3,9 @@ import type { CommandCall } from '../../ui/command.ts';
 import type { ItemPrinter } from '../../ui/operation.ts';
 import { writeBuffered, writeError } from '../../ui/output.ts';
 import { openList } from '../../ui/print/list.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
-import { type Terminal, terminalOf } from '../../ui/terminal.ts';
+import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
 import type { HistoryEvent, HistorySummary, KvHistoryItem } from './history.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from './print-value-changes.ts';
 import { valueChangesJson } from './value-change-json.ts';
@@ -22,8 +22,8 @@ export function toHistoryItem(event: HistoryEvent): KvHistoryItem {
 export function openHistory(
   call: CommandCall & { flags: { diff: boolean } },
 ): ItemPrinter<HistoryEvent, HistorySummary> {
-  const list = formatOf(call) === 'simple' ? undefined : openList(call);
-  const { paint } = terminalOf(call.environment);
+  const list = chooseFormat(call) === 'simple' ? undefined : openList(call);
+  const { paint } = detectTerminal(call.environment);
   return {
     add: (event) =>
       list ? list.add(describeEvent(event, call.flags)) : writeBuffered(eventText(event, paint)),

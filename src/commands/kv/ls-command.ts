@@ -6,7 +6,7 @@ import { defineListing } from '../../ui/operation.ts';
 import { writeBuffered } from '../../ui/output.ts';
 import { shownText, visibleText } from '../../ui/print/go-text.ts';
 import { openList, printItems } from '../../ui/print/list.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { sizeItem } from '../../ui/report-entry.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import type { KvLsItem } from './ls.ts';
@@ -43,7 +43,7 @@ const listing = defineListing({
   skipsDamage: true,
   toItem: withShownName,
   printer(call) {
-    if (formatOf(call) === 'simple') return { add: (item) => writeBuffered(treeLine(item)), end() {} };
+    if (chooseFormat(call) === 'simple') return { add: (item) => writeBuffered(treeLine(item)), end() {} };
     const list = printItems<KvLsItem>(openList(call), ({ name, keyCount, sizeBytes }) => [
       { column: 'name', value: name },
       { column: 'keys', value: keyCount },

@@ -121,7 +121,7 @@ export async function startReader(
     if (bytes.length === 0) throw new UsageError('usage', 'the key must not be empty');
     return await guard(() => {
       const [entry] = directory.live(scanOf({ key: bytes, rangeEnd: new Uint8Array() }));
-      return entry && toStoredKey({ ...entry, value: [state.valueOf(entry)] });
+      return entry && toStoredKey({ ...entry, value: [state.readValue(entry)] });
     });
   }
 

@@ -3,7 +3,7 @@ import { realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isThere } from '../../base/fs/directory.ts';
 import type { Disk } from '../../base/fs/disk.ts';
-import { fileAttributesOf } from '../../base/fs/ownership.ts';
+import { readFileAttributes } from '../../base/fs/ownership.ts';
 import { readResolved, withResolved } from '../../base/fs/resolution.ts';
 import { stageFile } from '../../base/fs/staging.ts';
 import type { FileTexts } from '../../host/edit.ts';
@@ -25,7 +25,7 @@ export function writeFiles(disk: Disk, texts: FileTexts): void {
     makeParents(disk, path);
     const exists = isThere(path);
     const target = exists ? withResolved(path, 'write', (address) => realpathSync.native(address)) : path;
-    using file = stageFile(disk, target, exists ? fileAttributesOf(target) : { mode: 0o644 });
+    using file = stageFile(disk, target, exists ? readFileAttributes(target) : { mode: 0o644 });
     file.write(Buffer.from(text), 0);
     file.commit();
   }

@@ -1,7 +1,7 @@
 /** The conditions of `member install`: the restored directory, this host, the old revision, and the peers. */
 import { readdirSync, statfsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isDirectory, isFile, listNames, realPathOf } from '../../base/fs/directory.ts';
+import { isDirectory, isFile, listNames, resolveLinks } from '../../base/fs/directory.ts';
 import { isWithin } from '../../base/fs/staging.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { worstOutcome } from '../../check/outcome.ts';
@@ -20,7 +20,7 @@ import type { DataPlace, Host } from '../../host/host.ts';
 import { findMountPoint } from '../../host/mounts.ts';
 import { Root } from '../../host/root.ts';
 import type { Context } from '../../context.ts';
-import { findMemberDir, memberDatabaseOf } from '../../datadir/paths.ts';
+import { findMemberDir, memberDatabasePath } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { hasMemberData, type MemberSummary, readMemberSummary } from '../../datadir/summary.ts';
 import { CLOCK_REVISION_MIN } from '../restore/bump.ts';
@@ -78,7 +78,7 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
   if (!isFile(marker)) throw refuse(`${path} may share its token with another restore`, RESTORE_AGAIN);
   // etcd has no checksum that covers the values.
   const { notice: _, ...quiet } = context;
-  const { hash } = await snapshotStatus(memberDatabaseOf(memberDir), quiet);
+  const { hash } = await snapshotStatus(memberDatabasePath(memberDir), quiet);
   if (!['', String(hash)].includes(new Root().read(resolve(marker))!))
     throw refuse(`the database in ${path} has changed since the restore`, 'Copy or restore it again.');
   return {
@@ -175,8 +175,8 @@ export function assertRoom(
   freeBytes = freeBytesIn(place.dataDir),
 ): void {
   const { dataDir } = place;
-  const oldDir = realPathOf(join(dataDir, MEMBER_DIRECTORY));
-  if (isWithin(realPathOf(memberDir), oldDir))
+  const oldDir = resolveLinks(join(dataDir, MEMBER_DIRECTORY));
+  if (isWithin(resolveLinks(memberDir), oldDir))
     throw refuse(`the directory lies inside ${oldDir}`, 'Move it elsewhere.');
   const mountPoint = findMountPoint(place);
   if (mountPoint !== undefined)

@@ -1,15 +1,15 @@
 /** `member install --data-dir`: exchanges the data in a volume whose etcd is stopped. It knows no service and no settings. */
 import { dirname, join } from 'node:path';
-import { isDirectory, isFile, listNames, realPathOf } from '../../base/fs/directory.ts';
+import { isDirectory, isFile, listNames, resolveLinks } from '../../base/fs/directory.ts';
 import { type Lock, lockExclusive, type LockOptions } from '../../base/fs/lock.ts';
-import { ownedDisk, ownerOf } from '../../base/fs/ownership.ts';
+import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
 import type { RefusedError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { compactTime } from '../../host/doctor/gather/nearby.ts';
 import type { Context } from '../../context.ts';
-import { memberDatabaseOf } from '../../datadir/paths.ts';
+import { memberDatabasePath } from '../../datadir/paths.ts';
 import { copyBeside, moveDataAside, putInPlace } from './exchange.ts';
 import {
   assertNotOfOtherMember,
@@ -67,7 +67,7 @@ export async function installInDirectory(
   };
   const run = async (): Promise<MemberControlPlan> => {
     options.onStep?.(copy);
-    const disk = ownedDisk(context.disk, ownerOf(old?.memberDir ?? dataDir));
+    const disk = ownedDisk(context.disk, readOwner(old?.memberDir ?? dataDir));
     await copyBeside(restored.memberDir, place, { ...context, disk });
     options.onStep?.(moveAside);
     const keptPaths = moveDataAside(place, compactTime(Date.now()), context.disk);
@@ -88,7 +88,8 @@ function assertDataDirectory(dataDir: string, restored: RestoredDirectory): void
   if (!isDirectory(dataDir)) throw refuse('is not a directory', "Pass etcd's data directory, or create it.");
   if (isDirectory(join(dataDir, MEMBER_DIRECTORY))) return;
   const hasData = (memberDir: string): boolean =>
-    isDirectory(join(memberDir, SNAP_DIRECTORY)) && realPathOf(memberDir) !== realPathOf(restored.memberDir);
+    isDirectory(join(memberDir, SNAP_DIRECTORY)) &&
+    resolveLinks(memberDir) !== resolveLinks(restored.memberDir);
   const found = [dataDir, ...listNames(dataDir).map((name) => join(dataDir, name, MEMBER_DIRECTORY))].find(
     hasData,
   );
@@ -111,6 +112,6 @@ async function lockDatabase(
   dataDir: string,
   options: Omit<LockOptions, 'timeoutMs'>,
 ): Promise<Lock | undefined> {
-  const database = memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY));
+  const database = memberDatabasePath(join(dataDir, MEMBER_DIRECTORY));
   return isFile(database) ? await lockExclusive(database, { ...options, timeoutMs: 1 }) : undefined;
 }

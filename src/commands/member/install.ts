@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { isDirectory, isFile } from '../../base/fs/directory.ts';
-import { ownedDisk, ownerOf } from '../../base/fs/ownership.ts';
+import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { isExpectedData, statusesOf } from '../../host/doctor/model.ts';
@@ -182,7 +182,7 @@ class Installation {
     member.makeDataDirectory();
     // Without a known user, the owner of the data directory is the best guess.
     const place = member.trustedPlace();
-    const disk = ownedDisk(this.#context.disk, member.owner ?? ownerOf(place.dataDir));
+    const disk = ownedDisk(this.#context.disk, member.owner ?? readOwner(place.dataDir));
     await copyBeside(this.#restored.memberDir, place, { ...this.#context, disk });
   }
 

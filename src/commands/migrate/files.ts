@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk } from '../../base/fs/disk.ts';
-import { fileAttributesOf } from '../../base/fs/ownership.ts';
+import { readFileAttributes } from '../../base/fs/ownership.ts';
 import { openFile, readAt, type Source } from '../../base/fs/source.ts';
 import { type StagedFile, stageFile } from '../../base/fs/staging.ts';
 import { compareBytes } from '../../base/bytes/order.ts';
@@ -98,11 +98,11 @@ export function stageSnap(
     { zeros: traitsOf(target).zeros },
   );
   const path = join(snapDir, formatSnapName(point));
-  const { mode } = existsSync(path) ? fileAttributesOf(path) : { mode: SNAP_MODE };
+  const { mode } = existsSync(path) ? readFileAttributes(path) : { mode: SNAP_MODE };
   const staged = stageFile(
     disk,
     path,
-    replacementOptions(disk, path, { mode, owner: fileAttributesOf(database).owner }),
+    replacementOptions(disk, path, { mode, owner: readFileAttributes(database).owner }),
   );
   try {
     staged.write(bytes, 0);

@@ -11,7 +11,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { closing } from '../../base/closing.ts';
 import { isLockedByOther, isSegmentLocked, type Lock } from '../../base/fs/lock.ts';
-import { identityOf } from '../../base/fs/open-file-holders.ts';
+import { readFileIdentity } from '../../base/fs/open-file-holders.ts';
 import { commit, stagedList, type StagedFile } from '../../base/fs/staging.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
@@ -24,9 +24,9 @@ import { checkLastCommit } from '../../format/bolt/last-commit.ts';
 import { listSegments } from '../../format/wal/reader.ts';
 import { type Context, plainContext } from '../../context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
-import { inPlacePathOf } from '../../input/operand.ts';
+import { requireLocalPath } from '../../input/operand.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
-import { memberStateOf } from '../../datadir/member-state.ts';
+import { buildMemberState } from '../../datadir/member-state.ts';
 import { type MigrationPaths, readMember, readWal } from '../../datadir/reader.ts';
 import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
 import { readUsableSnaps } from '../../datadir/snap-reader.ts';
@@ -42,7 +42,7 @@ import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
 import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
 import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
-import { engineOf } from '../../output/rewrite/engines.ts';
+import { detectEngine } from '../../output/rewrite/engines.ts';
 import {
   assertDatabase,
   assertNoWriter,
@@ -108,7 +108,7 @@ export async function migrate(
 ): Promise<MigrateResult> {
   const { walDir, dryRun = false } = options;
   const target = parseTarget(options.targetVersion);
-  const source = dryRun ? dataDir : inPlacePathOf(dataDir, 'migrate');
+  const source = dryRun ? dataDir : requireLocalPath(dataDir, 'migrate');
   using input = await openInput(source, { walDir, skipsLevelCopy: true, isInPlace: true }, context);
   input.assertSound();
   if (input.isFile) throw notMigratable(input, target);
@@ -189,7 +189,7 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
   const { fixClusterVersion: isFixing = false, force: isForced = false, walDir } = options;
   const dataDir = result.path;
   const { wal, isComplete } = await scanOnce(paths.walDir, pacer);
-  const state = memberStateOf(schema, wal, readUsableSnaps(paths.snapDir, context.log));
+  const state = buildMemberState(schema, wal, readUsableSnaps(paths.snapDir, context.log));
   const mayEditInPlace = !options.dryRun && canEditInPlace(paths.database);
   await assertMemberAgrees(job, wal, { isForced, comparesRecords: isFixing || !mayEditInPlace });
   const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
@@ -217,7 +217,7 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
   if (plan.edits.size === 0 && !plan.fix) return;
   if (isInPlace) {
     // With `--no-lock`, etcd can have started during the scan.
-    assertNoWriter(paths.database, identityOf(paths.database));
+    assertNoWriter(paths.database, readFileIdentity(paths.database));
     await editInPlace(context.disk, paths.database, plan.edits, pacer);
   } else await write(plan, job, wal, options, context);
   logDone(plan, target, context);
@@ -239,7 +239,7 @@ async function assertWalComplete(walDir: string, pacer: Pacer): Promise<void> {
 
 /** Throws the damage that a copy of the database would find. */
 async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
-  using database = closing(engineOf(path).open(path));
+  using database = closing(detectEngine(path).open(path));
   await rewrite(database.source, undefined, BOLT_DRY_RUN, pacer);
 }
 
@@ -268,7 +268,7 @@ async function lockMember(
   const { timeout: timeoutMs, noLock, dryRun } = options;
   if (dryRun) {
     if (isLockedByOther(paths.database)) throw lockedError(paths.database);
-    assertNoWriter(paths.database, identityOf(paths.database));
+    assertNoWriter(paths.database, readFileIdentity(paths.database));
   }
   const lock = dryRun ? undefined : await lockDatabase(paths.database, { timeoutMs, noLock }, context);
   try {
@@ -302,13 +302,13 @@ async function write(
   const { fix, edits } = plan;
   const { noLock, timeout: timeoutMs } = options;
   using staged = stagedList<StagedFile>();
-  const old = identityOf(paths.database);
+  const old = readFileIdentity(paths.database);
   if (fix) staged.push(stageSnap(disk, paths, fix, target));
   if (fix && (fix.needsRecord || fix.commit !== undefined))
     staged.push(await stageSegment(disk, log, fix, target, pacer));
   if (edits.size > 0) {
     const lock = { timeoutMs, signal: context.signal, noLock };
-    staged.push(await engineOf(paths.database).stageEdited(disk, paths.database, { edits, pacer, lock }));
+    staged.push(await detectEngine(paths.database).stageEdited(disk, paths.database, { edits, pacer, lock }));
   }
   pacer.check();
   await commit(staged, {

@@ -1,7 +1,7 @@
 /** Plans the changes of a migration, or explains why it is impossible. Does no I/O. */
 import { argument, sh } from '../../base/text/shell.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../errors.ts';
-import { divergenceOf } from '../../datadir/divergence.ts';
+import { listDivergingChanges } from '../../datadir/divergence.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import type { MemberState } from '../../datadir/member-state.ts';
 import { afterFix, type Fix, planFix } from '../../datadir/upgrade-fix.ts';
@@ -78,7 +78,7 @@ export function planAll(state: MemberState, log: EffectiveWal, options: PlanOpti
   const { clusterVersion } = state.schema;
   const isBucketNewer = clusterVersionFor(target, clusterVersion) !== clusterVersion;
   const needsFix = isFixing && (found.length > 0 || isBucketNewer);
-  assertNoDivergence(divergenceOf(target, state, { hasFix: needsFix }), options);
+  assertNoDivergence(listDivergingChanges(target, state, { hasFix: needsFix }), options);
   const fix = needsFix ? fixFor(target, state, log) : undefined;
   const remaining = fix ? leftBy(fix, found, state, options) : found;
   const steps = planSteps(options, remaining);
@@ -184,7 +184,7 @@ function explained(
 ): ToolError {
   if (error instanceof UnsupportedError) return error;
   const where = { file: options.dataDir };
-  if (divergenceOf(options.target, state, { hasFix: true }).length > 0)
+  if (listDivergingChanges(options.target, state, { hasFix: true }).length > 0)
     return new RefusedError(error.code, error.message, { where, hint: clusterHint(options) });
   const hints: string[] = [];
   let left = fix ? leftBy(fix, found, state, options) : found;

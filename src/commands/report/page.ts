@@ -6,7 +6,7 @@ import { formatTime } from '../../base/text/time.ts';
 import { adviceParts } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
 import type { Facts, VerifyReport } from '../../check/report.ts';
-import { describeVerifyVerdict, verdictLimitsOf } from '../../check/verdict-text.ts';
+import { describeVerifyVerdict, listVerdictLimits } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { isDirectoryKind } from '../../datadir/paths.ts';
 import { CHANGES, type ChangeCounts, countChanges } from '../diff/group-counts.ts';
@@ -55,7 +55,7 @@ export function renderPage(
   const explanation =
     firstFinding(verified) || (typeof space === 'object' && explainSpace(space, { isFull }, redaction));
   // A good second input is described in the section on the differences.
-  const isRemarkable = other && other.verified.damageCount + verdictLimitsOf(other.verified).length > 0;
+  const isRemarkable = other && other.verified.damageCount + listVerdictLimits(other.verified).length > 0;
   const inputs = isRemarkable ? [verified, other.verified] : [verified];
   const date = formatTime(Math.floor(nowMs / 1000) * 1000);
   const page = markup`<!doctype html><html lang="en"><head><meta charset="utf-8">
@@ -82,7 +82,7 @@ function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: 
 function verdict(report: VerifyReport, explanation?: Content): Markup {
   const { damageCount, layers, starts } = report;
   const [word, ...limit] = describeVerifyVerdict(report).split(', ');
-  const tone = verdictLimitsOf(report).length > 0 ? 'failed' : worstOutcome([report]);
+  const tone = listVerdictLimits(report).length > 0 ? 'failed' : worstOutcome([report]);
   const next = adviceParts(report.next).map((part) =>
     typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
   );

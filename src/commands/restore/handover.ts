@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isDirectory, nearestExisting, realPathOf } from '../../base/fs/directory.ts';
+import { isDirectory, nearestExisting, resolveLinks } from '../../base/fs/directory.ts';
 import { commit, removeTree, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
 import { temporaryPath } from '../../base/fs/temporary-name.ts';
 import { argument, joinedOption, sh, type ShellPart } from '../../base/text/shell.ts';
@@ -23,7 +23,7 @@ import {
 } from '../../host/readers/rancher.ts';
 import type { Root } from '../../host/root.ts';
 import type { Context } from '../../context.ts';
-import { memberDatabaseOf } from '../../datadir/paths.ts';
+import { memberDatabasePath } from '../../datadir/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { type Database, openDatabase } from '../../store/database.ts';
@@ -70,7 +70,7 @@ export async function handOver(
   const dataDir = temporaryPath(join(dryRun ? tmpdir() : nearestExisting(folder), `${kind}.etcd`));
   using _ = { [Symbol.dispose]: () => removeTree(context.disk, dataDir) };
   const restored = await restoreMember(temporaryOptions(dataDir, options));
-  using database = openDatabase(memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY)));
+  using database = openDatabase(memberDatabasePath(join(dataDir, MEMBER_DIRECTORY)));
   const token = planToken(path, await readTokenHashes(database, context), options, context);
   const backup = join(folder, `${kind}-restore-${restored.clusterId!.slice(0, 8)}.db`);
   const result = { ...restored, dryRun, output: backup, clusterId: null, token: null, nextSteps: [] };
@@ -127,7 +127,7 @@ function planResetSteps(backup: string, token: TokenPlan, { kind, root }: Handov
     return setting?.isOfUnit ? joinedOption(name, setting.text) : '';
   });
   const joins = readRancherSetting(root, kind, 'server');
-  const reset = sh`${argument(kind)} server --cluster-reset --cluster-reset-restore-path=${argument(realPathOf(backup))} ${[sh`--etcd-s3=false`, unitFlags, token.flag]}`;
+  const reset = sh`${argument(kind)} server --cluster-reset --cluster-reset-restore-path=${argument(resolveLinks(backup))} ${[sh`--etcd-s3=false`, unitFlags, token.flag]}`;
   // Stopping the unit of RKE2 leaves its etcd running.
   const stop = sh`systemctl stop ${unit}${kind === 'rke2' ? sh` && rke2-killall.sh` : ''}`;
   const reload = sh`systemctl daemon-reload`;

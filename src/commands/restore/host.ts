@@ -1,6 +1,6 @@
 /** Adapts a restore to the host on which it runs. */
 import { join } from 'node:path';
-import { isDirectory, realPathOf } from '../../base/fs/directory.ts';
+import { isDirectory, resolveLinks } from '../../base/fs/directory.ts';
 import { option } from '../../base/text/shell.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
 import { findOtherInstallation, listServices, matchesInstallation, openRoot } from '../../host/find.ts';
@@ -53,15 +53,17 @@ export async function prepareHost(
   const isTarget = (kind: RancherKind): boolean =>
     [
       `/rancher/${kind}/server`,
-      ...hosts.filter((host) => host.kind === kind).map((host) => realPathOf(join(host.source, '../../..'))),
-    ].some((server) => `${realPathOf(folder)}/`.includes(`${server}/db/`));
+      ...hosts
+        .filter((host) => host.kind === kind)
+        .map((host) => resolveLinks(join(host.source, '../../..'))),
+    ].some((server) => `${resolveLinks(folder)}/`.includes(`${server}/db/`));
   const isInstalled = (kind: RancherKind): boolean =>
     hosts.length === 0 ? hasServer(root, kind) : hosts.some((host) => host.kind === kind);
   const owner = kinds.find(isTarget);
   if (owner !== undefined)
     throw new RefusedError(
       'restore.handover',
-      `cannot write to ${realPathOf(folder)}: ${owner} manages server/db itself`,
+      `cannot write to ${resolveLinks(folder)}: ${owner} manages server/db itself`,
       {
         hint: 'restore with --all-members and a directory elsewhere, and follow the printed steps',
       },
@@ -104,9 +106,10 @@ function assertWalInPlace(
   host: Host,
   { dataDir, walDir }: { dataDir?: string | undefined; walDir?: string | undefined },
 ): void {
-  if (dataDir === undefined || host.unresolved || realPathOf(dataDir) !== realPathOf(dataDirOf(host))) return;
+  if (dataDir === undefined || host.unresolved || resolveLinks(dataDir) !== resolveLinks(dataDirOf(host)))
+    return;
   const wanted = hostWalDirOf(host);
-  if (realPathOf(walDir || join(dataDir, 'member/wal')) === realPathOf(wanted)) return;
+  if (resolveLinks(walDir || join(dataDir, 'member/wal')) === resolveLinks(wanted)) return;
   throw new RefusedError(
     'restore.target-exists',
     `the etcd of this host would start from ${dataDir} with the WAL in ${wanted}, not with the restored one`,

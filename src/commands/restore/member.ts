@@ -6,7 +6,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Disk, writeSynced } from '../../base/fs/disk.ts';
-import { openFile, prefixOf } from '../../base/fs/source.ts';
+import { openFile, limitSource } from '../../base/fs/source.ts';
 import { encodeMember, type Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE, confChange, ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { formatSnapName, readSnapFile } from '../../format/snap/file.ts';
@@ -79,7 +79,7 @@ function verifyWrittenLog({ cluster, member, walDir }: RestoredFiles, sizeBytes:
   const count = cluster.members.length;
   const segments = listSegments(walDir).segments.map((segment) => ({
     ...segment,
-    open: () => prefixOf(segment.open(), sizeBytes),
+    open: () => limitSource(segment.open(), sizeBytes),
   }));
   const reader = new WalReader(segments);
   for (const event of reader.events()) void event;

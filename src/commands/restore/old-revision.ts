@@ -14,7 +14,7 @@ import { guessPageSize } from '../../format/bolt/page-scan.ts';
 import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import type { OpenedInput } from '../../input/input.ts';
-import { type InputFiles, listMemberFiles, snapIndexOf } from '../../input/member-files.ts';
+import { type InputFiles, listMemberFiles, parseSnapIndex } from '../../input/member-files.ts';
 import { schemaOfBolt } from '../../datadir/schema-reader.ts';
 import { readRevisionWithBumps } from '../../datadir/summary.ts';
 import { examineWal } from '../../datadir/wal-reading.ts';
@@ -126,7 +126,7 @@ async function scanRevision(paths: readonly string[], pacer: Pacer): Promise<num
 /** Returns the highest index that the last segment or the name of a raft snapshot shows. */
 async function readLastIndex({ segments, snapDir }: InputFiles, pacer: Pacer): Promise<number> {
   const { wal } = await examineWal(segments.slice(-1), pacer);
-  const snapIndexes = listNames(snapDir!).map((name) => snapIndexOf(name) ?? 0);
+  const snapIndexes = listNames(snapDir!).map((name) => parseSnapIndex(name) ?? 0);
   return Math.max(wal.lastIndex, wal.commit, ...wal.spans().map((span) => span.lastIndex), ...snapIndexes);
 }
 

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { isDirectory } from '../../base/fs/directory.ts';
 import { type Disk, type Owner, writeSynced } from '../../base/fs/disk.ts';
 import { isSameFile } from '../../base/fs/open-file-holders.ts';
-import { inheritedOwner, ownedDisk, ownerOf } from '../../base/fs/ownership.ts';
+import { inheritedOwner, ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { commit, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
 import { showBytes } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
@@ -414,7 +414,7 @@ function stageMember(
   given: { disk: Disk; owner: Owner | undefined },
 ): Place {
   const { target } = local;
-  const owner = given.owner ?? ownerOf(target.dataDir);
+  const owner = given.owner ?? readOwner(target.dataDir);
   const walDir = stageWithin(given.disk, staged, locateWalDir(target), owner);
   const snapDir = stageWithin(given.disk, staged, locateSnapDir(target), owner);
   const database = join(snapDir, DATABASE_NAME);

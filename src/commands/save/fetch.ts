@@ -20,7 +20,7 @@ import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Context } from '../../context.ts';
 import { OutputFile } from '../../output/file.ts';
-import { formOf } from '../../output/name.ts';
+import { detectOutputForm } from '../../output/name.ts';
 import { assertBackupUndamaged } from '../../output/write-backup.ts';
 
 export type { EndpointOptions };
@@ -84,7 +84,7 @@ function keepFailed(
   const isUnchecked = leavesUnchecked(findingOf(error));
   // The staged file is never compressed. For standard output, it lies in the temporary directory.
   const stem = `${staged.path.replace(/\.gz$/i, '')}.${isUnchecked ? 'unchecked' : 'damaged'}`;
-  const keepsEarlier = !canReplace && formOf(output) !== 'stdout';
+  const keepsEarlier = !canReplace && detectOutputForm(output) !== 'stdout';
   let kept = stem;
   if (keepsEarlier) for (let number = 2; isThere(kept); number++) kept = `${stem}-${number}`;
   disk.rename(staged.temporary, kept);

@@ -4,7 +4,7 @@ import type { Context } from '../../context.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
 import { addressOf, parseUrls } from '../../format/urls.ts';
 import { DEFAULT_CLUSTER, DEFAULT_NAME } from '../../datadir/cluster-plan.ts';
-import { assertOutputName, formOf } from '../../output/name.ts';
+import { assertOutputName, detectOutputForm } from '../../output/name.ts';
 import { assertOutside } from '../../output/path.ts';
 import {
   checkConfig,
@@ -436,7 +436,7 @@ function readOutputs(settings: Settings): string[] {
   if (given.includes('/dev/null')) return [];
   const outputs = given.length === 0 ? ['default'] : given;
   // Unlike other outputs, a log may go to a device or a pipe.
-  for (const output of outputs.filter((name) => ['gzip', 'packed'].includes(formOf(name))))
+  for (const output of outputs.filter((name) => ['gzip', 'packed'].includes(detectOutputForm(name))))
     assertOutputName(output, 'plain', settings.origin('log-outputs'));
   return [
     ...new Set(outputs.map((name) => (name === 'default' ? 'stderr' : name === '-' ? 'stdout' : name))),

@@ -9,7 +9,7 @@ import type { ServerLog } from '../../server/log.ts';
 import { type CommandCall } from '../../ui/command.ts';
 import { endNow, EXIT_CODES } from '../../ui/exit.ts';
 import { flagText } from '../../ui/flags.ts';
-import { inputAccessOf } from '../../ui/input-access.ts';
+import { readInputAccess } from '../../ui/input-access.ts';
 import { writeNotice } from '../../ui/output.ts';
 import { buildConfig, logSettings } from './config.ts';
 import { defaultHost } from './default-host.ts';
@@ -26,7 +26,7 @@ export async function serveWith(start: StartServer, call: CommandCall): Promise<
   const log = serverLog(logSettings(settings));
   const surroundings = { defaultHost: defaultHost(), lockTimeoutMs: call.flags.timeout, notice: writeNotice };
   const config = buildConfig(settings, surroundings, notes);
-  if (config.target.kind === 'mount') Object.assign(config.target, inputAccessOf(call));
+  if (config.target.kind === 'mount') Object.assign(config.target, readInputAccess(call));
   for (const { level, fields, message } of notes) log[level](fields, message);
 
   const stop = stopSignal();

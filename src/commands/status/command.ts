@@ -3,7 +3,7 @@ import { humanizeBytes } from '../../base/text/humanize.ts';
 import { ToolError } from '../../errors.ts';
 import { DIGEST_MISMATCH } from '../../format/backup/trailer.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { choosePrinter, formatOf } from '../../ui/print/printer.ts';
+import { choosePrinter, chooseFormat } from '../../ui/print/printer.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import { ETCDUTL_TRAITS, type Style } from '../../ui/style.ts';
 import type { DatabaseSummary } from './status.ts';
@@ -25,7 +25,7 @@ export const statusCommand = defineOperation({
     const { compat } = call.style;
     const onSummary = (summary: DatabaseSummary): void => {
       // The error about the SHA-256 takes the place of a JSON document.
-      const isReplaced = summary.digest === 'mismatch' && !compat && formatOf(call) === 'json';
+      const isReplaced = summary.digest === 'mismatch' && !compat && chooseFormat(call) === 'json';
       if (!isReplaced && !call.flags.quiet)
         choosePrinter(call)({ entries: [describeSummary(summary, call.style)], isLabeled: true });
     };

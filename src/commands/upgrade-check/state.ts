@@ -7,7 +7,7 @@ import { formatId } from '../../format/ids.ts';
 import { ALARM_NAMES, type AlarmMember } from '../../format/proto/rpcpb.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import type { ClusterEvent } from '../../datadir/cluster-log.ts';
-import { clusterOf } from '../../datadir/membership.ts';
+import { currentCluster } from '../../datadir/membership.ts';
 import type { Downgrade } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, TRAITS, traitsOf, type Version } from '../../store/versions.ts';
 import type { UpgradeInput } from './input.ts';
@@ -39,7 +39,7 @@ export function judgeState(
  */
 function judgeOwner({ member }: UpgradeInput): Finding[] {
   if (member === undefined || member instanceof ToolError) return [];
-  const { members, removedMembers } = clusterOf(member.state);
+  const { members, removedMembers } = currentCluster(member.state);
   // A new member is not listed until it has applied its own addition.
   if (!removedMembers.includes(member.nodeId) || members.some(({ id }) => id === member.nodeId)) return [];
   return [
@@ -60,7 +60,7 @@ function judgeOwner({ member }: UpgradeInput): Finding[] {
 function judgeReplayedJoins({ member, schema }: UpgradeInput, to: Version): Finding[] {
   if (member === undefined || member instanceof ToolError) return [];
   if (!TRAITS[to].usesV2Store || !TRAITS[to].storesTerm) return [];
-  const known = clusterOf(member.state).members;
+  const known = currentCluster(member.state).members;
   const [, ...later] = member.state.log.events.filter(
     (event) =>
       event.index > (schema.consistentIndex ?? 0) &&

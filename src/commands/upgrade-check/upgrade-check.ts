@@ -6,14 +6,14 @@
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
-import { writerOf } from '../../check/start.ts';
+import { newestWriterVersion } from '../../check/start.ts';
 import { type Finding, ToolError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { ClusterLog } from '../../datadir/cluster-log.ts';
-import { unsupportedVersionOf } from '../../datadir/data-version.ts';
-import { divergenceOf } from '../../datadir/divergence.ts';
-import { clusterOf } from '../../datadir/membership.ts';
+import { findUnsupportedVersion } from '../../datadir/data-version.ts';
+import { listDivergingChanges } from '../../datadir/divergence.ts';
+import { currentCluster } from '../../datadir/membership.ts';
 import type { MemberState } from '../../datadir/member-state.ts';
 import type { InputKind } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
@@ -164,14 +164,14 @@ export async function checkUpgrade(
   const { input, isRunning, schema, member } = read;
   const whole = member instanceof ToolError ? undefined : member;
   const log = whole?.state.log ?? new ClusterLog();
-  const older = unsupportedVersionOf(schema, { cluster: log });
-  const from = older === undefined ? writerOf({ schema, log }) : undefined;
+  const older = findUnsupportedVersion(schema, { cluster: log });
+  const from = older === undefined ? newestWriterVersion({ schema, log }) : undefined;
   const canFix = (version: Version): boolean =>
-    !whole || divergenceOf(parseVersion(version)!, whole.state, { hasFix: true }).length === 0;
+    !whole || listDivergingChanges(parseVersion(version)!, whole.state, { hasFix: true }).length === 0;
   const situation: Situation = { path, input, walDir, from: from ?? (older ? VERSIONS[0]! : to), to, canFix };
   const quotaBytes = quota === 0 ? DEFAULT_QUOTA : quota;
-  const memberCount = whole && clusterOf(whole.state).members.length;
-  const isAgreed = !whole || !isProvisional(parseVersion(clusterOf(whole.state).clusterVersion ?? ''));
+  const memberCount = whole && currentCluster(whole.state).members.length;
+  const isAgreed = !whole || !isProvisional(parseVersion(currentCluster(whole.state).clusterVersion ?? ''));
   const ask = (other: Version): ShellText =>
     sh`etcdkit upgrade check ${argument(path)} --to ${argument(other)}`;
   const lasting = judgeState(read, data.alarms ?? schema.alarms, { to, quotaBytes });

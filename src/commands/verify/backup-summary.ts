@@ -13,7 +13,7 @@ import {
   nameWithoutTime,
   parseGardenerName,
   timeInName,
-  zoneErrorOf,
+  zoneUncertaintyMs,
 } from '../../input/layouts.ts';
 import { statInput } from '../../input/operand.ts';
 import { parseBackupName } from '../../input/backup-name.ts';
@@ -78,7 +78,7 @@ export function checkedBackup(report: VerifyReport, listed?: ListedBackup): Chec
 /** Returns the latest time that the name from a known writer allows. A copy or an upload gives the file a new time. */
 function latestTime(path: string): number {
   const parsed = parseBackupName(basename(path)) ?? parseGardenerName(basename(path));
-  const namedMs = isNamedAsBackup(path) ? timeInName(path, Infinity) + zoneErrorOf(path) : Infinity;
+  const namedMs = isNamedAsBackup(path) ? timeInName(path, Infinity) + zoneUncertaintyMs(path) : Infinity;
   return parsed?.timeMs ?? (namedMs || Infinity);
 }
 
@@ -132,7 +132,7 @@ export function summarizeBackups(checked: readonly CheckedBackup[], options: Sum
       !isTooOld &&
       newest?.state !== 'missing' &&
       nowMs - timeInName(newest?.path ?? '', nowMs) >
-        (maxAgeMs ?? Infinity) + zoneErrorOf(newest?.path ?? ''),
+        (maxAgeMs ?? Infinity) + zoneUncertaintyMs(newest?.path ?? ''),
     postdated,
   };
 }

@@ -3,7 +3,7 @@ import { isFile } from '../../base/fs/directory.ts';
 import { LAYERS } from '../../check/report.ts';
 import { plainContext } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
-import { locationOf } from '../../input/operand.ts';
+import { operandDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
@@ -153,6 +153,6 @@ async function openMetricsFile(call: VerifyCall, path: string) {
 
 /** Labels the metrics with the directories of the inputs, which stay the same while the files in them change. */
 function formatMetrics({ operands }: VerifyCall, result: VerifyResult): string {
-  const directories = new Set(operands.map((operand) => locationOf(operand)));
+  const directories = new Set(operands.map((operand) => operandDirectory(operand)));
   return metricsText(summaryGauges(result), [...directories].sort().join(','));
 }

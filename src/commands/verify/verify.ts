@@ -9,7 +9,7 @@ import { type Finding, ToolError } from '../../errors.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import type { Context } from '../../context.ts';
 import { assertBinaryCopy } from '../../input/file-cause.ts';
-import { displayNameOf, type InputOptions, type OpenedInput, openInput } from '../../input/input.ts';
+import { inputDisplayName, type InputOptions, type OpenedInput, openInput } from '../../input/input.ts';
 import { isBackupOfZip, isNamedAsBackup } from '../../input/layouts.ts';
 import { isSeparateWal } from '../../datadir/paths.ts';
 import { assertNotV2Backup } from '../../datadir/v2-backup.ts';
@@ -59,7 +59,7 @@ export async function verifySnapshot(
   } catch (error) {
     if (error instanceof ToolError && error.code === 'rpc.status') throw error;
     const report = unreadableReport(path, error, onFinding);
-    return withRecoverCommand(report, { path: displayNameOf(path), walDir: options.walDir });
+    return withRecoverCommand(report, { path: inputDisplayName(path), walDir: options.walDir });
   }
 }
 

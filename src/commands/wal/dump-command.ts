@@ -8,7 +8,7 @@ import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineListing, type ItemPrinter, startCommand } from '../../ui/operation.ts';
 import { writeBuffered } from '../../ui/output.ts';
 import { openList } from '../../ui/print/list.ts';
-import { formatOf } from '../../ui/print/printer.ts';
+import { chooseFormat } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { logEntryRow, logFootText, logHeadText, writeLogEntry } from './dump-print.ts';
 import type { DumpedRecord, EntriesOptions } from './dump.ts';
@@ -73,7 +73,7 @@ const RECORDS = defineListing({
     raw: FLAGS.raw,
   },
   load: async () => (await import('./dump.ts')).dumpRecords,
-  printer: (call) => (call.flags.raw ? RAW_PRINTER : openJsonPrinter(formatOf(call) === 'json')),
+  printer: (call) => (call.flags.raw ? RAW_PRINTER : openJsonPrinter(chooseFormat(call) === 'json')),
   toItem: toRecordItem,
 });
 
@@ -88,7 +88,7 @@ const CONTRADICTIONS: readonly (readonly [string, readonly string[]])[] = [
 ];
 
 async function run(call: DumpCall): Promise<ExitStatus | void> {
-  const format = formatOf(call);
+  const format = chooseFormat(call);
   const { flags, given } = call;
   for (const [name, others] of CONTRADICTIONS) {
     const other = others.find((flag) => given.has(flag));

@@ -3,7 +3,7 @@
  * may have reached the disk, so the write looks like damage instead of a torn end. An interrupted write is never
  * followed by an intact record.
  */
-import { type Source, prefixOf } from '../../base/fs/source.ts';
+import { type Source, limitSource } from '../../base/fs/source.ts';
 import { RecordReader } from './record-log.ts';
 
 /**
@@ -28,5 +28,5 @@ export function cutWriteAt(source: Source): number | undefined {
 /** Returns a view of `source` without its incomplete last write. */
 export function beforeCutWrite(source: Source): Source {
   const at = cutWriteAt(source);
-  return at === undefined ? source : prefixOf(source, at);
+  return at === undefined ? source : limitSource(source, at);
 }

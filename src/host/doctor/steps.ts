@@ -4,7 +4,7 @@ import { joinWithAnd } from '../../base/text/humanize.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
-import { memberDatabaseOf } from '../../datadir/paths.ts';
+import { memberDatabasePath } from '../../datadir/paths.ts';
 import { startCommands, stopCommands } from '../service.ts';
 import { type CauseId, CAUSES } from './causes.ts';
 import { findFullest, type PlannedStep } from './decide.ts';
@@ -66,7 +66,7 @@ function stopSteps({ facts }: ClusterModel): RemedyStep[] {
   const { control, dataDir } = facts.host;
   if (!control) return [step('Stop etcd through the program that started it.')];
   const commands = stopCommands(control);
-  const database = memberDatabaseOf(join(dataDir, MEMBER_DIRECTORY));
+  const database = memberDatabasePath(join(dataDir, MEMBER_DIRECTORY));
   if (control.kind === 'pod' && facts.isRunning) commands.push(sh`flock -w 120 ${argument(database)} true`);
   const text = facts.isRunning ? 'Stop etcd' : 'Stop etcd, so that it does not start by itself';
   return commands.length > 0 ? [step(text, ...commands)] : [];

@@ -1,6 +1,6 @@
 /** Reads etcd from k3s and RKE2, which write its configuration file at each start. */
 import { posix } from 'node:path';
-import { isThere, realPathOf } from '../../base/fs/directory.ts';
+import { isThere, resolveLinks } from '../../base/fs/directory.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
@@ -158,7 +158,7 @@ export function usesServerData(pid: number, config: string): boolean {
   const paths = listOpenFiles(pid).flatMap(({ target }) => (target.includes('/snap/db') ? target : []));
   if (paths.length === 0) return false;
   const directory = posix.join(config, '../..');
-  const places = [directory, realPathOf(directory), realPathOf(posix.dirname(config))];
+  const places = [directory, resolveLinks(directory), resolveLinks(posix.dirname(config))];
   const hasConfig = readProcessFile(`/proc/${pid}/cmdline`)?.includes(`--config-file=${config}`) ?? false;
   return hasConfig || paths.some((path) => places.some((place) => path.startsWith(place)));
 }

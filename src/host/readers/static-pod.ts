@@ -6,7 +6,7 @@ import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../base/fs/directory.ts';
 import { isLockedByOther } from '../../base/fs/lock.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
-import { memberDatabaseOf } from '../../datadir/paths.ts';
+import { memberDatabasePath } from '../../datadir/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
   type ClientFiles,
@@ -188,7 +188,7 @@ export function readStaticPods(root: Root): Host[] {
   if (new Set(marks).size === marks.length) return loaded.map((path) => hostAt(root, path, undefined));
   // The manifest whose data is in use is the current one, whatever its name.
   const directoryOf = (path: string): string => dataDirOf(hostAt(root, path, undefined));
-  const databaseOf = (path: string): string => memberDatabaseOf(`${directoryOf(path)}/member`);
+  const databaseOf = (path: string): string => memberDatabasePath(`${directoryOf(path)}/member`);
   const used = loaded.filter((path) => isLockedByOther(databaseOf(path)));
   const candidates = used.length > 0 ? used : loaded;
   const path = candidates.includes(usual) ? usual : candidates[0]!;

@@ -2,7 +2,7 @@
 import { ToolError } from '../../errors.ts';
 import { problemOfName } from '../../format/archive/entry-name.ts';
 import type { Context } from '../../context.ts';
-import { childOf, type FolderEntry } from '../folder-entry.ts';
+import { childPath, type FolderEntry } from '../folder-entry.ts';
 import type { Folder } from '../folder.ts';
 import { PartFiles } from '../part-files.ts';
 import { listPrefix, readObject } from './read.ts';
@@ -17,7 +17,7 @@ export async function downloadMember(root: Folder, directory: string, context: C
   const copy = async (prefix: string, entries: readonly FolderEntry[]): Promise<void> => {
     for (const { name, isDirectory, modifiedMs = Date.now() } of entries) {
       const inner = prefix + name;
-      const url = childOf(root.path, inner);
+      const url = childPath(root.path, inner);
       // A key can be any text, and must not lead out of the directory.
       const problem = name === '.' ? 'its name is a dot' : problemOfName(inner);
       if (problem !== undefined) throw new ToolError('s3.failed', `cannot download ${url}: ${problem}`);

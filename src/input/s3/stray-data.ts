@@ -1,7 +1,7 @@
 /** Looks into objects that are not inputs, to tell text from data. */
 import { ToolError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
-import { childOf } from '../folder-entry.ts';
+import { childPath } from '../folder-entry.ts';
 import { HEAD_SIZE } from '../file-type.ts';
 import { isNamedAsText } from '../layouts.ts';
 import { isPlainText } from '../member-files.ts';
@@ -18,7 +18,8 @@ export async function mayHoldRemoteData(url: string, context: Context): Promise<
       if (count === REQUESTS_MAX) return true;
       if (!next.isDirectory && !isPlainText(await readHead(next.url, quiet))) return true;
       for (const { name, isDirectory } of next.isDirectory ? await listPrefix(next.url, quiet) : [])
-        if (isDirectory || !isNamedAsText(name)) pending.push({ url: childOf(next.url, name), isDirectory });
+        if (isDirectory || !isNamedAsText(name))
+          pending.push({ url: childPath(next.url, name), isDirectory });
     }
     return false;
   } catch (error) {

@@ -120,7 +120,7 @@ export const ENGINES: Readonly<Record<EngineName, MaintenanceEngine>> = { bolt: 
  * Returns the engine of the database at `path`. If there is no database, returns the bbolt engine, which reports the
  * problem when the caller tries to open the path.
  */
-export function engineOf(path: string): MaintenanceEngine {
+export function detectEngine(path: string): MaintenanceEngine {
   return ENGINES[engineAt(path) ?? 'bolt'];
 }
 

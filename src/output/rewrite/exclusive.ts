@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { entryAt, isThere, listNames } from '../../base/fs/directory.ts';
 import { isLockedByOther, type Lock, lockExclusive, type LockOptions } from '../../base/fs/lock.ts';
-import { type FileIdentity, identityOf, writersOf } from '../../base/fs/open-file-holders.ts';
+import { type FileIdentity, readFileIdentity, findWriterPids } from '../../base/fs/open-file-holders.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { parseReceivedName } from '../../format/snap/file.ts';
 import type { Context } from '../../context.ts';
@@ -44,12 +44,12 @@ export async function lockDatabase(
   options: Pick<LockOptions, 'timeoutMs' | 'noLock'>,
   { log, signal }: Context,
 ): Promise<Lock> {
-  const file = identityOf(path);
+  const file = readFileIdentity(path);
   const onWait = (): void =>
     log.warn({}, `waiting for etcd to close and release its lock on ${JSON.stringify(path)}`);
   const lock = await lockExclusive(path, { ...options, signal, onWait });
   try {
-    if (identityOf(path)?.ino !== file?.ino) {
+    if (readFileIdentity(path)?.ino !== file?.ino) {
       // The lock was acquired on the old file, so it does not protect the file that is now at `path`.
       throw new RefusedError('lock.held', `${path} was replaced while waiting for its lock`, {
         where: { file: path },
@@ -74,7 +74,7 @@ export function assertNoWriter(path: string, file: FileIdentity | undefined): vo
       where: { file: path },
       hint: 'stop that process, then run this again',
     });
-  const [pid] = file ? writersOf(file) : [];
+  const [pid] = file ? findWriterPids(file) : [];
   if (pid === undefined) return;
   throw new RefusedError(
     'lock.held',

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { Disk, Owner } from '../../base/fs/disk.ts';
-import { fileAttributesOf, ownedDisk } from '../../base/fs/ownership.ts';
+import { readFileAttributes, ownedDisk } from '../../base/fs/ownership.ts';
 import { readResolved } from '../../base/fs/resolution.ts';
 import { type StagedFile, stageFile } from '../../base/fs/staging.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
@@ -43,7 +43,7 @@ export async function rebuildLevel(
   using view = LevelView.open(path);
   let current: StagedFile | undefined;
   try {
-    const target = levelTablesTarget(diskLike(disk, path, fileAttributesOf(path).owner), path, firstNumber);
+    const target = levelTablesTarget(diskLike(disk, path, readFileAttributes(path).owner), path, firstNumber);
     const { current: content, ...written } = await rewrite(levelSource(view.directory), edits, target, pacer);
     if (isMoved())
       throw new RefusedError('lock.held', `${path} was opened by another process meanwhile`, {
@@ -78,8 +78,8 @@ function readCurrentFile(path: string): string | undefined {
 /** Returns a disk that creates files and directories with the modes of the LevelDB at `path`. */
 export function diskLike(disk: Disk, path: string, owner: Owner | undefined): Disk {
   return ownedDisk(disk, owner, {
-    file: fileAttributesOf(join(path, 'CURRENT')).mode,
-    directory: fileAttributesOf(path).mode,
+    file: readFileAttributes(join(path, 'CURRENT')).mode,
+    directory: readFileAttributes(path).mode,
   });
 }
 

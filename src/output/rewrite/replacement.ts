@@ -16,7 +16,7 @@ import { readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { listNames } from '../../base/fs/directory.ts';
 import type { Disk } from '../../base/fs/disk.ts';
-import { type FileAttributes, fileAttributesOf } from '../../base/fs/ownership.ts';
+import { type FileAttributes, readFileAttributes } from '../../base/fs/ownership.ts';
 import { type StageOptions } from '../../base/fs/staging.ts';
 import { newMark, temporaryPath } from '../../base/fs/temporary-name.ts';
 import { kindOfPath } from '../../format/datadir.ts';
@@ -43,7 +43,7 @@ function sparePath(path: string, end: '' | '.old' = ''): string {
 export function replacementOptions(
   disk: Disk,
   path: string,
-  attributes: FileAttributes = fileAttributesOf(path),
+  attributes: FileAttributes = readFileAttributes(path),
 ): StageOptions {
   return {
     ...attributes,

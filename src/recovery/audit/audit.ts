@@ -26,7 +26,7 @@ import { nameDisputedKeys } from './disputed-keys.ts';
 import { auditEarlierSpans } from './earlier-spans.ts';
 import { auditEnd, type WalEnds } from './end.ts';
 import { auditEarlyLeases, auditGoal, auditRollback, isRolledBack, type SearchedHistory } from './goal.ts';
-import { auditBounds, revisionsOf } from './holes.ts';
+import { auditBounds, holeRevisions } from './holes.ts';
 import { locateDamage, type LocatedDamage } from './located-damage.ts';
 import { auditRestarts } from './restarts.ts';
 import { auditRestores } from './restores.ts';
@@ -228,7 +228,7 @@ async function auditProof(record: AuditRecord, { audit, source }: Proof): Promis
     foreignFiles: source ? [...record.foreignFiles] : [],
     rebuilt:
       claim.source?.kind === 'filled'
-        ? revisionsOf(source!.locatedDamage!.holes, source!.revision)
+        ? holeRevisions(source!.locatedDamage!.holes, source!.revision)
         : undefined,
     isExact: isExact && isProven,
     source,

@@ -4,7 +4,7 @@ import { plural } from '../../base/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { kindOfPath } from '../../format/datadir.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
-import { snapIndexOf } from '../../input/member-files.ts';
+import { parseSnapIndex } from '../../input/member-files.ts';
 import type { EntrySpan, WalEntry } from '../../datadir/effective-wal.ts';
 import type { PlacedState } from '../../replay/comparison.ts';
 import { distinct, type Loss, namedKeys } from '../../replay/losses.ts';
@@ -390,5 +390,5 @@ function lastSnapIndex(wals: readonly ScannedWal[], { scans }: AuditCase): numbe
   const names = scans.members.flatMap(({ snapDir, wal }) =>
     wal && !wals.includes(wal) ? [] : listNames(snapDir),
   );
-  return Math.max(0, ...names.map((name) => snapIndexOf(name) ?? 0), ...scans.snapIndexes);
+  return Math.max(0, ...names.map((name) => parseSnapIndex(name) ?? 0), ...scans.snapIndexes);
 }

@@ -67,7 +67,7 @@ export async function fillHoles(
 }
 
 /** Returns the revisions of the holes, up to the end of a state. */
-export function revisionsOf(holes: readonly Hole[], revision: number): RevisionRange[] {
+export function holeRevisions(holes: readonly Hole[], revision: number): RevisionRange[] {
   return holes.map(({ first, last }) => ({
     first,
     last: last === Infinity ? Math.max(first, revision) : last,
@@ -91,7 +91,7 @@ export async function* auditBounds(
   for (const kind of ['compacted-keys', 'lost-pages'] as const) {
     const some = kind === 'compacted-keys' ? compacted : holes.filter((hole) => !compacted.includes(hole));
     const count = some.reduce((sum, { recordCountMax = Infinity }) => sum + recordCountMax, 0);
-    for (const loss of lossesIn(kind, revisionsOf(some, result.revision)))
+    for (const loss of lossesIn(kind, holeRevisions(some, result.revision)))
       yield { loss: count < Infinity ? { ...loss, recordCountMax: count } : loss };
   }
   for (const bucket of buckets)

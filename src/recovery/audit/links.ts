@@ -1,7 +1,7 @@
 /** Finds the entries between two states in the WALs of the result's history, and applies them. */
 import { writesOfOldUsers } from '../../check/agreement/restrictions.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import {
   type EntryRange,
   type EntrySpan,
@@ -79,7 +79,7 @@ export async function replayLinks(
   { keepsTxnReads = false, onEntry }: ReplayOptions,
 ): Promise<(Omit<Replay, 'lastIndex'> & { rows: Overlay }) | undefined> {
   const rows = new Overlay(source.rows);
-  const version = claim.targetVersion ?? dataVersionOf(source.schema, links[0]!.owner.wal);
+  const version = claim.targetVersion ?? detectDataVersion(source.schema, links[0]!.owner.wal);
   const { keepsHistory } = claim;
   const options = {
     version,

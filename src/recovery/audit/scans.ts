@@ -17,7 +17,7 @@ import {
   listMemberFiles,
   listRenamedSegments,
   listUnusedData,
-  snapIndexOf,
+  parseSnapIndex,
 } from '../../input/member-files.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { schemaOfBolt } from '../../datadir/schema-reader.ts';
@@ -118,7 +118,7 @@ export class Scans {
     for (const segment of listRenamedSegments(walDir))
       this.renamed.push({ ...(await facts.wal([segment])), name: segment.path });
     if (input.isFile && databases.length + segments.length === 0) {
-      this.snapIndexes.push(snapIndexOf(input.path)!);
+      this.snapIndexes.push(parseSnapIndex(input.path)!);
       this.unreadable.push(`${name} is a raft snapshot without its data directory`);
     }
     for (const path of databases) {

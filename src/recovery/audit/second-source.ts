@@ -5,7 +5,7 @@
 import { plural } from '../../base/text/humanize.ts';
 import { REVOCATION } from '../../check/agreement/writes.ts';
 import { findZeroedValues } from '../../check/zeroed-values.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import { isCertainSpan, type WalEntry } from '../../datadir/effective-wal.ts';
 import {
   ACCOUNT_BUCKETS,
@@ -81,7 +81,7 @@ async function deriveFromStart(
   const { result, ownWals, pacer } = audit;
   const wals = [...ownWals].map(({ wal }) => wal);
   if (!wals.some(isFromStart)) return undefined;
-  const empty = emptyState(dataVersionOf(result.schema, wals[0]));
+  const empty = emptyState(detectDataVersion(result.schema, wals[0]));
   const derived = await deriveFrom(empty, audit, { after: 0, skipsKeys: true });
   // The right to revoke a lease depends on its keys, which this replay lacks.
   const skipsLeases = wals.some(({ cluster }) => cluster.lastAccessChange > 0);

@@ -8,7 +8,7 @@ import { ignoreDamage } from '../../errors.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { parseSnapName } from '../../format/snap/file.ts';
-import { dataVersionOf, unsupportedVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion, findUnsupportedVersion } from '../../datadir/data-version.ts';
 import { type EntrySpan, isCertainSpan } from '../../datadir/effective-wal.ts';
 import { type PlacedState, placeState } from '../../replay/comparison.ts';
 import { writeIn } from '../../replay/shared-history.ts';
@@ -102,7 +102,7 @@ export function emptyState(version: Version): PlacedState {
 async function openSource({ claim, result, scans, pacer }: AuditCase): Promise<ProvenSource | string> {
   const { source } = claim;
   if (source?.kind === 'empty') {
-    return { ...emptyState(dataVersionOf(result.schema, scans.wals[0]?.wal)), scan: undefined };
+    return { ...emptyState(detectDataVersion(result.schema, scans.wals[0]?.wal)), scan: undefined };
   }
   const scan = scans.databases.find(({ name }) => name === source?.path);
   if (!scan?.metas) return 'the result has no undamaged source';
@@ -198,7 +198,7 @@ function findConflictingSnap(links: readonly EntryLink[]): string | undefined {
 }
 
 function findUnknownVersion(links: readonly EntryLink[], { schema }: ProvenSource): string | undefined {
-  const version = unsupportedVersionOf(schema, links[0]!.owner.wal);
+  const version = findUnsupportedVersion(schema, links[0]!.owner.wal);
   return version === undefined ? undefined : `etcd ${version} wrote the WAL, and its rules are unknown`;
 }
 

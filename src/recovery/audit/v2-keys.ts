@@ -1,6 +1,6 @@
 /** Reports the keys of the v2 API, which a backup cannot hold. */
 import { ToolError } from '../../errors.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';
 import { readSnapDirectory } from '../../datadir/snap-reader.ts';
 import { describeV2Keys } from '../../datadir/v2-data.ts';
@@ -12,7 +12,7 @@ import type { Scans } from './scans.ts';
 export function* auditV2Keys({ scans, result }: AuditCase): Iterable<LossOrLimit> {
   const [first] = scans.wals;
   // A new member stores its storage version only some seconds after its cluster version.
-  const { usesV2Store } = TRAITS[dataVersionOf(result.schema, first?.wal)];
+  const { usesV2Store } = TRAITS[detectDataVersion(result.schema, first?.wal)];
   if (usesV2Store && first && !showsV2Store(scans, result.index)) {
     const message = `any keys of the v2 API may be lost: ${first.member?.name ?? first.name} lacks entries that no .snap file covers`;
     yield reportLoss('bucket', message);

@@ -2,7 +2,7 @@
 import { crc32c } from '../../base/hash/crc32c.ts';
 import { countWrites } from '../../check/agreement/writes.ts';
 import { ignoreDamage } from '../../errors.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import type { WalEntry } from '../../datadir/effective-wal.ts';
 import { replayWal } from '../../datadir/replay.ts';
 import { findConflictingKeys, type PlacedState, placeState } from '../../replay/comparison.ts';
@@ -97,7 +97,7 @@ async function replayMember(
   const [{ wal, name }, { result, pacer }] = [scan, audit];
   const database = databasesBeside(scan, audit).find(isIntact);
   if ((database?.index ?? 0) + 1 < wal.firstIndex || (!database && !isFromStart(wal))) return undefined;
-  const version = dataVersionOf(database?.schema, wal);
+  const version = detectDataVersion(database?.schema, wal);
   const rows = new Overlay(new BoltView(database?.source ?? emptyDatabase(name, version).source));
   const options = {
     version,

@@ -13,7 +13,7 @@ import type { OpenedInput } from '../../input/input.ts';
 import { isNamedAsBackup } from '../../input/layouts.ts';
 import { listMemberFiles } from '../../input/member-files.ts';
 import { assertStopped, runningMember } from '../../datadir/assert-stopped.ts';
-import { fingerprintOf } from '../../datadir/fingerprint.ts';
+import { readMemberFingerprint } from '../../datadir/fingerprint.ts';
 import { memberAround } from '../../datadir/locate.ts';
 import { compareWals } from '../../replay/shared-history.ts';
 import { changedWhileRead } from '../../store/database.ts';
@@ -146,8 +146,8 @@ export class RecoveryInputs {
       throw new UsageError('usage', `${walDir} cannot be the WAL of several data directories`, {
         hint: 'pass each WAL directory as an argument',
       });
-    const fingerprint = fingerprintOf(files);
-    this.#fingerprints.push({ name, isUnchanged: () => fingerprintOf(files) === fingerprint });
+    const fingerprint = readMemberFingerprint(files);
+    this.#fingerprints.push({ name, isUnchanged: () => readMemberFingerprint(files) === fingerprint });
   }
 
   async #addWal(path: string, files: readonly Segment[], facts: InputFacts): Promise<InputWal> {

@@ -14,7 +14,7 @@ import { ENTRY_TYPE } from '../../format/proto/raftpb.ts';
 import { requestOf } from '../../format/proto/request.ts';
 import { type Compare, internalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { EntryRange, WalEntry } from '../../datadir/effective-wal.ts';
-import { voterIdsOf } from '../../datadir/membership.ts';
+import { listVoterIds } from '../../datadir/membership.ts';
 import { schemaOfView } from '../../datadir/schema-reader.ts';
 import { appendRange, countRevisions, type RevisionRange } from '../../replay/ranges.ts';
 import { Applier } from '../../store/apply/applier.ts';
@@ -50,7 +50,7 @@ export async function replayBehindGap(
   const { members } = schemaOfView(rows, 'the result', () => {});
   // An empty or stale database does not show the voters. The result is partial anyway, so it takes all entries.
   const upTo = wal.lastCommitted({
-    voters: () => voterIdsOf(members),
+    voters: () => listVoterIds(members),
     keepTail: keepTail || !wal.isOfAny(members.map(({ id }) => id)),
   });
   // In one log the terms never fall, so an entry of an earlier term was replaced.

@@ -4,7 +4,7 @@
  */
 import { tmpdir } from 'node:os';
 import type { Disk } from '../../base/fs/disk.ts';
-import { type Source, prefixOf } from '../../base/fs/source.ts';
+import { type Source, limitSource } from '../../base/fs/source.ts';
 import type { Backend, DurableBackend, DurableView, Pair, ScanRange } from '../../store/backend/backend.ts';
 import type { Database } from '../../store/database.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
@@ -96,7 +96,7 @@ export class MountBackend implements DurableBackend {
     const { disk, database, rows, isFileWhole, scratch } = this.#options;
     // Reuse the open file, because its path may refer to another file by now.
     if (isFileWhole)
-      return new FileView({ ...prefixOf(database.source, database.bolt.sizeBytes), close() {} });
+      return new FileView({ ...limitSource(database.source, database.bolt.sizeBytes), close() {} });
     const layout = { name: database.path, buckets: BUCKETS, pageSize: database.bolt.live.pageSize };
     if (!scratch) return new RowsView(rows, { ...layout, close() {} });
     const copy = copyOfRows(disk, rows, { ...layout, directory: tmpdir() });

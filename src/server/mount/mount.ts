@@ -12,7 +12,7 @@ import { checkSize } from '../../check/database.ts';
 import { RefusedError, UsageError, throwDamage } from '../../errors.ts';
 import { plainContext } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import { walOwnerOf } from '../../datadir/identity.ts';
+import { readWalOwner } from '../../datadir/identity.ts';
 import { assertUndamaged, type Base, openBase } from '../../replay/base.ts';
 import { describeReplay, replayMember } from '../../replay/member-replay.ts';
 import { type ResolvedUntil, resolveInMember, type Until } from '../../replay/until.ts';
@@ -167,7 +167,7 @@ async function mount(
     const compactions = scratch && new Compactions({ backend, log, stats: stats.compaction });
     const members = applier.cluster.members();
     const ids = members.map(({ id }) => id);
-    const { raftTerm: term, ...owner } = walOwnerOf(rows, ids, segments);
+    const { raftTerm: term, ...owner } = readWalOwner(rows, ids, segments);
     const name = members.find(({ id }) => id === owner.memberId)?.name ?? config.name;
     const core = new MountCore({
       applier,

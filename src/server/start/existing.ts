@@ -6,7 +6,7 @@
 import type { Disk } from '../../base/fs/disk.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
-import { dataVersionOf } from '../../datadir/data-version.ts';
+import { detectDataVersion } from '../../datadir/data-version.ts';
 import { assertContinues } from '../../datadir/replay.ts';
 import type { MemberFiles } from '../../datadir/startup-files.ts';
 import { isNewer } from '../../datadir/upgrade.ts';
@@ -56,7 +56,7 @@ interface Versions {
 
 /** Returns the versions to use. Throws if the emulated version could not read the data. */
 function chooseVersions({ schema, wal }: MemberFiles, emulate: Version | undefined): Versions {
-  const own = dataVersionOf(schema, wal, emulate);
+  const own = detectDataVersion(schema, wal, emulate);
   if (emulate === undefined || compareVersions(emulate, own) >= 0) return { own, written: emulate ?? own };
   throw new UsageError(
     'server.config',

@@ -1,6 +1,6 @@
 /** Prints tables as kubectl does: uppercase headings, left-aligned cells and no borders. */
 import type { ReportEntry } from '../report-entry.ts';
-import { cellsOf, cut, displayWidth, type TableLayout, measure } from './table.ts';
+import { tableCells, cut, displayWidth, type TableLayout, measure } from './table.ts';
 
 const GAP = '   ';
 
@@ -26,7 +26,7 @@ export class Columns implements TableLayout {
   }
 
   row(entry: ReportEntry): string {
-    return this.#line(cellsOf(entry));
+    return this.#line(tableCells(entry));
   }
 
   foot(): string {

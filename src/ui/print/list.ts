@@ -4,11 +4,11 @@
  */
 import type { CommandCall } from '../command.ts';
 import { writeBuffered, writeNotice } from '../output.ts';
-import { terminalOf } from '../terminal.ts';
+import { detectTerminal } from '../terminal.ts';
 import { Columns } from './columns.ts';
 import { printFields } from './fields.ts';
 import { encodeJson } from './json.ts';
-import { type Format, formatOf } from './printer.ts';
+import { type Format, chooseFormat } from './printer.ts';
 import { documentOf, type ReportEntry, toEntry } from '../report-entry.ts';
 import { printSimple } from './simple.ts';
 import { type TableLayout, TextTable } from './table.ts';
@@ -33,9 +33,9 @@ export function openList(
   call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
   { hasColumns = false }: ListOptions = {},
 ): ListPrinter {
-  const format = formatOf(call);
+  const format = chooseFormat(call);
   if (format !== 'simple' || !hasColumns) return PRINTERS[format](call);
-  const { width } = terminalOf(call.environment);
+  const { width } = detectTerminal(call.environment);
   return new TableList((first) => new Columns(first, width));
 }
 
@@ -47,7 +47,7 @@ export function openLabeledList(
   call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
   emptyText: () => string,
 ): ListPrinter {
-  if (formatOf(call) !== 'simple' || call.style.compat) return openList(call);
+  if (chooseFormat(call) !== 'simple' || call.style.compat) return openList(call);
   return new TableList(
     (first) => new Columns(first),
     () => writeNotice(emptyText()),
@@ -70,7 +70,7 @@ const PRINTERS: Record<Format, Opener> = {
   jsonl: () => linePrinter((entry) => `${encodeJson(documentOf(entry))}\n`),
   json: () => new JsonList(),
   table: ({ style, environment }) => {
-    const { width } = terminalOf(environment);
+    const { width } = detectTerminal(environment);
     return new TableList((first) => new TextTable(first, style.shapes, width));
   },
 };

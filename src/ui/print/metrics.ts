@@ -4,7 +4,7 @@ import { UsageError } from '../../errors.ts';
 import type { CommandCall } from '../command.ts';
 import { type Flags, flagText } from '../flags.ts';
 import { GLOBAL_FLAGS, SHARED_FLAGS } from '../shared-flags.ts';
-import { type Format, formatOf } from './printer.ts';
+import { type Format, chooseFormat } from './printer.ts';
 
 export const METRICS_FLAGS = {
   'write-out': { ...GLOBAL_FLAGS['write-out'], words: [...GLOBAL_FLAGS['write-out'].words, 'prometheus'] },
@@ -19,7 +19,7 @@ export function formatOrMetrics(
   const metrics = `${flagText('write-out')} prometheus`;
   if (name === 'prometheus') return name;
   if (output !== undefined) throw new UsageError('usage', `${flagText('output')} requires ${metrics}`);
-  return formatOf(call);
+  return chooseFormat(call);
 }
 
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];

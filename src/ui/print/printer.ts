@@ -5,7 +5,7 @@ import { flagText } from '../flags.ts';
 import { writeReport } from '../output.ts';
 import { GLOBAL_FLAGS } from '../shared-flags.ts';
 import type { Style } from '../style.ts';
-import { terminalOf } from '../terminal.ts';
+import { detectTerminal } from '../terminal.ts';
 import { printFields } from './fields.ts';
 import { encodeJson, printJson, printJsonLines } from './json.ts';
 import { plainText, type Report, type ReportEntry, type ReportValue, toEntry } from '../report-entry.ts';
@@ -30,9 +30,9 @@ export function choosePrinter(
   call: Pick<CommandCall, 'flags' | 'style' | 'environment'>,
   write: (text: string) => void = writeReport,
 ): Printer {
-  const format = formatOf(call);
+  const format = chooseFormat(call);
   // etcdutl ignores the terminal width.
-  const width = call.style.compat ? undefined : terminalOf(call.environment).width;
+  const width = call.style.compat ? undefined : detectTerminal(call.environment).width;
   return (report) => write(FORMATS[format](report, call.style, width));
 }
 
@@ -50,7 +50,7 @@ export function writeResult<Result, Call extends Pick<CommandCall, 'flags' | 'st
   result: Result,
   forms: ResultText<Result, Call>,
 ): void {
-  const format = formatOf(call);
+  const format = chooseFormat(call);
   if (format === 'json' || format === 'jsonl') return writeReport(`${encodeJson(result as ReportValue)}\n`);
   if (format === 'simple' && forms.text) return writeVerdicts(call, forms.text(result, call));
   const entries = forms.entries?.(result, call) ?? deriveEntries(result as object, format);
@@ -77,7 +77,7 @@ function listRows(field: string, value: ReportValue): ReportEntry[] {
 }
 
 /** Returns the requested output format. Throws `usage.format` for an unknown format. */
-export function formatOf({ flags, style }: Pick<CommandCall, 'flags' | 'style'>): Format {
+export function chooseFormat({ flags, style }: Pick<CommandCall, 'flags' | 'style'>): Format {
   const format = flags['write-out'];
   if (!isFormat(format) || (format === 'jsonl' && style.compat)) throw unknownFormat(format);
   return format;

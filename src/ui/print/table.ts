@@ -70,7 +70,7 @@ export class TextTable implements TableLayout {
   }
 
   row(entry: ReportEntry): string {
-    const cells = cellsOf(entry).map((cell, column) => {
+    const cells = tableCells(entry).map((cell, column) => {
       const width = this.#widths[column]!;
       return padStart(cut(cell, width), width);
     });
@@ -105,7 +105,7 @@ export function measure(
 ): { headings: string[]; widths: number[] } {
   const columns = (first[0] ?? []).filter((item) => item.column !== undefined);
   const headings = columns.map((item) => item.column!.toUpperCase());
-  const rows = first.map(cellsOf);
+  const rows = first.map(tableCells);
   const widths = headings.map((heading, column) =>
     rows.reduce((most, row) => Math.max(most, displayWidth(row[column] ?? '')), displayWidth(heading)),
   );
@@ -113,7 +113,7 @@ export function measure(
   return { headings, widths };
 }
 
-export const cellsOf = (entry: ReportEntry): string[] =>
+export const tableCells = (entry: ReportEntry): string[] =>
   entry.filter((item) => item.column !== undefined).map((item) => escapeControls(cellText(item)));
 
 /** Shrinks the widest columns until the table fits. */

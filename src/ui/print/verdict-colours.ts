@@ -2,7 +2,7 @@
 import { escapeControlsInLines } from '../../base/text/go-text.ts';
 import type { CommandCall } from '../command.ts';
 import { writeOut } from '../output.ts';
-import { type Colour, type Terminal, terminalOf } from '../terminal.ts';
+import { type Colour, type Terminal, detectTerminal } from '../terminal.ts';
 
 /** A verdict with a limit comes before its plain form. */
 const COLOURS: ReadonlyArray<readonly [Colour, readonly string[]]> = [
@@ -37,5 +37,5 @@ export function paintVerdicts(text: string, { paint }: Pick<Terminal, 'paint'>):
 
 /** Like `writeReport`. Colours need a terminal, and `NO_COLOR` turns them off. */
 export function writeVerdicts({ environment }: Pick<CommandCall, 'environment'>, text: string): void {
-  writeOut(paintVerdicts(escapeControlsInLines(text), terminalOf(environment)));
+  writeOut(paintVerdicts(escapeControlsInLines(text), detectTerminal(environment)));
 }

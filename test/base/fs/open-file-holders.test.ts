@@ -3,7 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
-import { identityOf, writersOf } from '../../../src/base/fs/open-file-holders.ts';
+import { readFileIdentity, findWriterPids } from '../../../src/base/fs/open-file-holders.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const skip = existsSync('/proc/self/fdinfo') ? false : 'needs Linux';
@@ -21,12 +21,12 @@ async function opened(t: TestContext, path: string, redirection: '<' | '<>'): Pr
 test('finds writers, even of an unlinked file, and ignores readers', { skip }, async (t) => {
   const path = join(scratch(t), 'file');
   writeFileSync(path, '');
-  const file = identityOf(path)!;
+  const file = readFileIdentity(path)!;
   await opened(t, path, '<');
-  assert.deepEqual(writersOf(file), []);
+  assert.deepEqual(findWriterPids(file), []);
   const writer = await opened(t, path, '<>');
-  assert.deepEqual(writersOf(file), [writer.pid]);
+  assert.deepEqual(findWriterPids(file), [writer.pid]);
   rmSync(path);
-  assert.deepEqual(writersOf(file), [writer.pid]);
-  assert.equal(identityOf(path), undefined);
+  assert.deepEqual(findWriterPids(file), [writer.pid]);
+  assert.equal(readFileIdentity(path), undefined);
 });

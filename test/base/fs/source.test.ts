@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { MemorySource, openFile, readAt, type Source, prefixOf } from '../../../src/base/fs/source.ts';
+import { MemorySource, openFile, readAt, type Source, limitSource } from '../../../src/base/fs/source.ts';
 import { CorruptError, ToolError } from '../../../src/errors.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unchanged } from '../../support/unchanged.ts';
@@ -34,11 +34,11 @@ test('reads exactly the requested bytes', (t) => {
 
 test('predictStart limits a source to a prefix', (t) => {
   for (const source of both(t)) {
-    const start = prefixOf(source, 300);
+    const start = limitSource(source, 300);
     assert.deepEqual([start.name, start.size], [source.name, 300]);
     assert.deepEqual(readAt(start, 100, 200), CONTENT.slice(100, 300));
     assert.throws(() => readAt(start, 100, 201), { code: 'io.short-read' });
-    assert.equal(prefixOf(source, 5000).size, 1000);
+    assert.equal(limitSource(source, 5000).size, 1000);
   }
 });
 

@@ -15,7 +15,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import test from 'node:test';
-import { identityOf, writersOf } from '../../../src/base/fs/open-file-holders.ts';
+import { readFileIdentity, findWriterPids } from '../../../src/base/fs/open-file-holders.ts';
 import { MemorySource } from '../../../src/base/fs/source.ts';
 import { CorruptError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
@@ -337,7 +337,7 @@ test('detects an etcd that waits for the lock, before and after the rename', asy
   assert.equal(readDatabaseSchema(database).storageVersion, '3.6.0');
   await assert.rejects(run(dataDir, '3.7'), { code: 'lock.held' });
   end();
-  await until(() => writersOf(identityOf(database)!).length === 0);
+  await until(() => findWriterPids(readFileIdentity(database)!).length === 0);
   await run(dataDir, '3.7');
 });
 

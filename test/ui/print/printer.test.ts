@@ -6,7 +6,7 @@ import { choosePrinter } from '../../../src/ui/print/printer.ts';
 import type { Report } from '../../../src/ui/report-entry.ts';
 import { printSimple } from '../../../src/ui/print/simple.ts';
 import { GLOBAL_FLAGS } from '../../../src/ui/shared-flags.ts';
-import { styleOf } from '../../../src/ui/style.ts';
+import { createStyle } from '../../../src/ui/style.ts';
 import { UnsupportedError, UsageError } from '../../../src/errors.ts';
 
 const REPORT: Report = {
@@ -31,7 +31,7 @@ test('fields prints unquoted values instead of cells', () => {
 test('rejects unknown formats', () => {
   const choose = (format: string, compat?: '3.6') => () =>
     choosePrinter({
-      style: styleOf(compat),
+      style: createStyle(compat),
       flags: flagValues(GLOBAL_FLAGS, [{ name: 'write-out', value: format }]),
       environment: {},
     });

@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { isDirectory, isReadDenied, listNames } from '../../../base/fs/directory.ts';
 import { identityIfVisible, isSameFile } from '../../../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
-import { memberDatabaseOf } from '../../../datadir/paths.ts';
+import { memberDatabasePath } from '../../../datadir/paths.ts';
 import { type MemberSummary, readMemberSummary } from '../../../datadir/summary.ts';
 import { dataDirOf, type Host } from '../../host.ts';
 
@@ -40,7 +40,8 @@ export function listNearbyMemberDirs(host: Host): string[] {
     ...dataDirs.map((path) => join(path, MEMBER_DIRECTORY)),
   ];
   return [...new Set(candidates)].filter(
-    (path) => identityIfVisible(memberDatabaseOf(path)) && !isSameFile(path, join(dataDir, MEMBER_DIRECTORY)),
+    (path) =>
+      identityIfVisible(memberDatabasePath(path)) && !isSameFile(path, join(dataDir, MEMBER_DIRECTORY)),
   );
 }
 

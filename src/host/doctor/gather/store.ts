@@ -14,7 +14,7 @@ import { guessPageSize } from '../../../format/bolt/page-scan.ts';
 import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import { formatId } from '../../../format/ids.ts';
 import type { Context } from '../../../context.ts';
-import { memberDatabaseOf } from '../../../datadir/paths.ts';
+import { memberDatabasePath } from '../../../datadir/paths.ts';
 import { scanLastPosition } from '../../../replay/last-position.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { formatMinor, knownVersion, TRAITS } from '../../../store/versions.ts';
@@ -63,7 +63,7 @@ export function storeOf(seen: Observation, local: readonly LocalFault[]): StoreF
 }
 
 function writtenMsIn(memberDir: string): number {
-  const database = memberDatabaseOf(memberDir);
+  const database = memberDatabasePath(memberDir);
   return identityIfVisible(database) ? statSync(database).mtimeMs : 0;
 }
 
@@ -150,7 +150,7 @@ function findLostEntries({ facts }: VerifyReport, { host, runs }: Observation): 
 /** Returns the highest revision in any page of the database, or 0. */
 async function scanRevision({ host }: Observation, signal: AbortSignal | undefined): Promise<number> {
   try {
-    using source = openFile(memberDatabaseOf(join(dataDirOf(host), MEMBER_DIRECTORY)));
+    using source = openFile(memberDatabasePath(join(dataDirOf(host), MEMBER_DIRECTORY)));
     const file = { source, pageSize: guessPageSize(source), pacer: new Pacer({ signal }) };
     return (await scanLastPosition(file)).revision ?? 0;
   } catch (error) {

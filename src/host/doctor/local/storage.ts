@@ -6,7 +6,7 @@ import { identityIfVisible, isSameFile } from '../../../base/fs/open-file-holder
 import { humanizeBytes, plural } from '../../../base/text/humanize.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
-import { findStrayEntry, memberDatabaseOf } from '../../../datadir/paths.ts';
+import { findStrayEntry, memberDatabasePath } from '../../../datadir/paths.ts';
 import { readMemberSummary } from '../../../datadir/summary.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
 import { dataDirOf, type Host, hostWalDirOf, unmountedPaths } from '../../host.ts';
@@ -68,7 +68,7 @@ export const checkDetached: LocalCheck = ({ host, machine, data }) => {
   const [running, roots] =
     host.kind === 'systemd' ? [readRunningHost(pid) ?? host, ['', `/proc/${pid}/root`]] : [host, ['']];
   const expectedPaths = {
-    database: () => memberDatabaseOf(join(dataDirOf(running), MEMBER_DIRECTORY)),
+    database: () => memberDatabasePath(join(dataDirOf(running), MEMBER_DIRECTORY)),
     WAL: (name: string) => join(hostWalDirOf(running), basename(name)),
   };
   const proof = (['database', 'WAL'] as const).flatMap((part) => {
