@@ -1,10 +1,26 @@
 /** The contract for failures, which holds for every command: one error for a bad input, and JSON where it was asked for. */
-import { labelWhere, ToolError } from '../errors.ts';
+import { ToolError } from '../errors.ts';
 import { namedWalDir } from '../ui/input-access.ts';
 import type { CommandLine } from './argv.ts';
 import { describeFailure } from '../ui/exit.ts';
 import { hasWrittenOutput, withoutLogins, writeReport } from '../ui/output.ts';
 import { encodeJson } from '../ui/print/json.ts';
+import { type WhereJson, whereJson } from '../ui/report-entry.ts';
+
+/** The JSON of a command that has failed. */
+export type FailureJson = {
+  /** The reason. */
+  error: {
+    /** A stable code, such as `io.not-found`. */
+    code: string;
+    /** The failure in words. The wording may change. */
+    message: string;
+    /** The location. Its fields are null if they are unknown. */
+    where: WhereJson;
+    /** The next step for the operator. */
+    hint: string | null;
+  };
+};
 
 /** Returns the error to report for a command line that has failed with `error`. */
 export async function explainFailure(
@@ -42,8 +58,7 @@ export async function writeJsonFailure(error: unknown, { command, given }: Comma
   const { detectOutputForm } = await import('../output/name.ts');
   const outputs = [...given].filter(([name]) => command?.flags[name]?.writes);
   if (outputs.some(([, value]) => detectOutputForm(value) === 'stdout')) return;
-  const { code, message, where, hint } = describeFailure(error);
-  writeReport(
-    withoutLogins(`${encodeJson({ error: { code, message, where: where && labelWhere(where), hint } })}\n`),
-  );
+  const { code, message, where = {}, hint = null } = describeFailure(error);
+  const failure: FailureJson = { error: { code, message, where: whereJson(where), hint } };
+  writeReport(withoutLogins(`${encodeJson(failure)}\n`));
 }
