@@ -116,7 +116,7 @@ test(`neither passes nor restores a wrong state in ${10 * MIXED_COUNT} mixtures 
       );
       assert.deepEqual(contentOf(readFileSync(saved.output)), expected, `round ${round}, mixture ${i}`);
       // The search of recover can find a later commit in a file that verify accepts.
-      if (damageCount === 0 && saved.replay.base !== 'database')
+      if (damageCount === 0 && saved.replay.baseKind !== 'database')
         assert.match(saved.warnings.join(), /its previous commit has applied later entries/);
       const isDisagreeing = findings.some(({ code }) => code.startsWith('agreement.'));
       counts[damageCount === 0 ? 'good' : isDisagreeing ? 'disagreeing' : 'malformed']++;

@@ -36,7 +36,7 @@ const yes = (): boolean => true;
 
 function printPage(shown: ShownPage): boolean {
   if (!shown.explained) for (const part of pageText(shown, 'auto')) assert.ok(part.length >= 0);
-  return toPageItem(shown, 'hex').id === shown.id;
+  return toPageItem(shown, 'hex').page === shown.id;
 }
 
 const RUNS: Readonly<Record<string, Run>> = {

@@ -158,7 +158,7 @@ test(
         );
         counts[saved ? (damageCount === 0 ? 'good' : 'recovered') : 'refused']++;
         if (!saved) continue;
-        if (damageCount === 0) assert.equal(saved.replay.base, 'database');
+        if (damageCount === 0) assert.equal(saved.replay.baseKind, 'database');
         const { hash } = await hashkv(saved.output, {}, context);
         assert.equal(hash, (await hashKv(server, saved.revision)).hash);
       }

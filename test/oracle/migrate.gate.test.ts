@@ -221,7 +221,7 @@ test("repairs a directory that cannot start after upstream's migration", { skip 
   await succeeded(etcdutl('3.6', ['migrate', `--data-dir=${source.dataDir}`, '--target-version=3.5']));
   await assert.rejects(run(source.dataDir, '3.5'), BLOCKED);
   const report = await run(source.dataDir, '3.5', { fixClusterVersion: true });
-  assert.deepEqual([report.from, report.steps], ['3.5', []]);
+  assert.deepEqual([report.from, report.storageVersions], ['3.5', []]);
   await assertBoots(t, source.dataDir, '3.5', source);
 });
 

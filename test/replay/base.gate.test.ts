@@ -56,11 +56,11 @@ function save(dataDir: string, acceptLoss = false): Promise<SavedMember> {
 
 async function assertRecovers(
   dataDir: string,
-  base: SavedMember['replay']['base'],
+  base: SavedMember['replay']['baseKind'],
   expected: Buffer,
 ): Promise<void> {
   const report = await save(dataDir);
-  assert.equal(report.replay.base, base);
+  assert.equal(report.replay.baseKind, base);
   assert.equal(report.warnings.length, base === 'received database' ? 0 : 1, report.warnings.join('\n'));
   assert.deepEqual(contentOf(readFileSync(report.output)), contentOf(expected));
 }
@@ -323,7 +323,7 @@ test('the planner of recover chooses the same base for one member', async (t) =>
   for (const [kind, dataDir] of Object.entries(directories)) {
     const saved = await save(dataDir, true);
     const { base, revision } = await recover([dataDir], {}, plainContext());
-    assert.deepEqual([saved.replay.base, base.kind], [kind, kind]);
+    assert.deepEqual([saved.replay.baseKind, base.kind], [kind, kind]);
     assert.deepEqual([base.index, revision], [saved.replay.baseIndex, saved.revision]);
   }
 });

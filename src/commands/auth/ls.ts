@@ -27,7 +27,7 @@ interface AuthUser {
   /** Name of the user. */
   name: string;
   /** Names of the granted roles. */
-  roles: string[];
+  roleNames: string[];
   /** Whether the user can log in only with a certificate. */
   noPassword: boolean;
   /** Hash of the password, with the option `showSecrets`. */
@@ -64,7 +64,7 @@ export async function authLs(
     authRevision: isKnown ? (state.authRevision ?? 0) : null,
     users: state.users.map((user) => ({
       name: shownText(user.name),
-      roles: user.roles.map((role) => shownText(encodeString(role))),
+      roleNames: user.roles.map((role) => shownText(encodeString(role))),
       noPassword: user.options?.noPassword ?? false,
       password: options.showSecrets ? shownText(user.password) : null,
     })),

@@ -8,7 +8,7 @@ export function authText({ enabled, authRevision, users, roles }: AuthLsResult):
   const status = `Authentication Status: ${enabled ?? 'unknown'}\nAuthRevision: ${authRevision ?? 'unknown'}\n`;
   const userTexts = users.map((user) => {
     const secret = user.password === null ? '' : `Password: ${user.password}\n`;
-    return `\nUser: ${user.name}\nRoles:${user.roles.map((role) => ` ${role}`).join('')}\n${secret}`;
+    return `\nUser: ${user.name}\nRoles:${user.roleNames.map((role) => ` ${role}`).join('')}\n${secret}`;
   });
   const roleTexts = roles.map(({ name, permissions }) => {
     const linesWithout = (excluded: string): string => {
@@ -29,7 +29,8 @@ export function goDocument({ users, roles, ...status }: AuthLsResult): object {
   return {
     ...status,
     users: users.map((user) => ({
-      ...user,
+      name: user.name,
+      roles: user.roleNames,
       noPassword: user.noPassword || undefined,
       password: user.password ?? undefined,
     })),
@@ -55,7 +56,7 @@ export function authRows({ enabled, authRevision, users, roles }: AuthLsResult):
     row('auth', 'enabled', String(enabled ?? 'unknown')),
     row('auth', 'revision', String(authRevision ?? 'unknown')),
     ...users.flatMap((user) => [
-      row('user', user.name, `roles ${user.roles.join(' ')}`),
+      row('user', user.name, `roles ${user.roleNames.join(' ')}`),
       ...(user.password === null ? [] : [row('user', user.name, `password ${user.password}`)]),
     ]),
     ...roles.flatMap(({ name, permissions }) =>

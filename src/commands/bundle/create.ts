@@ -64,7 +64,7 @@ export interface BundleCreateResult {
   /** All files except the manifest, in the order of the archive. */
   parts: BundledPart[];
   /** The damage that the manifest records. */
-  damage: BundledDamage[];
+  recordedDamage: BundledDamage[];
   /** Size of the bundle. */
   sizeBytes: number;
   /** SHA-256 of the bundle, in hex. */
@@ -157,7 +157,7 @@ export async function bundleCreate(
       cutBytes: cut?.sizeBytes ?? null,
       cutReason: cut?.reason ?? null,
     })),
-    damage: manifest.damage,
+    recordedDamage: manifest.damage,
     sizeBytes,
     sha256: sha256.toString('hex'),
     tookMs: Math.round(tookMs),

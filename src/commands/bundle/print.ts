@@ -22,7 +22,7 @@ export function bundleText(result: BundleCreateResult): string {
     const without = cutBytes === null ? '' : `; without ${humanizeBytes(cutBytes)}: ${cutReason}`;
     text += line('part', `${name}, ${humanizeBytes(sizeBytes)}${without}`);
   }
-  for (const { code, message } of result.damage) text += line('DAMAGED', `${code}: ${message}`);
+  for (const { code, message } of result.recordedDamage) text += line('DAMAGED', `${code}: ${message}`);
   if (isAlone) text += line('note', 'a .db.gz has no manifest: verify the database after the transfer');
   text += line('bundle', humanizeBytes(result.sizeBytes));
   text += line('note', 'it holds all secrets of the cluster');

@@ -124,16 +124,16 @@ function conflictText({ paths, kind }: ComparedConflict, result: CompareResult):
 }
 
 function divergenceText(divergence: ComparedDivergence): string {
-  const { path, from, revision, compacted, keys, truncated, recordCount } = divergence;
+  const { path, from, revision, compacted, differingKeys, truncated, recordCount } = divergence;
   const since = `at revision ${revision}${compacted ? ' or earlier, which is compacted' : ''}`;
   const count = recordCount === 1 ? 'one record differs' : `${recordCount} records differ`;
   let text = wrapped('', `${path} diverges from ${from} ${since}; ${count}`, 2);
-  for (const records of keys.slice(0, SHOWN_KEYS)) {
+  for (const records of differingKeys.slice(0, SHOWN_KEYS)) {
     text += `  ${records.key}\n`;
-    text += `    ${escapeControls(from)}: ${recordText(records.from)}\n`;
+    text += `    ${escapeControls(from)}: ${recordText(records.best)}\n`;
     text += `    ${escapeControls(path)}: ${recordText(records.here)}\n`;
   }
-  if (truncated || keys.length > SHOWN_KEYS) text += '  and other keys\n';
+  if (truncated || differingKeys.length > SHOWN_KEYS) text += '  and other keys\n';
   return text;
 }
 

@@ -133,7 +133,7 @@ export interface ComparedDivergence {
   /** Number of records from that revision on that differ, or exist on only one side. */
   recordCount: number;
   /** The keys that differ at that revision. */
-  keys: ComparedKey[];
+  differingKeys: ComparedKey[];
   /** Whether there are more such keys. */
   truncated: boolean;
 }
@@ -145,7 +145,7 @@ export interface ComparedKey {
   /** The key in base64. */
   keyBase64: string;
   /** The record of the best input, or null if it has none at this revision. */
-  from: ComparedRecord | null;
+  best: ComparedRecord | null;
   /** The record of the input that differs. */
   here: ComparedRecord | null;
 }
@@ -278,10 +278,10 @@ function toDivergence({ from, member, divergence }: MemberDivergence): ComparedD
     revision: divergence.revision,
     compacted: divergence.isCompacted,
     recordCount: divergence.recordCount,
-    keys: divergence.keys.map(({ key, ours, theirs }) => ({
+    differingKeys: divergence.keys.map(({ key, ours, theirs }) => ({
       key: keyText(key),
       keyBase64: Buffer.from(key, 'latin1').toString('base64'),
-      from: toRecord(ours),
+      best: toRecord(ours),
       here: toRecord(theirs),
     })),
     truncated: divergence.hasMoreKeys,

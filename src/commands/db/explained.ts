@@ -44,7 +44,7 @@ export interface Annotation {
   /** Size of the range. */
   sizeBytes: number;
   /** The bytes in hex, truncated if the range is long. */
-  bytes: string;
+  hex: string;
   /** Name of the field, indented by its depth. */
   field: string;
   /** The decoded value. */
@@ -54,5 +54,5 @@ export interface Annotation {
 }
 
 export function toAnnotation({ offset, size, bytes, field, value, meaning }: Note): Annotation {
-  return { offset, sizeBytes: size, bytes: hex(bytes), field, value, meaning };
+  return { offset, sizeBytes: size, hex: hex(bytes), field, value, meaning };
 }

@@ -17,7 +17,7 @@ import type { PageKind } from './survey.ts';
 /** A page as it is stored. The fields of its header are null if it is unreadable. */
 export interface DbPageItem {
   /** Id of the page. */
-  id: number;
+  page: number;
   /** Type in the header. */
   type: string | null;
   /** The actual use of a page that is unreadable or explained. */
@@ -55,7 +55,7 @@ interface PageElement {
 export function summarizePage(shown: ShownPage) {
   const { id, page } = shown;
   return {
-    id,
+    page: id,
     type: page ? pageTypeName(page.flags) : null,
     kind: shown.page ? (shown.explained?.owner.kind ?? null) : shown.kind,
     elementCount: page?.count ?? null,

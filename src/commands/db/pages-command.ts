@@ -20,7 +20,7 @@ export const dbPagesCommand = defineListing({
   load: async () => (await import('./pages.ts')).dbPages,
   printer: (call) =>
     openRows<DbPagesItem>(call, {
-      text: (page) => [page.id === 0 ? HEADING : '', pageLine(page)],
+      text: (item) => [item.page === 0 ? HEADING : '', pageLine(item)],
       item: (page) => page,
     }),
 });
@@ -28,10 +28,10 @@ export const dbPagesCommand = defineListing({
 /** Lists the pages in file order, without overflow pages. */
 export const dbPages = dbPagesCommand.call;
 
-function pageLine({ id, type, kind, elementCount: count, overflowCount: overflow }: DbPagesItem): string {
+function pageLine({ page, type, kind, elementCount: count, overflowCount: overflow }: DbPagesItem): string {
   const isFree = kind === 'free';
   const cells = [
-    String(id).padEnd(8),
+    String(page).padEnd(8),
     (isFree ? 'free' : type).padEnd(10),
     (isFree ? '' : String(count)).padEnd(6),
     (isFree || overflow === 0 ? '' : String(overflow)).padEnd(6),

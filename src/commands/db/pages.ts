@@ -9,7 +9,7 @@ import { type PageKind, type PageSurvey, surveyPages } from './survey.ts';
 /** The header of a page, and its use. */
 export interface DbPagesItem {
   /** Id of the page. */
-  id: number;
+  page: number;
   /** Type in the header. A free page still has the type from its last use. */
   type: string;
   /** The actual use of the page. */
@@ -33,7 +33,13 @@ export async function dbPages(
     for (let id = 0; id < end;) {
       const { flags, count, overflow } = pages.header(id);
       const kind = survey.kindOf(id);
-      const item = { id, type: pageTypeName(flags), kind, elementCount: count, overflowCount: overflow };
+      const item = {
+        page: id,
+        type: pageTypeName(flags),
+        kind,
+        elementCount: count,
+        overflowCount: overflow,
+      };
       if (!(await onItem(item))) return;
       id = kind === 'free' ? id + 1 : nextPage(survey, id, overflow);
       if (reading.pacer.isDue()) await reading.pacer.yieldIfDue(id, end);

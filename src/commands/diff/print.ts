@@ -159,9 +159,7 @@ class DiffList implements DiffForm {
 
   begin(): void {
     if (!this.#isDocument) return;
-    writeBuffered(
-      this.#options.listing === 'groups' ? '{"changes":null,"groups":' : '{"groups":null,"changes":',
-    );
+    writeBuffered(this.#options.listing === 'groups' ? '{"items":null,"groups":' : '{"groups":null,"items":');
   }
 
   change(difference: KeyDifference): boolean {
@@ -194,7 +192,7 @@ class DiffList implements DiffForm {
   end(report: DiffReport, [before, after]: readonly [ComparedState, ComparedState]): void {
     this.#list.end();
     if (!this.#isDocument) return;
-    const rest: Omit<DiffResult, 'changes' | 'groups'> = {
+    const rest: Omit<DiffResult, 'items' | 'groups'> = {
       before: { ...before, keyCount: report.before },
       after: { ...after, keyCount: report.after },
       ...countsJson(report),

@@ -33,10 +33,10 @@ export interface DiffVersion {
   sizeBytes: number;
 }
 
-/** The document that the command `diff` prints. The function yields its `changes`. */
+/** The document that the command `diff` prints. The function yields its `items`. */
 export interface DiffResult {
   /** The keys that differ, in byte order. Null if they are counted by group. */
-  changes: DiffItem[] | null;
+  items: DiffItem[] | null;
   /** The groups with the most changes, if a grouping was requested. A last group holds the rest. */
   groups: DiffGroup[] | null;
   /** The first state. */

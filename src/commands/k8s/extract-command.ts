@@ -62,8 +62,7 @@ export const k8sExtractCommand = defineOperation({
     writeError(describeUnknownFields(result.unknownFields));
     damage.finish(path);
     if (!isEmpty || chooseFormat(call) !== 'simple') print(result);
-    for (const cause of new Set(unreadable.map((object) => object.cause)))
-      writeError(hintLines(HINTS[cause]));
+    for (const kind of new Set(unreadable.map((object) => object.kind))) writeError(hintLines(HINTS[kind]));
     return STATUSES[result.verdict];
   },
 });
@@ -71,7 +70,7 @@ export const k8sExtractCommand = defineOperation({
 /** Writes objects as manifests. Read `verdict` before you use them. Throws `restore.target-exists`, and like `k8sGet`. */
 export const k8sExtract = k8sExtractCommand.call;
 
-const HINTS: Readonly<Record<Unreadable['cause'], string>> = {
+const HINTS: Readonly<Record<Unreadable['kind'], string>> = {
   encrypted: 'extract to a new directory with --encryption-config and a file that has these keys',
   kms: '--encryption-config cannot read KMS objects; connect an API server to serve --snapshot',
   undecodable: '--rev selects an earlier version, and etcdkit k8s dump shows what is stored',

@@ -79,7 +79,7 @@ export interface Unreadable {
   /** The key in etcd. */
   key: string;
   /** With `unknown-fields`, the manifest was written without those fields. Otherwise there is no manifest. */
-  cause: 'encrypted' | 'kms' | 'undecodable' | 'unknown-fields';
+  kind: 'encrypted' | 'kms' | 'undecodable' | 'unknown-fields';
   /** The cause in words. */
   reason: string;
 }
@@ -207,11 +207,11 @@ function whyUnreadable({ key }: StoredObject, value: KubeValue): Unreadable {
   const { encoding, provider, keyName, apiVersion, kind, problem } = value;
   if (encoding === 'encrypted') {
     const reason = provider === undefined ? 'encrypted' : `encrypted by ${provider}, key ${keyName}`;
-    return { key, cause: provider === 'kms' ? 'kms' : 'encrypted', reason };
+    return { key, kind: provider === 'kms' ? 'kms' : 'encrypted', reason };
   }
   const isUnknownType = kind !== undefined && problem === undefined;
   const reason = isUnknownType ? `unknown type ${apiVersion} ${kind}` : 'it does not decode';
-  return { key, cause: 'undecodable', reason };
+  return { key, kind: 'undecodable', reason };
 }
 
 class ManifestWriter {
@@ -249,7 +249,7 @@ class ManifestWriter {
     if (unknownFields.length > 0)
       this.unreadable.set(key, {
         key,
-        cause: 'unknown-fields',
+        kind: 'unknown-fields',
         reason: 'written without its unknown fields',
       });
   }

@@ -87,7 +87,7 @@ export interface MigrateResult {
   /** Whether `force` was needed. */
   forced: boolean;
   /** Storage version after each step, such as `3.5.0`. Empty if it was already correct. */
-  steps: string[];
+  storageVersions: string[];
   /** Obstacles that prevented the target server from starting. */
   found: string[];
   /** Changes that removed obstacles. */
@@ -138,7 +138,7 @@ export async function migrate(
     changed: false,
     dryRun,
     forced: false,
-    steps: [],
+    storageVersions: [],
     found: [],
     fixes: [],
     remaining: [],
@@ -194,12 +194,12 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
   await assertMemberAgrees(job, wal, { isForced, comparesRecords: isFixing || !mayEditInPlace });
   const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
   if (!isForced && !isComplete) await assertWalComplete(paths.walDir, pacer);
-  result.steps = plan.steps;
+  result.storageVersions = plan.steps;
   result.found = plan.found.map(({ message }) => message);
   result.fixes = plan.fix?.changes ?? [];
   result.remaining = plan.remaining.map(({ message }) => message);
   result.notes.push(...plan.notes);
-  result.changed = result.steps.length > 0 || result.fixes.length > 0;
+  result.changed = result.storageVersions.length > 0 || result.fixes.length > 0;
   result.forced = plan.failure !== undefined || plan.remaining.length > 0;
   if (plan.failure)
     context.log.info({ error: plan.failure.message }, 'normal migrate failed, trying with force');

@@ -54,7 +54,7 @@ export function recoverText(
     const how = by === 'page scan' ? ', found by the page scan' : '';
     text += line(i === 0 ? 'records' : '', `${withCommas(recordCount)} from ${path}${how}`);
   }
-  for (const sentence of describeAssumption({ uncoveredCount: result.uncoveredCount ?? undefined }))
+  for (const sentence of describeAssumption({ uncoveredCount: result.unconfirmedValueCount ?? undefined }))
     text += line('assumed', sentence);
   for (const [i, { kind, message }] of losses.entries()) {
     const isFirst = losses[i - 1]?.kind !== kind;

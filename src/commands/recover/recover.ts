@@ -78,12 +78,12 @@ export interface RecoverResult {
     /** Number of all voters. */
     voterCount: number;
     /** The entry at which they are counted, if the result has uncommitted entries after it. */
-    committedIndex: number | null;
+    commitIndex: number | null;
   } | null;
   /** Reasons why the inputs cannot show that no write is missing. */
   limits: string[];
   /** Number of live values that no checksum and no second copy cover. The verdict assumes that they are intact. */
-  uncoveredCount: number | null;
+  unconfirmedValueCount: number | null;
   /** Data that is lost or may be lost. */
   losses: LossJson[];
   /** The keys that may be wrong, grouped by the reason. */
@@ -168,9 +168,15 @@ export async function runRecover(
     appliedEntries: replay && replay.to > replay.from ? { first: replay.from + 1, last: replay.to } : null,
     requests: Array.from(replay?.counts ?? [], ([kind, count]) => ({ kind, count })),
     sources: report.sources,
-    walEnds: walEnds ? { ...walEnds, committedIndex: walEnds.committedIndex ?? null } : null,
+    walEnds: walEnds
+      ? {
+          endedCount: walEnds.endedCount,
+          voterCount: walEnds.voterCount,
+          commitIndex: walEnds.committedIndex ?? null,
+        }
+      : null,
     limits: report.limits,
-    uncoveredCount: report.uncoveredCount ?? null,
+    unconfirmedValueCount: report.uncoveredCount ?? null,
     losses: report.losses.map(({ kind, message, revisions = [], entries = [], recordCountMax = null }) => ({
       kind,
       message,

@@ -73,7 +73,7 @@ export async function handOver(
   using database = openDatabase(memberDatabasePath(join(dataDir, MEMBER_DIRECTORY)));
   const token = planToken(path, await readTokenHashes(database, context), options, context);
   const backup = join(folder, `${kind}-restore-${restored.clusterId!.slice(0, 8)}.db`);
-  const result = { ...restored, dryRun, output: backup, clusterId: null, token: null, nextSteps: [] };
+  const result = { ...restored, dryRun, output: backup, clusterId: null, token: null, steps: [] };
   if (dryRun) return result;
 
   using folders = stagedList<StagedDirectory>();
@@ -82,7 +82,7 @@ export async function handOver(
   const content = { open: () => boltSource(new BoltFile(database.source)), inputBytes: restored.sizeBytes };
   const output = new OutputFile(backup, { inputs: [path] }, context);
   await output.write((staged) => writeBackup(content, staged, context));
-  return { ...result, nextSteps: planResetSteps(backup, token, options) };
+  return { ...result, steps: planResetSteps(backup, token, options) };
 }
 
 /** Returns the options for the temporary member. The server's own data shows the revision to exceed, and the version. */

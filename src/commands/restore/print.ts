@@ -48,7 +48,7 @@ export function restoreText(result: RestoreResult, { isVerbose }: { isVerbose: b
   for (const note of result.notes) text += line('note', note);
   for (const warning of result.warnings) text += line('warning', warning);
   text += tookLine(result.tookMs);
-  for (const [i, step] of result.nextSteps.entries()) {
+  for (const [i, step] of result.steps.entries()) {
     text += (i === 0 ? 'next steps (stop if a command fails)\n' : '') + wrapped(`  ${i + 1}. `, step.text);
     text += step.commands.map((command) => `       ${command}\n`).join('');
   }

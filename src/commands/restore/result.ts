@@ -83,7 +83,7 @@ export interface RestoreResult {
   /** Losses, and conditions under which etcd fails on the result. */
   warnings: string[];
   /** Steps that lead to a running cluster, on one host or several. Empty for a dry run. */
-  nextSteps: NextStep[];
+  steps: NextStep[];
   /** Duration of the work. */
   tookMs: number;
 }
@@ -175,7 +175,7 @@ export function makeResult(facts: Facts): RestoreResult {
       ...leftMemberWarnings(members, facts.oldMembers),
       ...startWarnings(facts, state),
     ],
-    nextSteps: dryRun ? [] : planNextSteps(restored),
+    steps: dryRun ? [] : planNextSteps(restored),
     tookMs: facts.tookMs,
   };
 }

@@ -25,6 +25,16 @@ const runbookName = (file: string): string => file.replace(/\.md$/, '');
 /** Markdown by the name of the runbook. */
 const PAGES = new Map(readPages().map(([file, markdown]) => [runbookName(file), markdown]));
 
+/** A runbook. With a name, the list has only that one. */
+export interface RunbookItem {
+  /** The name that the command takes. */
+  name: string;
+  /** The heading. */
+  title: string;
+  /** The steps, wrapped for a terminal. */
+  text: string;
+}
+
 export const runbook = defineCommand({
   name: 'runbook',
   summary: 'Print the steps for a lost quorum, a full disk and other faults',
@@ -46,23 +56,20 @@ export const runbook = defineCommand({
 });
 
 async function run({ operands: [name], flags }: CommandCall): Promise<void> {
-  const isJson = flags['write-out'] === 'json';
-  if (name === undefined) {
-    const rows = Array.from(PAGES, ([each, markdown]) => ({ name: each, title: readTitle(markdown) }));
-    const lines = rows.map((row) => wrapped(row.name.padEnd(NAME_WIDTH), row.title));
-    return writeOut(isJson ? `${JSON.stringify(rows)}\n` : lines.join(''));
-  }
-  const markdown = PAGES.get(name);
-  if (markdown === undefined)
+  if (name !== undefined && !PAGES.has(name))
     throw new UsageError('usage', `there is no runbook ${JSON.stringify(name)}`, {
       hint: 'to list them: etcdkit runbook',
     });
-  const text = markdown.replaceAll(BLOCK, (block) => (/^(?:#|```)/.test(block) ? block : proseLines(block)));
-  writeOut(isJson ? `${JSON.stringify({ name, title: readTitle(markdown), text })}\n` : text);
+  const items = (name === undefined ? [...PAGES.keys()] : [name]).map(readRunbook);
+  if (flags['write-out'] === 'json') writeOut(`${JSON.stringify(items)}\n`);
+  else if (name !== undefined) writeOut(items[0]!.text);
+  else writeOut(items.map((item) => wrapped(item.name.padEnd(NAME_WIDTH), item.title)).join(''));
 }
 
-function readTitle(markdown: string): string {
-  return /^# (.*)/.exec(markdown)![1]!;
+function readRunbook(name: string): RunbookItem {
+  const markdown = PAGES.get(name)!;
+  const text = markdown.replaceAll(BLOCK, (block) => (/^(?:#|```)/.test(block) ? block : proseLines(block)));
+  return { name, title: /^# (.*)/.exec(markdown)![1]!, text };
 }
 
 /** Wraps a paragraph or a list item for the terminal. Inline code stays on one line, so that it can be copied. */

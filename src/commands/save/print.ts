@@ -37,7 +37,7 @@ function memberLines(result: SaveResult, replay: SaveReplay, verbose: boolean): 
   const { baseIndex, appliedIndex, lastIndex, rejected } = replay;
   let text = wrapped('', `saved ${result.path} as ${result.output}: ${replay.summary}`, 2);
   for (const warning of result.warnings) text += line('warning', warning);
-  text += line('base', `${BASES[replay.base]}, at entry ${baseIndex}, revision ${replay.baseRevision}`);
+  text += line('base', `${BASES[replay.baseKind]}, at entry ${baseIndex}, revision ${replay.baseRevision}`);
   const requests = replay.requests.map(({ kind, entryCount }) => `${entryCount} ${kind}`).join(', ');
   const entries = `entries ${baseIndex + 1} to ${appliedIndex}${verbose ? `: ${requests}` : ''}`;
   text += line('WAL', appliedIndex > baseIndex ? entries : 'nothing to add');
@@ -48,7 +48,7 @@ function memberLines(result: SaveResult, replay: SaveReplay, verbose: boolean): 
     const why = 'the WAL does not show that they were committed';
     text += line('left out', `entries ${appliedIndex + 1} to ${lastIndex}: ${why}`);
   }
-  for (const sentence of describeAssumption({ uncoveredCount: replay.uncoveredCount ?? 0 }))
+  for (const sentence of describeAssumption({ uncoveredCount: replay.unconfirmedValueCount ?? 0 }))
     text += line('assumed', sentence);
   return text + line('backup', `revision ${result.revision}, ${humanizeBytes(result.sizeBytes)}`);
 }

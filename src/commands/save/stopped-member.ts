@@ -83,7 +83,7 @@ function summarizeReplay({ report, lastIndex }: Awaited<ReturnType<typeof openRe
   const { base, replay, walEnds } = report;
   return {
     summary: describeVerdict(report),
-    base: base.kind,
+    baseKind: base.kind,
     baseIndex: replay?.from ?? base.index ?? 0,
     baseRevision: base.revision,
     appliedIndex: replay?.to ?? base.index ?? 0,
@@ -98,7 +98,7 @@ function summarizeReplay({ report, lastIndex }: Awaited<ReturnType<typeof openRe
         }
       : null,
     limits: [...report.limits],
-    uncoveredCount: report.uncoveredCount ?? null,
+    unconfirmedValueCount: report.uncoveredCount ?? null,
   };
 }
 

@@ -60,7 +60,7 @@ export interface SaveReplay {
   /** The verdict as a sentence. */
   summary: string;
   /** The state that the WAL was applied to. */
-  base:
+  baseKind:
     | 'database'
     | 'older meta page'
     | 'received database'
@@ -84,7 +84,7 @@ export interface SaveReplay {
   /** Facts that the files cannot show. */
   limits: string[];
   /** Number of live values that no checksum and no second copy cover. Null if nothing bounds the loss. */
-  uncoveredCount: number | null;
+  unconfirmedValueCount: number | null;
 }
 
 /** The applied entries of one kind. */

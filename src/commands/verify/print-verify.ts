@@ -90,13 +90,13 @@ function checkedLines(input: VerifiedInput): string {
 
 function startLines({ starts, facts }: VerifiedInput): string {
   // A downgrade cannot skip a version, so none below a refusing one is offered.
-  const own = starts.findIndex(({ version }) => facts.clusterVersion?.startsWith(`${version}.`));
+  const own = starts.findIndex(({ etcdVersion }) => facts.clusterVersion?.startsWith(`${etcdVersion}.`));
   const refusing = starts.findLastIndex(({ obstacle }, at) => at < own && obstacle !== null);
   const offered = starts.filter(({ obstacle }, at) => at >= refusing || obstacle !== null);
   const [able, unable] = [true, false].map((canStart) =>
     offered
       .filter(({ obstacle }) => (obstacle === null) === canStart)
-      .map(({ version }) => version)
+      .map(({ etcdVersion }) => etcdVersion)
       .join(', '),
   );
   if (able) return labeledLine('starts', `with etcd ${able}${unable && `; not with ${unable}`}`);
@@ -147,7 +147,7 @@ function everyFinding({ findings, layers, path }: VerifiedInput): string {
 function accountLines(input: VerifiedInput): string {
   const { layers, contentBytes, starts } = input;
   const parts = input.parts.map(
-    ({ name, sizeBytes, checked }) => `${name} ${withCommas(sizeBytes)}${checked ? '' : ' (skipped)'}`,
+    ({ name, sizeBytes, verified }) => `${name} ${withCommas(sizeBytes)}${verified ? '' : ' (skipped)'}`,
   );
   return [
     labeledLine('content', describeContent(input)),
@@ -155,9 +155,9 @@ function accountLines(input: VerifiedInput): string {
     labeledLine('bytes', `${parts.join(' + ')} = ${withCommas(contentBytes)}`),
     comparedLine(input),
     uncoveredLine(input),
-    ...starts.map(({ version, from, obstacle }) =>
+    ...starts.map(({ etcdVersion, from, obstacle }) =>
       labeledLine(
-        `etcd ${version}`,
+        `etcd ${etcdVersion}`,
         obstacle === null ? `can start, from ${from}` : `cannot start: ${obstacle}`,
       ),
     ),

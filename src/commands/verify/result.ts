@@ -99,7 +99,7 @@ export interface VerifiedPart {
   /** Its size. */
   sizeBytes: number;
   /** Whether the bytes were read. They are skipped if their content does not matter. */
-  checked: boolean;
+  verified: boolean;
 }
 
 /** One layer of the check. */
@@ -179,7 +179,7 @@ export interface VerifiedFacts {
 /** The start of one etcd version from a directory. */
 export interface VerifiedStart {
   /** The version, such as `3.6`. */
-  version: string;
+  etcdVersion: string;
   /** The starting point, such as `the snapshot at 21`. */
   from: string | null;
   /** The reason why it cannot start. */
@@ -248,7 +248,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
     parts: report.bytes.map(({ what, bytes, status }) => ({
       name: what,
       sizeBytes: bytes,
-      checked: status === 'checked',
+      verified: status === 'checked',
     })),
     damageCount: report.damageCount,
     findings: report.findings.map(findingJson),
@@ -261,7 +261,11 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
     })),
     facts: listFacts(report),
     alarms: report.facts.alarms ?? [],
-    starts: report.starts.map(({ version, from = null, obstacle = null }) => ({ version, from, obstacle })),
+    starts: report.starts.map(({ version, from = null, obstacle = null }) => ({
+      etcdVersion: version,
+      from,
+      obstacle,
+    })),
     origin: origin
       ? {
           command: origin.command,

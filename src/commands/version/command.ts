@@ -4,6 +4,14 @@ import { TRAITS } from '../../store/versions.ts';
 import { type CommandCall, defineCommand } from '../../ui/command.ts';
 import { writeOut } from '../../ui/output.ts';
 
+/** The JSON of `version`. */
+export interface VersionResult {
+  /** Version of etcdkit. */
+  version: string;
+  /** Version of the etcd API, such as `3.6`. */
+  apiVersion: string;
+}
+
 export const version = defineCommand({
   name: 'version',
   summary: 'Print the version',
@@ -16,6 +24,6 @@ export const version = defineCommand({
 export async function printVersion({ style, flags }: Pick<CommandCall, 'style' | 'flags'>): Promise<void> {
   const own = style.compat ? TRAITS[style.compat].release : VERSION;
   if (!style.compat && flags['write-out'] === 'json')
-    writeOut(`${JSON.stringify({ version: own, apiVersion: style.shapes })}\n`);
+    writeOut(`${JSON.stringify({ version: own, apiVersion: style.shapes } satisfies VersionResult)}\n`);
   else writeOut(`${style.program} version: ${own}\nAPI version: ${style.shapes}\n`);
 }

@@ -14,7 +14,7 @@ const OTHERS: Partial<Record<EntryKind, string>> = {
 
 /** Returns the text report. */
 export function walText(result: WalLsResult): string {
-  const { walDir, memberId, clusterId, commitIndex, snapshotIndex, keptCount, segments, others } = result;
+  const { walDir, memberId, clusterId, commitIndex, snapshotIndex, keptCount, segments, otherFiles } = result;
   const owner = memberId === null ? 'of an unknown member' : `member ${memberId} of cluster ${clusterId}`;
   const snapshot = snapshotIndex === null ? 'no raft snapshot' : `last raft snapshot at ${snapshotIndex}`;
   const committed = commitIndex === null ? 'commit index unknown' : `committed to ${commitIndex}`;
@@ -26,7 +26,7 @@ export function walText(result: WalLsResult): string {
     segment.end,
     segment.purgeable ? 'would be purged' : '',
   ]);
-  const rest = others.map(({ name, kind, sizeBytes }) => [
+  const rest = otherFiles.map(({ name, kind, sizeBytes }) => [
     escapeControls(name),
     `${humanizeBytes(sizeBytes)}, ${OTHERS[kind] ?? 'not an etcd file'}`,
   ]);

@@ -32,7 +32,7 @@ export interface WalLsResult {
   /** The segments, oldest first. */
   segments: WalSegment[];
   /** Other files in the directory. */
-  others: OtherFile[];
+  otherFiles: OtherFile[];
 }
 
 /** A file of the WAL. */
@@ -40,7 +40,7 @@ export interface WalSegment {
   /** Name of the file. */
   name: string;
   /** Position of the segment in the WAL, from its name. */
-  sequence: number;
+  sequenceNumber: number;
   /** Index of the first entry, which may have been overwritten. */
   firstIndex: number | null;
   /** Index of the last entry. */
@@ -99,7 +99,7 @@ export async function walLs(
     keptCount: WALS_MAX,
     segments: reader.summaries.map(({ path: file, sizeBytes, readBytes, recordCount, end }, i) => ({
       name: basename(file),
-      sequence: log.segments[i]!.sequence,
+      sequenceNumber: log.segments[i]!.sequence,
       ...(ranges.get(file) ?? NO_ENTRIES),
       recordCount,
       sizeBytes,
@@ -107,7 +107,7 @@ export async function walLs(
       end: end.verdict,
       purgeable: old.has(basename(file)),
     })),
-    others: log.others.map((name) => {
+    otherFiles: log.others.map((name) => {
       const file = join(log.walDir, name);
       const sizeBytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
       return { name, kind: kindOfPath(file), sizeBytes };

@@ -46,11 +46,11 @@ export interface WalDumpItem {
   /** Position in the segment, in bytes. */
   offset: number;
   /** Number of the record in its segment, from 1. */
-  record: number;
+  recordNumber: number;
   /** Type of the record. A malformed record is `unknown`. */
   type: 'crc' | 'metadata' | 'entry' | 'state' | 'snapshot' | 'unknown';
   /** State of the checksum. That of the first record after damage cannot be verified. */
-  crc: 'good' | 'mismatch' | 'unverified';
+  crcState: 'good' | 'mismatch' | 'unverified';
   /** The damage of the record, in words. */
   fault: string | null;
   /** Id of the member, in the metadata. */
@@ -76,9 +76,9 @@ export interface WalDumpItem {
   /** The v2 request of an entry, in the same form. */
   v2Request: { [field: string]: unknown } | null;
   /** The change of membership in an entry. */
-  change: MemberChange | null;
+  memberChange: MemberChange | null;
   /** The data of an entry that does not decode, in base64. */
-  data: string | null;
+  dataBase64: string | null;
 }
 
 interface MemberChange {
@@ -104,7 +104,7 @@ export function writeJsonRecord(dumped: DumpedRecord, write: TextSink): void {
   const crc = fault?.code === 'wal.record.crc' ? 'mismatch' : isVerified && !fault ? 'good' : 'unverified';
   if (at.file !== namedFile) [namedFile, namedFileJson] = [at.file, encodeJson(at.file)];
   write(
-    `{"file":${namedFileJson},"offset":${at.offset},"record":${number},"type":"${content.kind}","crc":"${crc}","fault":${encodeJson(fault?.message ?? null)}`,
+    `{"file":${namedFileJson},"offset":${at.offset},"recordNumber":${number},"type":"${content.kind}","crcState":"${crc}","fault":${encodeJson(fault?.message ?? null)}`,
   );
   const {
     memberId = null,
@@ -165,7 +165,7 @@ function writeRequest({ content, request }: DumpedRecord, write: TextSink): void
   if (decoded?.kind === 'Request') writeJson(v2Request, decoded.request, write);
   else write('null');
   write(
-    `,"change":${decoded?.kind === 'ConfigChange' && decoded.change ? encodeChange(decoded.change) : null},"data":`,
+    `,"memberChange":${decoded?.kind === 'ConfigChange' && decoded.change ? encodeChange(decoded.change) : null},"dataBase64":`,
   );
   if (decoded?.kind === 'Unknown' && content.kind === 'entry') writeBytes(content.entry.data!, write);
   else write('null');

@@ -102,7 +102,7 @@ test('lists every object that cannot be read, and reports malformed ones', async
   const { files, leftOut, unreadable, findings } = await extract(path, {});
   assert.deepEqual(Object.keys(files), ['04_configmaps_a_c.yaml']);
   assert.deepEqual(
-    unreadable.map(({ key, cause, reason }) => [key, cause, reason]),
+    unreadable.map(({ key, kind, reason }) => [key, kind, reason]),
     [
       ['/registry/configmaps/a/b', 'undecodable', 'it does not decode'],
       ['/registry/configmaps/a/text', 'undecodable', 'it does not decode'],
@@ -138,7 +138,7 @@ test('lists an object whose manifest lacks unknown fields', async () => {
   // A ConfigMap named b, with the unknown field 15.
   const value = 'k8s\0\n\x0f\n\x02v1\x12\x09ConfigMap\x12\x07\n\x03\n\x01b\x78\x01';
   const { fileCount, unreadable } = await extract(writeObjects({ 'configmaps/a/b': value }), {});
-  assert.deepEqual([fileCount, unreadable.map(({ cause }) => cause)], [1, ['unknown-fields']]);
+  assert.deepEqual([fileCount, unreadable.map(({ kind }) => kind)], [1, ['unknown-fields']]);
 });
 
 test('does not create the directory if nothing matches', async () => {

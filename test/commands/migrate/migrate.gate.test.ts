@@ -61,7 +61,7 @@ for (const [from, to] of UP) {
     assert.deepEqual([report.from, report.to, report.found, report.fixes], [from, to, [], []]);
     assert.deepEqual(
       lines,
-      report.steps.map((step) => `updated storage version {"new-storage-version":"${step}"}`),
+      report.storageVersions.map((step) => `updated storage version {"new-storage-version":"${step}"}`),
     );
     const schema = readDatabaseSchema(databaseOf(dataDir));
     assert.deepEqual([schema.storageVersion, schema.clusterVersion], [`${to}.0`, `${from}.0`]);
@@ -145,7 +145,7 @@ test('only a dry run and a fix read the records', async (t) => {
   writeFileSync(path, bytes.fill(0, leaf, leaf + 4096));
   await assert.rejects(run(dataDir, '3.7', { dryRun: true }), CorruptError);
   await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), CorruptError);
-  assert.deepEqual((await run(dataDir, '3.7')).steps, ['3.7.0']);
+  assert.deepEqual((await run(dataDir, '3.7')).storageVersions, ['3.7.0']);
 });
 
 test('rolls back a transaction that does not read back', async (t) => {
@@ -210,7 +210,7 @@ test('does not change a member that is up to date', async (t) => {
   const before = treeOf(dataDir);
   const { log, lines } = recorder();
   const report = await run(dataDir, '3.6', { fixClusterVersion: true }, log);
-  assert.deepEqual([report.steps, report.fixes], [[], []]);
+  assert.deepEqual([report.storageVersions, report.fixes], [[], []]);
   assert.deepEqual(lines, ['storage version up-to-date {"storage-version":"3.6"}']);
   rmSync(join(dataDir, 'member', 'wal'), { recursive: true });
   assert.match((await run(dataDir, '3.6')).notes.join(), /there is no WAL/);

@@ -84,8 +84,8 @@ for (const [kind, unit] of [
     });
 
   const printedCommands = async (root: string): Promise<string[]> => {
-    const { nextSteps } = await restore(join(root, 'b.db'), { root, allMembers: join(root, 'out') });
-    return nextSteps.flatMap(({ commands }) => commands);
+    const { steps } = await restore(join(root, 'b.db'), { root, allMembers: join(root, 'out') });
+    return steps.flatMap(({ commands }) => commands);
   };
   const blocks = blocksIn(readPage('docs/guides/runbooks/hosts.md'), 'sh');
   const functions = blocks.filter((block) => block.includes('join_member()')).join('');

@@ -71,7 +71,7 @@ for (const kind of ['k3s', 'rke2']) {
     assert.deepEqual(readdirSync(out), [basename(report.output)]);
     const { verdict, kind: form } = await verify(report.output);
     assert.deepEqual([verdict, form], ['GOOD', 'backup']);
-    const steps = report.nextSteps.flatMap((step) => [step.text, ...step.commands]).join('\n');
+    const steps = report.steps.flatMap((step) => [step.text, ...step.commands]).join('\n');
     assert.doesNotMatch(steps, /hunter/);
     const parts = {
       reset: `${kind} server --cluster-reset --cluster-reset-restore-path=${report.output} `,
@@ -190,7 +190,7 @@ test('leaves no backup after a dry run, and reports flags without effect', async
   const notices: string[] = [];
   const context = plainContext({ notice: (line) => void notices.push(line) });
   const report = await restore({ dryRun: true, initialCluster: 'a=http://a:2380,b=http://b:2380' }, context);
-  assert.deepEqual([readdirSync(root), report.members, report.nextSteps], [['b.db', 'var'], [], []]);
+  assert.deepEqual([readdirSync(root), report.members, report.steps], [['b.db', 'var'], [], []]);
   assert.match(notices.join(), /the flags for members have no effect/);
 });
 

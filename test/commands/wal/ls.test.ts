@@ -38,7 +38,7 @@ test('lists the contents of each segment and marks those that a server would pur
     report.segments.map(({ purgeable }) => purgeable),
     [true, true, false, false, false, false, false, false],
   );
-  assert.deepEqual(report.others, [
+  assert.deepEqual(report.otherFiles, [
     { name: '0.tmp', kind: 'next-segment', sizeBytes: 100 },
     { name: 'lost+found', kind: 'foreign', sizeBytes: statSync(join(directory, 'lost+found')).size },
   ]);

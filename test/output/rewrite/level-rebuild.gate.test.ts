@@ -69,7 +69,7 @@ test('migrate changes the storage version in both directions', NEEDS_LEVELDB, as
   const { dataDir, database } = await member(t, '3.5');
   const before = contentOfLevel(database);
   const up = await migrate(dataDir, { ...OPTIONS, targetVersion: '3.6' }, context);
-  assert.deepEqual([up.from, up.to, up.steps], ['3.5', '3.6', ['3.6.0']]);
+  assert.deepEqual([up.from, up.to, up.storageVersions], ['3.5', '3.6', ['3.6.0']]);
   assert.equal(contentOfLevel(database).get('meta')!.get('storageVersion'), '3.6.0');
   await migrate(dataDir, { ...OPTIONS, targetVersion: '3.5' }, context);
   assert.deepEqual(contentOfLevel(database), before);
