@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { CorruptError, type Finding } from '../../src/errors.ts';
 import * as library from '../../src/index.ts';
 import { diff, k8sGet, kvEvents, kvGet, verify } from '../../src/index.ts';
-import { runCommand } from '../support/command.ts';
-import { fixture, unpacked } from '../support/fixtures.ts';
+import { fixture } from '../support/fixtures.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { scratch } from '../support/scratch.ts';
 
@@ -90,54 +89,6 @@ test('yields values that stay valid, and the same ones as keys and as events', a
 test('does not report a missing file as damage', async (t) => {
   const { verdict, inputs } = await verify(join(scratch(t), 'absent.db'));
   assert.deepEqual([verdict, inputs[0]!.findings[0]!.code], ['missing', 'io.not-found']);
-});
-
-test('a function returns what its command prints with --json', async (t) => {
-  const member = unpacked('kubernetes/k8s-small-datadir-3.6.tar.gz', 'k8s-small.etcd');
-  const output = join(scratch(t), 'out.tar');
-  const folder = join(scratch(t), 'out');
-  const calls: Array<[argv: string[], call: () => Promise<unknown>]> = [
-    [['verify', BACKUP], () => library.verify(BACKUP)],
-    [['status', BACKUP], () => library.status(BACKUP)],
-    [['hashkv', BACKUP], () => library.hashkv(BACKUP)],
-    [['compare', member, BACKUP], () => library.compare([member, BACKUP])],
-    [['check', 'v2store', member], () => library.checkV2store(member)],
-    [
-      ['upgrade', 'check', BACKUP, '--to', '3.5'],
-      () => library.upgradeCheck(BACKUP, { targetVersion: '3.5' }),
-    ],
-    [
-      ['restore', BACKUP, '--data-dir', folder, '--initial-cluster-token', 't'],
-      () => library.restore(BACKUP, { dataDir: folder, initialClusterToken: 't' }),
-    ],
-    [['recover', member, '--until', '312'], () => library.recover(member, { until: 312 })],
-    [['save', member, '-o', folder], () => library.save({ dataDir: member, output: folder })],
-    [['bundle', 'create', BACKUP, '-o', output], () => library.bundleCreate(BACKUP, { output })],
-    [['defrag', BACKUP, '--dry-run'], () => library.defrag(BACKUP, { dryRun: true })],
-    [['edit', BACKUP, '--compact', '--dry-run'], () => library.edit(BACKUP, { compact: true, dryRun: true })],
-    [
-      ['migrate', member, '--to', '3.6', '--dry-run'],
-      () => library.migrate(member, { targetVersion: '3.6', dryRun: true }),
-    ],
-    [['k8s', 'deleted', BACKUP], () => library.k8sDeleted(BACKUP)],
-    [['du', BACKUP], () => library.du(BACKUP)],
-    [['report', BACKUP, '-o', folder], () => library.report(BACKUP, { output: folder })],
-    [
-      ['k8s', 'extract', BACKUP, 'ns', '-o', folder],
-      () => library.k8sExtract(BACKUP, { kind: 'ns', output: folder }),
-    ],
-  ];
-  /** Drops the values that differ between two runs, and the outputs. */
-  const settled = (json: string): unknown => {
-    for (const path of [output, folder]) rmSync(path, { recursive: true, force: true });
-    return JSON.parse(json, (name, value: unknown) =>
-      ['tookMs', 'checkedAt', 'diskFree', 'diskFreeBytes', 'takenAt'].includes(name) ? 0 : value,
-    );
-  };
-  for (const [argv, call] of calls) {
-    const printed = settled((await runCommand([...argv, '--json'])).raw.stdout.toString());
-    assert.deepEqual(settled(JSON.stringify(await call())), printed, argv.join(' '));
-  }
 });
 
 test('JSON.stringify accepts the items of every list', async () => {

@@ -49,7 +49,7 @@ const EXIT_ROWS = Object.entries(EXIT_CODES).map(([ending, code]): Row => [
 ]);
 
 const ERROR_NOTE =
-  'Errors and findings carry one of these codes. Scripts can rely on a code, but not on the wording of a message. With `--json`, a failure prints `{"error":{"code","message","where","hint"}}` to stdout.';
+  'Errors and findings carry one of these codes. Scripts can rely on a code, but not on the wording of a message. With `--json`, a failure prints [an error](json.md#failures) to stdout.';
 const CODE_ROWS = Object.entries(CODES)
   .map(([code, [, meaning]]): Row => [code, meaning])
   .sort(([a], [b]) => (a < b ? -1 : 1));
