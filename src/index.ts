@@ -3,7 +3,8 @@ export { CODES, CorruptError, RefusedError, ToolError, UnsupportedError, UsageEr
 export type { ErrorCode, Finding, Severity, Where } from './errors.ts';
 export type { DamageOptions, ProgressEvent, RunOptions } from './ui/options.ts';
 export type { ConnectionOptions } from './ui/connection-flags.ts';
-export type { HostOptions, OptionalHostOptions } from './ui/host-flags.ts';
+export type { HostOptions } from './host/find.ts';
+export type { OptionalHostOptions } from './ui/host-flags.ts';
 
 export { backup } from './commands/backup/command.ts';
 export type { BackupOptions, BackupResult } from './commands/backup/backup.ts';
@@ -101,7 +102,6 @@ export type { Layer } from './check/report.ts';
 export type { ConfStateJson } from './ui/raft-json.ts';
 export type { CauseId } from './host/doctor/causes.ts';
 export type { Log } from './context.ts';
-export type { RecoveryVerdict } from './recovery/audit/audit.ts';
 
 export { alarmLs } from './commands/alarm/ls-command.ts';
 export type { AlarmLsItem } from './commands/alarm/ls.ts';

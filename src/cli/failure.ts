@@ -1,6 +1,5 @@
-/** The contract for failures, which holds for every command: one error for a bad input, and JSON where it was asked for. */
+/** The contract for failures, which holds for every command: a hint for a folder of backups, and JSON where it was asked for. */
 import { ToolError } from '../errors.ts';
-import { namedWalDir } from '../ui/input-access.ts';
 import type { CommandLine } from './argv.ts';
 import { describeFailure } from '../ui/exit.ts';
 import { hasWrittenOutput, withoutLogins, writeReport } from '../ui/output.ts';
@@ -22,28 +21,11 @@ export type FailureJson = {
   };
 };
 
-/** Returns the error to report for a command line that has failed with `error`. */
-export async function explainFailure(
-  error: unknown,
-  line: CommandLine,
-  fileCauses: Map<string, ToolError>,
-): Promise<unknown> {
-  const { command, given } = line;
-  if (!command || !(error instanceof ToolError)) return error;
-  const { explainInputError } = await import('../check/input-error.ts');
-  const inputs = { operands: listInputs(line), walDir: namedWalDir(command.flags, given) };
-  const explained = 'call' in command ? error : await explainInputError(error, inputs, { fileCauses });
-  const mayBeFolder = explained instanceof ToolError && explained.code === 'kind.unknown';
-  if (!command.operands.isOneBackup || !mayBeFolder) return explained;
-  return await (await import('./backup-directory.ts')).withNewestBackup(explained, line);
-}
-
-function listInputs({ command, operands, given }: CommandLine): readonly string[] {
-  const { isNotInput, areInputs, flags = [] } = command!.operands;
-  if (isNotInput) return [];
-  if (areInputs || command!.isComparison) return operands;
-  const input = flags.includes('data-dir') ? given.get('data-dir') : operands[0];
-  return input === undefined ? [] : [input];
+/** Returns the error with the newest backup as a hint, if a command for one backup was given a folder of them. */
+export async function explainFailure(error: unknown, line: CommandLine): Promise<unknown> {
+  const mayBeFolder = error instanceof ToolError && error.code === 'kind.unknown';
+  if (!line.command?.operands.isOneBackup || !mayBeFolder) return error;
+  return await (await import('./backup-directory.ts')).withNewestBackup(error, line);
 }
 
 /**

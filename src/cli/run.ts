@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { trustForReading } from '../base/fs/resolution.ts';
 import { sh } from '../base/text/shell.ts';
-import { type ToolError, UsageError } from '../errors.ts';
+import { UsageError } from '../errors.ts';
 import { assertNotSecretKey } from '../input/identities.ts';
 import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { toLocalPath, findStreamSource } from '../input/sources.ts';
@@ -13,7 +13,7 @@ import {
   COMPARISON_EXIT_CODES,
   describeError,
   type ExitStatus,
-  exitStatusOf,
+  classifyError,
   toExitCode,
 } from '../ui/exit.ts';
 import { flagText, flagValues } from '../ui/flags.ts';
@@ -28,7 +28,6 @@ import { chooseStyle, COMPAT_VARIABLE, isNamedEtcdctl, type Style, createStyle }
 export async function run(invocation: Invocation): Promise<number> {
   let style = createStyle(undefined);
   let line: CommandLine | undefined;
-  const fileCauses = new Map<string, ToolError>();
   try {
     const { argv, programPath, environment } = invocation;
     const surroundings = { programPath, variable: environment[COMPAT_VARIABLE] };
@@ -51,14 +50,14 @@ export async function run(invocation: Invocation): Promise<number> {
     if (style.compat && line.command?.operands.upstream === 'ignore' && line.given.has('data-dir'))
       line = { ...line, operands: [] };
     line = withOneSpelling(line);
-    return await runCommand(line, style, { environment, fileCauses });
+    return await runCommand(line, style, environment);
   } catch (caught) {
     const thrown = unwrapSuppressed(caught);
-    const error = line && !style.compat ? await reportFailure(thrown, line, fileCauses) : thrown;
+    const error = line && !style.compat ? await reportFailure(thrown, line) : thrown;
     writeError(describeError(error, style, { isVerbose: line?.given.get('log-level') === 'debug' }));
     if (!style.compat) suggestHelp(error, line);
     if (style.compat && line) await repeatAsCobra(error, line, style);
-    return chooseExitCode(exitStatusOf(error), style, { command: line?.command, error });
+    return chooseExitCode(classifyError(error), style, { command: line?.command, error });
   } finally {
     setInputFlags(sh``);
   }
@@ -74,7 +73,7 @@ async function runAsCtl(invocation: Invocation, program: 'etcdctl' | 'etcdkit ct
 async function runCommand(
   line: CommandLine,
   style: Style,
-  { environment, fileCauses }: Pick<Invocation, 'environment'> & { fileCauses: Map<string, ToolError> },
+  environment: Invocation['environment'],
 ): Promise<number> {
   // For an unknown subcommand, etcdutl prints the help of the parent command instead of an error.
   const isUnknownVerb = line.problem?.code === 'usage.command' && line.path.length > 0;
@@ -97,7 +96,7 @@ async function runCommand(
     given: line.given,
     environment,
     style,
-    context: () => (context ??= openContext(command, call).then((opened) => ({ ...opened, fileCauses }))),
+    context: () => (context ??= openContext(command, call)),
   };
   const start = async (): Promise<ExitStatus | void> => {
     const [operand] = line.operands;
@@ -156,6 +155,7 @@ async function openContext(command: Command, call: CommandCall): ReturnType<Comm
     ...makeContext({ ...call, caller: command.name.replace(' ', '/') }),
     ...access,
     environment: call.environment,
+    fileCauses: new Map(),
   };
 }
 
@@ -218,13 +218,9 @@ function checkRequired(command: Command, line: CommandLine): void {
 }
 
 /** Returns the error to describe, after it has printed its JSON. */
-async function reportFailure(
-  thrown: unknown,
-  line: CommandLine,
-  fileCauses: Map<string, ToolError>,
-): Promise<unknown> {
+async function reportFailure(thrown: unknown, line: CommandLine): Promise<unknown> {
   const { explainFailure, writeJsonFailure } = await import('./failure.ts');
-  const error = await explainFailure(thrown, line, fileCauses);
+  const error = await explainFailure(thrown, line);
   try {
     await writeJsonFailure(error, line);
   } catch {

@@ -12,7 +12,7 @@ import {
 import { assertOutputName } from '../output/name.ts';
 import type { Command } from './command.ts';
 import { type Flags, flagValues } from './flags.ts';
-import { readInputAccess } from './input-access.ts';
+import { type AccessFlags, readInputAccess } from './input-access.ts';
 import {
   asGivenFlags,
   optionName,
@@ -127,7 +127,7 @@ function readOptions(flags: Flags, own: Readonly<Record<string, unknown>>) {
     const kind = flags[name]?.writes;
     if (kind) assertOutputName(value, kind, `the option ${optionName(name)}`);
   }
-  const values = flagValues(flags, given, optionName) as Parameters<typeof readInputAccess>[0]['flags'];
+  const values = flagValues(flags, given, optionName) as AccessFlags['flags'];
   const texts = new Map(given.map(({ name, value }) => [name, value]));
   return {
     given: texts,

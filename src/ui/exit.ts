@@ -53,7 +53,7 @@ const UPSTREAM_BY_CODE: Partial<Record<ErrorCode, number>> = {
   'usage.arguments': 128,
 };
 
-export function exitStatusOf(error: unknown): ExitStatus {
+export function classifyError(error: unknown): ExitStatus {
   if (error instanceof UsageError) return 'usage';
   if (error instanceof CorruptError) return 'damage';
   if (error instanceof RefusedError) return 'refused';

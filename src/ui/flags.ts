@@ -73,15 +73,6 @@ type ValueOf<F extends Flag> =
 /** Validated and converted values of the flags `F`. */
 export type FlagValues<F extends Flags> = { -readonly [Name in keyof F]: ValueOf<F[Name]> };
 
-/** The flags `F` of one run, from a command line or from the options of a library function. */
-export interface FlagCall<F extends Flags> {
-  flags: FlagValues<F> & { timeout: number; identity: readonly string[] };
-  /** Unparsed values of the flags that were given, by name. The last value of a repeated flag wins. */
-  given: ReadonlyMap<string, string>;
-  /** Empty for a library function. */
-  environment: Readonly<Record<string, string | undefined>>;
-}
-
 /** One occurrence of a flag, with its unconverted value. A boolean is `true` or `false`. */
 export interface GivenFlag {
   name: string;

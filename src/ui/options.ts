@@ -47,40 +47,6 @@ export type CamelCase<Name> = Name extends `${infer Head}-${infer Rest}`
   ? `${Head}${Capitalize<CamelCase<Rest>>}`
   : Name;
 
-/** Types that a text flag can take besides a string. */
-interface OtherTypes {
-  number: number;
-  boolean: boolean;
-  Date: Date;
-}
-
-interface KindTypes<F> {
-  text:
-    | string
-    | (F extends { also: readonly (infer Type extends keyof OtherTypes)[] } ? OtherTypes[Type] : never);
-  choice: F extends { words: readonly (infer Word)[] } ? Word : never;
-  boolean: boolean;
-  integer: number;
-  /** Milliseconds, or a text such as `30s` or `7d`. */
-  duration: number | string;
-  list: string | readonly string[];
-}
-
-type FlagOptions<F extends Flags> = {
-  [Name in keyof F as F[Name] extends { isRequired: true } ? CamelCase<Name> : never]: KindTypes<
-    F[Name]
-  >[F[Name]['kind']];
-} & {
-  [Name in keyof F as F[Name] extends { isRequired: true } ? never : CamelCase<Name>]?:
-    | KindTypes<F[Name]>[F[Name]['kind']]
-    | undefined;
-};
-
-/** The options of a function whose command has the flags `F`. */
-export type OptionsOf<F extends Flags> = FlagOptions<F> &
-  FlagOptions<Omit<typeof ACCESS_FLAGS, keyof F>> &
-  Omit<RunOptions, 'timeout' | 'identity'>;
-
 const KIND_TYPES: Readonly<Record<Flag['kind'], readonly string[]>> = {
   text: ['string'],
   choice: ['string'],

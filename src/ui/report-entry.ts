@@ -37,15 +37,11 @@ export interface Report {
   isLabeled?: boolean;
 }
 
-/** The JSON object of an entry: each item that has a `json` name, with the type of its value. */
-export type DocumentOf<Entry extends ReportEntry> = {
-  [One in Entry[number] as One extends { json: infer Name extends string } ? Name : never]: One['value'];
-};
-
-export function documentOf<Entry extends ReportEntry>(entry: Entry): DocumentOf<Entry> {
+/** Returns the JSON object of an entry: each item that has a `json` name. */
+export function toDocument(entry: ReportEntry): Record<string, ReportValue> {
   const fields: Record<string, ReportValue> = {};
   for (const item of entry) if (item.json !== undefined) fields[item.json] = item.value;
-  return fields as DocumentOf<Entry>;
+  return fields;
 }
 
 /** Returns the fields of a result or an item, under their own names in `json` and `fields`. */

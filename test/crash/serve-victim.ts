@@ -1,6 +1,6 @@
 /** Runs `serve` on a disk that starts failing on SIGUSR2: `node serve-victim.js ILLNESS --flag=value…`. */
 import type { CommandCall } from '../../src/ui/command.ts';
-import { describeError, exitStatusOf, endWith, toExitCode } from '../../src/ui/exit.ts';
+import { describeError, classifyError, endWith, toExitCode } from '../../src/ui/exit.ts';
 import { serveWith } from '../../src/commands/serve/run-server.ts';
 import { createStyle } from '../../src/ui/style.ts';
 import { startServer } from '../../src/server/server.ts';
@@ -24,5 +24,5 @@ try {
   endWith(0);
 } catch (error) {
   process.stderr.write(describeError(error, style));
-  endWith(toExitCode(exitStatusOf(error), style, error));
+  endWith(toExitCode(classifyError(error), style, error));
 }

@@ -18,8 +18,8 @@ const diverge = (node: Node): Promise<void> =>
   node.restartAfter(() => overwrite(databaseOf(node), 'value-7', 'valuE-7'));
 
 /** Returns what a refusal must not change. */
-async function stateOf(node: Node, witness: Node): Promise<unknown> {
-  const { stdout } = await succeeded(witness.etcdctl('member', 'list', '--consistency=s'));
+async function stateOf(node: Node, observer: Node): Promise<unknown> {
+  const { stdout } = await succeeded(observer.etcdctl('member', 'list', '--consistency=s'));
   return [stdout, readFileSync(node.path(MANIFEST), 'utf8'), readdirSync(node.dataDir)];
 }
 

@@ -62,9 +62,9 @@ test('every export has a docstring, and every function of a command names its er
   for (const [, list = '', path = ''] of index.matchAll(/\{([^}]*)\} from '(.*)'/g)) {
     const text = readFileSync(join(ROOT, 'src', path), 'utf8');
     for (const name of list.match(/\b(?!type\b)\w+/g)!) {
-      const declared = new RegExp(`/\\*\\*((?:(?!\\*/)[^])*)\\*/\\nexport (?:async )?(\\w+) ${name}\\b`);
+      const declared = new RegExp(`/\\*\\*((?:(?!\\*/)[^])*)\\*/\\nexport (?:async )?([\\w*]+) ${name}\\b`);
       const [, comment, kind] = declared.exec(text) ?? [];
-      const isCommand = kind === 'function' && path.startsWith('./library/functions/');
+      const isCommand = /^(function|const)/.test(kind ?? '') && path.endsWith('command.ts');
       if (comment === undefined || (isCommand && !(/Throws/.test(comment) && PAGE.includes(`\`${name}\``))))
         problems.push(`${path} ${name}`);
     }

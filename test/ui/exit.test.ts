@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { COMPARISON_EXIT_CODES, describeError, exitStatusOf, toExitCode } from '../../src/ui/exit.ts';
+import { COMPARISON_EXIT_CODES, describeError, classifyError, toExitCode } from '../../src/ui/exit.ts';
 import { createStyle } from '../../src/ui/style.ts';
 import { CorruptError, RefusedError, ToolError, UnsupportedError, UsageError } from '../../src/errors.ts';
 
@@ -24,8 +24,8 @@ test('maps errors to native and etcdutl exit codes', () => {
     ['thrown text', 1, 1],
   ];
   for (const [error, nativeCode, compatCode] of cases) {
-    assert.equal(toExitCode(exitStatusOf(error), native, error), nativeCode, String(error));
-    assert.equal(toExitCode(exitStatusOf(error), compat, error), compatCode, String(error));
+    assert.equal(toExitCode(classifyError(error), native, error), nativeCode, String(error));
+    assert.equal(toExitCode(classifyError(error), compat, error), compatCode, String(error));
   }
   assert.equal(toExitCode('good', native), 0);
   assert.equal(toExitCode('good', compat), 0);
@@ -34,7 +34,7 @@ test('maps errors to native and etcdutl exit codes', () => {
 test('reserves exit code 1 for a difference in comparisons', () => {
   const ones = Object.entries(COMPARISON_EXIT_CODES).filter(([, code]) => code === 1);
   assert.deepEqual(ones, [['different', 1]]);
-  assert.equal(COMPARISON_EXIT_CODES[exitStatusOf(new ToolError('io.not-found', 'x'))], 2);
+  assert.equal(COMPARISON_EXIT_CODES[classifyError(new ToolError('io.not-found', 'x'))], 2);
 });
 
 test('prints message, location and hint, but only the etcdutl message under --compat', () => {

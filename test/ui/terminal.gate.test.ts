@@ -5,8 +5,8 @@ import { detectTerminal } from '../../src/ui/terminal.ts';
 
 test('reports no width and no colours for a pipe', () => {
   // Uses a child process, because the stdout of the test runner may be a terminal.
-  const code = `import('${new URL('../../src/ui/terminal.js', import.meta.url).href}').then(({ terminalOf }) => {
-    const { width, paint } = terminalOf({ TERM: 'xterm' });
+  const code = `import('${new URL('../../src/ui/terminal.js', import.meta.url).href}').then(({ detectTerminal }) => {
+    const { width, paint } = detectTerminal({ TERM: 'xterm' });
     process.stdout.write(JSON.stringify([width ?? null, paint('red', 'x')]));
   })`;
   const { stdout } = spawnSync(process.execPath, ['-e', code], { encoding: 'utf8' });

@@ -6,6 +6,7 @@ import { shownText } from '../../ui/print/go-text.ts';
 import { readSchema, type SchemaOptions } from '../meta/schema.ts';
 import { TYPE_NAMES } from './range-text.ts';
 
+/** The options of `authLs`. */
 export interface AuthLsOptions extends SchemaOptions {
   /** Includes the password hashes. */
   showSecrets?: boolean | undefined;

@@ -36,7 +36,7 @@ export interface Conflict {
 }
 
 /** An undamaged member, with its WAL if that was read. */
-interface Witness {
+interface IntactMember {
   member: ComparedMember;
   wal: EffectiveWal | undefined;
 }
@@ -57,7 +57,7 @@ export async function findRelations(
   open: OpenMember,
 ): Promise<Relations> {
   const { conflicts, continued, unlinked }: Relations = { conflicts: [], continued: [], unlinked: [] };
-  const seen: Witness[] = [];
+  const seen: IntactMember[] = [];
   for (const [i, member] of members.entries()) {
     if (member.damageCount > 0) continue;
     const { files, context } = inputs[i]!;
@@ -65,25 +65,25 @@ export async function findRelations(
     // The WAL of a running member can change between two reads.
     const isReadable = member.last !== undefined && !member.isRunning;
     const wal = isReadable ? (await readUsableWal(files.walDir!, pacer)).wal : undefined;
-    const witness = { member, wal };
+    const current = { member, wal };
     for (const other of seen) {
       const pair: Conflict['members'] = [other.member, member];
       const relation = other.wal && wal ? compareWals(other.wal, wal) : 'unknown';
       if (relation !== 'same' && other.member.last && member.last) unlinked.push(pair);
-      if (relation === 'different' || haveOtherTerms(other, witness))
+      if (relation === 'different' || haveOtherTerms(other, current))
         conflicts.push({ members: pair, kind: 'entries' });
-      const kind = await compareStates(other, witness, { open, pacer });
+      const kind = await compareStates(other, current, { open, pacer });
       if (kind === 'continued' && relation === 'same') continued.push(pair);
       else if (kind && kind !== 'continued') conflicts.push({ members: pair, kind });
       else if (await haveOtherKeys(pair, { open, pacer, disk: context.disk }))
         conflicts.push({ members: pair, kind: 'keys' });
     }
-    seen.push(witness);
+    seen.push(current);
   }
   return { conflicts, continued, unlinked };
 }
 
-function haveOtherTerms(a: Witness, b: Witness): boolean {
+function haveOtherTerms(a: IntactMember, b: IntactMember): boolean {
   if (!a.wal || !b.wal) return false;
   if (hasEarlyTerm(a, b) || hasEarlyTerm(b, a)) return true;
   return lacksCommitted(a.wal, b.wal) || lacksCommitted(b.wal, a.wal);
@@ -93,14 +93,14 @@ function haveOtherTerms(a: Witness, b: Witness): boolean {
  * Returns whether `a` has committed a higher term than `b` at the same or a lower index. In one raft log, terms never
  * fall as the index rises. The WALs need not overlap.
  */
-function hasEarlyTerm(a: Witness, b: Witness): boolean {
+function hasEarlyTerm(a: IntactMember, b: IntactMember): boolean {
   return committedUpTo(b, Infinity).some(({ index, term }) =>
     committedUpTo(a, index).some((earlier) => earlier.term > term),
   );
 }
 
 /** Returns committed positions up to an index: the raft snapshots, and the last such entry of each span. */
-function committedUpTo({ member, wal }: Witness, indexMax: number): WalPosition[] {
+function committedUpTo({ member, wal }: IntactMember, indexMax: number): WalPosition[] {
   if (!wal) return [];
   // The WAL records the commit index late, but an applied entry is committed.
   const applied = { commit: member.applied?.index ?? 0, termAt: (index: number) => wal.termAt(index) };
@@ -126,8 +126,8 @@ function lacksCommitted(a: EffectiveWal, b: EffectiveWal): boolean {
  * applied to the earlier one. Otherwise only their number limits the revisions. Returns undefined if nothing is proven.
  */
 async function compareStates(
-  earlier: Witness,
-  later: Witness,
+  earlier: IntactMember,
+  later: IntactMember,
   { open, pacer }: { open: OpenMember; pacer: Pacer },
 ): Promise<Conflict['kind'] | 'continued' | undefined> {
   const [a, b] = [earlier.member, later.member];

@@ -151,14 +151,14 @@ export function judgeCompleteness(
   if (stranger)
     return { isComplete: false, reason: `nothing shows that ${stranger.path} has the same history` };
   // A member that has never had a leader may be one that etcd has recreated on an empty directory.
-  const witnessIds = ranking.flatMap(({ member }) => {
+  const comparedIds = ranking.flatMap(({ member }) => {
     const hasHadLeader = (member.last?.term ?? 0) > BOOTSTRAP_TERM || last.term <= BOOTSTRAP_TERM;
     return member.last && member.damageCount === 0 && !member.endLoss && hasHadLeader
       ? (member.memberId ?? [])
       : [];
   });
   // A change of the members may or may not have taken effect, and either set can have acknowledged writes.
-  const judged = [best.voterIds, best.committedVoterIds].map((voters) => judgeVoters(voters, witnessIds));
+  const judged = [best.voterIds, best.committedVoterIds].map((voters) => judgeVoters(voters, comparedIds));
   const doubt = judged.find(({ isComplete }) => !isComplete);
   const open = [best, ...others].find(({ endLoss }) => endLoss);
   return doubt && open
@@ -175,9 +175,9 @@ const knownCommit = ({ applied, commit = 0, snapIndex = 0 }: ComparedMember): nu
  */
 function judgeVoters(
   voters: readonly bigint[],
-  witnessIds: readonly bigint[],
+  comparedIds: readonly bigint[],
 ): { isComplete: boolean; reason: string } {
-  const heardCount = voters.filter((id) => witnessIds.includes(id)).length;
+  const heardCount = voters.filter((id) => comparedIds.includes(id)).length;
   const quorum = Math.floor(voters.length / 2) + 1;
   const compared = `${heardCount} of ${voters.length} voters were compared`;
   if (voters.length - heardCount < quorum)

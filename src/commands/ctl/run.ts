@@ -6,7 +6,7 @@ import { API } from '../../rpc/api.ts';
 import { RpcError, STATUS } from '../../rpc/status.ts';
 import { readCompletionRequest } from '../../ui/completion.ts';
 import type { Invocation } from '../../ui/command.ts';
-import { describeError, exitStatusOf, EXIT_CODES } from '../../ui/exit.ts';
+import { describeError, classifyError, EXIT_CODES } from '../../ui/exit.ts';
 import { flagText } from '../../ui/flags.ts';
 import {
   assertHostFlag,
@@ -87,7 +87,7 @@ export async function runCtl(invocation: CtlInvocation, program: string): Promis
     if (error instanceof UsageError && !error.hint)
       writeError(`  hint: run ${program} ${flagText('help')}\n`);
     if (error instanceof CtlError) return error.exitCode;
-    return exitStatusOf(error) === 'interrupted' ? EXIT_CODES.interrupted : CTL_EXIT.failed;
+    return classifyError(error) === 'interrupted' ? EXIT_CODES.interrupted : CTL_EXIT.failed;
   }
 }
 

@@ -7,6 +7,7 @@ import { type DecodedRow, decodeRow, rawRow } from './decoded-row.ts';
 import { findBucket } from './lookup.ts';
 import { type DbOptions, readDatabase } from './reading.ts';
 
+/** The options of `dbIterateBucket`. */
 export interface DbIterateBucketOptions extends DbOptions {
   /** Lists at most this many rows. 0 means no limit. */
   limit?: number | undefined;

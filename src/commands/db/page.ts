@@ -24,6 +24,7 @@ export type ShownPage =
       head: number;
     };
 
+/** The options of `dbPage`. */
 export interface DbPageOptions extends DbOptions {
   /** Annotates every byte of the pages. It cannot be combined with `all`. */
   explain?: boolean | undefined;

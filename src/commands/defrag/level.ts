@@ -40,10 +40,10 @@ export async function defragmentLevel(
   const written = isDryRun
     ? await rewrite(source, undefined, levelDryRun(), pacer)
     : await toNew({ path, output, source }, pacer, context);
-  return resultOf(view.directory.sizeBytes, written);
+  return toDefragmented(view.directory.sizeBytes, written);
 }
 
-function resultOf(sizeBeforeBytes: number, { sizeBytes, hash, recordCount }: Converted): Defragmented {
+function toDefragmented(sizeBeforeBytes: number, { sizeBytes, hash, recordCount }: Converted): Defragmented {
   return { sizeBeforeBytes, sizeInUseBytes: sizeBytes, sizeAfterBytes: sizeBytes, hash, recordCount };
 }
 
@@ -70,5 +70,5 @@ async function inPlace(path: string, pacer: Pacer, { disk, log }: Context): Prom
   };
   pacer.check();
   await commit([current], { log, verify });
-  return resultOf(sizeBeforeBytes, written);
+  return toDefragmented(sizeBeforeBytes, written);
 }

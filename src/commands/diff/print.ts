@@ -10,7 +10,7 @@ import { DamageReport } from '../../ui/print/damage.ts';
 import { encodeJson } from '../../ui/print/json.ts';
 import { type ListPrinter, openList } from '../../ui/print/list.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
-import { documentOf, toEntry } from '../../ui/report-entry.ts';
+import { toDocument, toEntry } from '../../ui/report-entry.ts';
 import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
 import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../kv/print-value-changes.ts';
@@ -199,7 +199,7 @@ class DiffList implements DiffForm {
       sameCount: report.same,
       rewrittenCount: report.rewritten,
     };
-    writeBuffered(`,${encodeJson(documentOf(toEntry(rest))).slice(1)}\n`);
+    writeBuffered(`,${encodeJson(toDocument(toEntry(rest))).slice(1)}\n`);
   }
 }
 

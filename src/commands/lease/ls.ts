@@ -14,6 +14,7 @@ import { shownText } from '../../ui/print/go-text.ts';
 import { OrderedKeys } from '../kv/ordered.ts';
 import type { SchemaOptions } from '../meta/schema.ts';
 
+/** The options of `leaseLs`. */
 export interface LeaseLsOptions extends SchemaOptions {
   /** Lists the keys of each lease in addition to counting them. */
   keys?: boolean | undefined;

@@ -37,7 +37,13 @@ async function run(call: CommandCall): Promise<void> {
   if (call.given.get('version') === 'true') return await printServerVersion(call);
   const { startServer } = await import('../../server/server.ts');
   const { serveWith } = await import('./run-server.ts');
-  await serveWith(startServer, call);
+  try {
+    await serveWith(startServer, call);
+  } catch (error) {
+    if (call.style.compat) throw error;
+    const { explainInputError } = await import('../../check/input-error.ts');
+    throw await explainInputError(error, { operands: call.operands, walDir: call.given.get('wal-dir') }, {});
+  }
 }
 
 /** Prints the version. As in etcd, variables and the configuration file are not read. */

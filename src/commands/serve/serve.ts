@@ -13,6 +13,7 @@ import { defaultHost } from './default-host.ts';
 import { withAdvice } from './run-server.ts';
 import { collectSettings } from './settings.ts';
 
+/** The options of `serve`. */
 export interface ServeOptions extends Pick<RunOptions, 'onNotice' | 'timeout' | 'identity'> {
   /** Signal that cancels the start, or stops the running server. */
   signal?: AbortSignal | undefined;

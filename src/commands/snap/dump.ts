@@ -13,6 +13,7 @@ import { openInput } from '../../input/input.ts';
 import type { DamageOptions, Filled, RunOptions } from '../../ui/options.ts';
 import { type ConfStateJson, confStateJson } from '../../ui/raft-json.ts';
 
+/** The options of `snapDump`. */
 export interface SnapDumpOptions extends RunOptions, DamageOptions {}
 
 /** The contents of a raft snapshot. */

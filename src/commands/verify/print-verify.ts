@@ -7,7 +7,8 @@ import { VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
 import { findingLines, groupFindings } from '../../ui/print/findings.ts';
 import { headLine, hintStepLines, labeledLine, memberText, stepLines } from '../../ui/print/text.ts';
-import type { VerifiedCluster, VerifiedInput, VerifiedLayer, VerifiedOrigin } from './result.ts';
+import type { VerifiedCluster, VerifiedInput, VerifiedLayer } from './result.ts';
+import type { OriginJson } from '../../store/schema/origin.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
 const LINES_MAX = 12;
@@ -34,7 +35,7 @@ export function verifyText(input: VerifiedInput, { isVerbose }: { isVerbose: boo
 
 /** Changes that do not fit one line are counted. A doubt or a loss is always spelled out. */
 function originLine(
-  { command, changes, lossy, doubt }: VerifiedOrigin,
+  { command, changes, lossy, doubt }: OriginJson,
   { isVerbose }: { isVerbose: boolean },
 ): string {
   const writer = `written by etcdkit ${command}`;

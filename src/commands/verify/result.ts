@@ -1,4 +1,5 @@
 /** The result of `verify`, and its construction from the reports of the checks. */
+import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import { type Advice, adviceParts } from '../../check/advice.ts';
 import type { Layer, Verdict, VerifyReport } from '../../check/report.ts';
@@ -83,7 +84,7 @@ export interface VerifiedInput {
   /** For a directory, the start of each etcd version. */
   starts: VerifiedStart[];
   /** The source of a backup that etcdkit has derived from another input. */
-  origin: VerifiedOrigin | null;
+  origin: OriginJson | null;
   /** The comparison with a running cluster. */
   cluster: VerifiedCluster | null;
   /** The advice. */
@@ -186,18 +187,6 @@ export interface VerifiedStart {
   obstacle: string | null;
 }
 
-/** The record that etcdkit leaves in a derived backup. */
-export interface VerifiedOrigin {
-  /** The command that wrote the backup, such as `edit`. */
-  command: string;
-  /** One sentence for each change. */
-  changes: string[];
-  /** Whether data is lost or uncertain. */
-  lossy: boolean;
-  /** The reason why a write may be absent. */
-  doubt: string | null;
-}
-
 /** The relation of an input to a running cluster. */
 export interface VerifiedCluster {
   /** The endpoints that were asked. */
@@ -266,14 +255,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
       from,
       obstacle,
     })),
-    origin: origin
-      ? {
-          command: origin.command,
-          changes: origin.changes,
-          lossy: origin.isLossy ?? false,
-          doubt: origin.doubt ?? null,
-        }
-      : null,
+    origin: originJson(origin),
     cluster: cluster
       ? {
           endpoint: cluster.endpoint,

@@ -18,6 +18,7 @@ import { decodeEntry, type EntryContent, hasType, readEntryTypes } from './entry
 import { raftIndex, type RecordContent, recordContent } from './record.ts';
 import { type OpenWal, openWal, walkWal } from './walk.ts';
 
+/** The options of `walDump`. */
 export interface WalDumpOptions extends RunOptions, DamageOptions {
   /** WAL directory, if it is outside the data directory. */
   walDir?: string | undefined;

@@ -10,6 +10,7 @@ import { openInput } from '../../input/input.ts';
 import type { DamageOptions, Filled, RunOptions } from '../../ui/options.ts';
 import { openWal, walkWal } from './walk.ts';
 
+/** The options of `walLs`. */
 export interface WalLsOptions extends RunOptions, DamageOptions {
   /** WAL directory, if it is outside the data directory. */
   walDir?: string | undefined;

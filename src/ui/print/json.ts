@@ -1,5 +1,5 @@
 /** Encodes JSON on one line, byte for byte as Go's `encoding/json` does. */
-import { documentOf, type Report, type ReportValue } from '../report-entry.ts';
+import { toDocument, type Report, type ReportValue } from '../report-entry.ts';
 
 /** Spacing after commas and colons: none in `encoding/json`, one space in zap's console encoder. */
 export interface JsonSpacing {
@@ -7,14 +7,14 @@ export interface JsonSpacing {
 }
 
 export function printJson(report: Report): string {
-  const values = report.entries.map(documentOf);
+  const values = report.entries.map(toDocument);
   const value = report.isList || values.length !== 1 ? values : values[0]!;
   return `${encodeJson(value)}\n`;
 }
 
 /** Formats one JSON line per entry. */
 export function printJsonLines(report: Report): string {
-  return report.entries.map((entry) => `${encodeJson(documentOf(entry))}\n`).join('');
+  return report.entries.map((entry) => `${encodeJson(toDocument(entry))}\n`).join('');
 }
 
 export function encodeJson(value: ReportValue, spacing: JsonSpacing = {}): string {

@@ -9,7 +9,7 @@ import { Columns } from './columns.ts';
 import { printFields } from './fields.ts';
 import { encodeJson } from './json.ts';
 import { type Format, chooseFormat } from './printer.ts';
-import { documentOf, type ReportEntry, toEntry } from '../report-entry.ts';
+import { toDocument, type ReportEntry, toEntry } from '../report-entry.ts';
 import { printSimple } from './simple.ts';
 import { type TableLayout, TextTable } from './table.ts';
 
@@ -67,7 +67,7 @@ type Opener = (call: Pick<CommandCall, 'style' | 'environment'>) => ListPrinter;
 const PRINTERS: Record<Format, Opener> = {
   simple: () => linePrinter((entry) => printSimple({ entries: [entry] })),
   fields: () => linePrinter((entry) => printFields({ entries: [entry] })),
-  jsonl: () => linePrinter((entry) => `${encodeJson(documentOf(entry))}\n`),
+  jsonl: () => linePrinter((entry) => `${encodeJson(toDocument(entry))}\n`),
   json: () => new JsonList(),
   table: ({ style, environment }) => {
     const { width } = detectTerminal(environment);
@@ -83,7 +83,7 @@ class JsonList implements ListPrinter {
   #before = '[';
 
   add(entry: ReportEntry): boolean {
-    const isRead = writeBuffered(`${this.#before}${encodeJson(documentOf(entry))}`);
+    const isRead = writeBuffered(`${this.#before}${encodeJson(toDocument(entry))}`);
     this.#before = ',\n';
     return isRead;
   }

@@ -16,7 +16,7 @@ const moduleOf = (path: string): string =>
 function program(start: string, flags: Record<string, string> = {}): string {
   return `
     import { serveWith } from ${moduleOf('commands/serve/run-server.js')};
-    import { describeError, exitStatusOf, endWith, exitCodeOf } from ${moduleOf('ui/exit.js')};
+    import { describeError, classifyError, endWith, toExitCode } from ${moduleOf('ui/exit.js')};
     const style = { shapes: '3.6', program: 'etcdkit' };
     const given = new Map(Object.entries(${JSON.stringify({ name: 'm', ...flags })}));
     const call = { operands: [], flags: { timeout: 0, identity: [] }, given, environment: {}, style };
@@ -29,7 +29,7 @@ function program(start: string, flags: Record<string, string> = {}): string {
       endWith(0);
     } catch (error) {
       process.stderr.write(describeError(error, style));
-      process.exit(exitCodeOf(exitStatusOf(error), style, error));
+      process.exit(toExitCode(classifyError(error), style, error));
     }`;
 }
 
