@@ -16,7 +16,6 @@ import {
 } from '../../ui/host-flags.ts';
 import { endOutput, writeError, writeOut } from '../../ui/output.ts';
 import { createStyle } from '../../ui/style.ts';
-import {} from '../../ui/command.ts';
 import type { CtlArguments, CtlCall, CtlCommand } from './command.ts';
 import { openClient } from './connect.ts';
 import { Display } from './display.ts';
