@@ -110,7 +110,6 @@ export type { AuthLsOptions, AuthLsResult } from './commands/auth/ls.ts';
 export { dbBuckets, type DbBucketsItem } from './commands/db/buckets-command.ts';
 export { dbHash } from './commands/db/hash-command.ts';
 export type { DbHashResult } from './commands/db/hash.ts';
-export type { RunOptions as DbHashOptions } from './ui/options.ts';
 export { dbInfo } from './commands/db/info-command.ts';
 export type { DbInfoResult } from './commands/db/info.ts';
 export { dbIterateBucket, type DbIterateBucketItem } from './commands/db/iterate-bucket-command.ts';
@@ -120,22 +119,14 @@ export type { DbPageItem } from './commands/db/page-item.ts';
 export type { DbPageOptions } from './commands/db/page.ts';
 export { dbPages } from './commands/db/pages-command.ts';
 export type { DbPagesItem } from './commands/db/pages.ts';
-export type {
-  DbOptions as DbBucketsOptions,
-  DbOptions as DbInfoOptions,
-  DbOptions as DbPagesOptions,
-} from './commands/db/reading.ts';
+export type { DbOptions } from './commands/db/reading.ts';
 export { leaseLs } from './commands/lease/ls-command.ts';
 export type { LeaseLsItem, LeaseLsOptions } from './commands/lease/ls.ts';
 export { memberLs } from './commands/member/ls-command.ts';
 export type { MemberLsItem } from './commands/member/ls.ts';
 export { metaLs } from './commands/meta/ls-command.ts';
 export type { MetaLsItem } from './commands/meta/ls.ts';
-export type {
-  SchemaOptions as AlarmLsOptions,
-  SchemaOptions as MemberLsOptions,
-  SchemaOptions as MetaLsOptions,
-} from './commands/meta/schema.ts';
+export type { SchemaOptions } from './commands/meta/schema.ts';
 export { serve } from './commands/serve/command.ts';
 export type { ServeOptions, Server } from './commands/serve/serve.ts';
 export { snapDump } from './commands/snap/dump-command.ts';

@@ -16,7 +16,7 @@ export const alarmLsCommand = defineListing({
   printer: labeledPrinter('alarm', goEntry),
 });
 
-/** Lists the active alarms. */
+/** Lists the active alarms. Throws `CorruptError` for damage, unless `onFinding` is set. */
 export const alarmLs = alarmLsCommand.call;
 
 function goEntry({ memberId, alarm }: AlarmLsItem): ReportEntry {

@@ -25,5 +25,5 @@ export const authLsCommand = defineOperation({
   },
 });
 
-/** Returns the users, the roles and their permissions. */
+/** Returns the users, the roles and their permissions. Throws `CorruptError` for damage, unless `onFinding` is set. */
 export const authLs = authLsCommand.call;

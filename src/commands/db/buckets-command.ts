@@ -29,7 +29,10 @@ export const dbBucketsCommand = defineListing({
   toItem,
 });
 
-/** Lists the top-level buckets in the order of their names. */
+/**
+ * Lists the top-level buckets in the order of their names.
+ * Throws `CorruptError` for damage, unless `onFinding` is set.
+ */
 export const dbBuckets = dbBucketsCommand.call;
 
 function toItem({ name, root, sequence, inline }: Bucket): DbBucketsItem {

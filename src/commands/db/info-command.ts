@@ -15,5 +15,8 @@ export const dbInfoCommand = defineOperation({
   text: ({ pageSizeBytes }) => `Page Size: ${pageSizeBytes}\n`,
 });
 
-/** Returns the fields of the live meta page. Reads only the meta pages. */
+/**
+ * Returns the fields of the live meta page. Reads only the meta pages.
+ * Throws `CorruptError` for damage, unless `onFinding` is set.
+ */
 export const dbInfo = dbInfoCommand.call;

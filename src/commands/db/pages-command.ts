@@ -25,7 +25,10 @@ export const dbPagesCommand = defineListing({
     }),
 });
 
-/** Lists the pages in file order, without overflow pages. */
+/**
+ * Lists the pages in file order, without overflow pages.
+ * Throws `CorruptError` for damage, unless `onFinding` is set.
+ */
 export const dbPages = dbPagesCommand.call;
 
 function pageLine({ page, type, kind, elementCount: count, overflowCount: overflow }: DbPagesItem): string {

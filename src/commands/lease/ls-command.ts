@@ -26,7 +26,7 @@ export const leaseLsCommand = defineListing({
   printer: labeledPrinter('lease', goEntry),
 });
 
-/** Lists the leases in the order of their ids. */
+/** Lists the leases in the order of their ids. Throws `CorruptError` for damage, unless `onFinding` is set. */
 export const leaseLs = leaseLsCommand.call;
 
 const ID_DIGITS = 16;

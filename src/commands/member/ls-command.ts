@@ -17,7 +17,10 @@ export const memberLsCommand = defineListing({
   printer: labeledPrinter('member', goEntry),
 });
 
-/** Lists the members of the cluster, and then the removed ones. */
+/**
+ * Lists the members of the cluster, and then the removed ones.
+ * Throws `CorruptError` for damage, unless `onFinding` is set.
+ */
 export const memberLs = memberLsCommand.call;
 
 function goEntry({ id, status, name, peerUrls, clientUrls, learner }: MemberLsItem): ReportEntry {

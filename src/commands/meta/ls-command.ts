@@ -17,7 +17,10 @@ export const metaLsCommand = defineListing({
   printer: labeledPrinter('metadata', goEntry),
 });
 
-/** Lists the fields of the buckets `meta`, `cluster` and `auth` in stored order. */
+/**
+ * Lists the fields of the buckets `meta`, `cluster` and `auth` in stored order.
+ * Throws `CorruptError` for damage, unless `onFinding` is set.
+ */
 export const metaLs = metaLsCommand.call;
 
 function goEntry(item: MetaLsItem): ReportEntry {

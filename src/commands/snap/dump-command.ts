@@ -22,5 +22,8 @@ export const snapDumpCommand = defineOperation({
   entries: (result) => [snapEntry(result)],
 });
 
-/** Decodes a raft snapshot, which is a `.snap` file of a member. */
+/**
+ * Decodes a raft snapshot, which is a `.snap` file of a member.
+ * Throws `CorruptError` for damage, unless `onFinding` is set.
+ */
 export const snapDump = snapDumpCommand.call;

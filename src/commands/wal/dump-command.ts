@@ -77,7 +77,10 @@ const RECORDS = defineListing({
   toItem: toRecordItem,
 });
 
-/** Lists the records of a WAL, including damaged and overwritten ones. Passwords are omitted. */
+/**
+ * Lists the records of a WAL, including damaged and overwritten ones. Passwords are omitted.
+ * Throws `CorruptError` for damage, unless `onFinding` is set.
+ */
 export const walDump = RECORDS.call;
 
 /** Flags that cannot be combined. */
