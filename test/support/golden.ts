@@ -113,8 +113,16 @@ const NEEDS_PROCESSES = /(?<![&>])&(?![&\d-])|-command\b|--stream-decoder/;
 /** Matches a command that unpacks a fixture. Copying the result is much faster. */
 const UNPACKING = /\btar -?xzf ((?:datadir|kubernetes|tail|wal)\/\S+\.tar\.gz)(?= *(?:&&|;|$))/gm;
 
-/** Runs one case and returns its output in golden file format, with nondeterministic parts masked. */
-export async function runGolden(script: string): Promise<string> {
+/** A call of the program in the test's process, with its output before any pipe. */
+export interface GoldenCall {
+  programPath: string;
+  argv: readonly string[];
+  environment: Readonly<Record<string, string>>;
+  stdout: string;
+}
+
+/** Runs one case and returns its output in golden file format, with nondeterministic parts masked. Fills `calls`. */
+export async function runGolden(script: string, calls: GoldenCall[] = []): Promise<string> {
   const scratch = mkdtempSync(join(tmpdir(), 'etcdkit-golden-'));
   try {
     const work = join(scratch, 'work');
@@ -130,8 +138,8 @@ export async function runGolden(script: string): Promise<string> {
     const quick = (): string =>
       script.replace(UNPACKING, (_, path: string) => `cp -a '${unpacked(path)}/.' .`);
     const result = await (isLiteral
-      ? runScript(script, scratch, 'real')
-      : runScript(quick(), scratch, 'bin'));
+      ? runScript(script, scratch, 'real', calls)
+      : runScript(quick(), scratch, 'bin', calls));
     const exits = readFileSync(join(scratch, 'exits'), 'utf8');
     const isShown = exits === '' || exits === ` ${result.exit}`;
     return mask(describeResult(result), work) + (isShown ? '' : `\n[commands exit${exits}]`);
@@ -151,13 +159,14 @@ function copyFixtures(work: string, script: string): void {
 }
 
 /** Runs the command that {@link RELAY} described in `scratch`, stores its output there, and returns its exit code. */
-async function answerCall(scratch: string): Promise<number> {
+async function answerCall(scratch: string, calls: GoldenCall[]): Promise<number> {
   const read = (name: string): string[] => readFileSync(join(scratch, name), 'utf8').split('\0').slice(0, -1);
-  const [directory, programPath, ...argv] = read('words');
+  const [directory, programPath = '', ...argv] = read('words');
   const environment = Object.fromEntries(
     read('environment').map((pair) => pair.split(/=(.*)/s, 2) as [string, string]),
   );
   const ran = await runCommand(argv, { directory, programPath, environment });
+  calls.push({ programPath, argv, environment, stdout: ran.raw.stdout.toString() });
   writeFileSync(join(scratch, 'stdout'), ran.raw.stdout);
   writeFileSync(join(scratch, 'stderr'), ran.raw.stderr);
   appendFileSync(join(scratch, 'exits'), ` ${ran.exitCode}`);
@@ -171,7 +180,12 @@ interface Result {
 }
 
 /** Runs a script with the programs of one folder of `scratch`. */
-async function runScript(script: string, scratch: string, programs: 'bin' | 'real'): Promise<Result> {
+async function runScript(
+  script: string,
+  scratch: string,
+  programs: 'bin' | 'real',
+  calls: GoldenCall[],
+): Promise<Result> {
   const { ETCDKIT_COMPAT: _, ...environment } = process.env;
   const path = [join(scratch, programs), dirname(process.execPath), process.env['PATH'] ?? ''].join(
     delimiter,
@@ -189,13 +203,13 @@ async function runScript(script: string, scratch: string, programs: 'bin' | 'rea
     });
   }
   return await new Promise((resolve, reject) => {
-    const calls = child.stdio.at(-1) as Duplex;
+    const relay = child.stdio.at(-1) as Duplex;
     const fail = (error: Error): void => {
-      calls.destroy();
+      relay.destroy();
       reject(error);
     };
-    calls.on('data', () => void answerCall(scratch).then((code) => calls.write(`${code}\n`), fail));
-    calls.once('error', reject);
+    relay.on('data', () => void answerCall(scratch, calls).then((code) => relay.write(`${code}\n`), fail));
+    relay.once('error', reject);
     child.once('error', reject);
     child.once('close', (code, signal) => resolve({ ...result, exit: String(code ?? signal) }));
   });
