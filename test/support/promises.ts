@@ -10,6 +10,7 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import { mock, test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { lockExclusive } from '../../src/base/fs/lock.ts';
 import { type CommandOptions, type CommandResult, runCommand } from './command.ts';
 import { memberDir, readFixture, unpacked } from './fixtures.ts';
@@ -78,9 +79,9 @@ export class Folder {
     this.addMember('data', unpacked(`tail/tail-before-${version}.tar.gz`, `tail-${version}/member`));
   }
 
-  /** Holds the lock of the database until the test ends, as etcd does. */
-  async lock(): Promise<void> {
-    const lock = await lockExclusive(this.path(DATABASE), { timeoutMs: 0 });
+  /** Holds the lock of a file until the test ends, as etcd does. */
+  async lock(name = DATABASE): Promise<void> {
+    const lock = await lockExclusive(this.path(name), { timeoutMs: 0 });
     this.t.after(() => lock.release());
   }
 
@@ -233,6 +234,7 @@ export const RECORD_DAMAGE: ReadonlyArray<readonly [what: string, code: string, 
 /** Damage in the small buckets of that fixture. */
 export const SCHEMA_DAMAGE: typeof RECORD_DAMAGE = [
   ['a malformed user', 'schema.', replacing('\n\x04root\x12', '\n\x7froot\x12')],
+  ['a malformed lease', 'schema.', replacing('a\x10\x90\x1c', 'a\x17\x90\x1c')],
   ['a malformed cluster version', 'schema.', replacing('clusterVersion3.6.0', 'clusterVersion3.x.0')],
 ];
 
@@ -331,6 +333,20 @@ export function failureTests(command: string, failures: readonly Failure[]): voi
       assert.ok(stdout.includes(`"code":"${code}`), `expected ${code}: ${stdout}`);
     });
   }
+}
+
+/** Returns the failure for an archive in which only the checksum is wrong. */
+export function archiveFailure(flags = ''): Failure {
+  return {
+    when: 'an archive with a wrong checksum',
+    line: `backup.db.gz ${flags}`.trim(),
+    exitCode: 3,
+    code: 'bundle.gzip',
+    prepare(folder) {
+      const archive = gzipSync(folder.read('backup.db'));
+      folder.write('backup.db.gz', archive.fill(0, archive.length - 8, archive.length - 4));
+    },
+  };
 }
 
 /** Returns the failures of a command line that changes the database of `data` in place. */

@@ -1,10 +1,11 @@
 /** The promises of `defrag`, on files of real etcd. */
 import assert from 'node:assert/strict';
-import { chmodSync, linkSync } from 'node:fs';
+import { chmodSync, linkSync, renameSync, symlinkSync } from 'node:fs';
 import { test } from 'node:test';
 import { VERSIONS } from '../../support/fixtures.ts';
 import { NEEDS_LOCKS, NEEDS_ROOT, needsLinux } from '../../support/needs.ts';
 import {
+  archiveFailure,
   assertDurable,
   changeValue,
   corruptWrites,
@@ -78,6 +79,17 @@ function duringCopy(folder: Folder, act: () => void): void {
 
 failureTests('defrag', [
   ...lockFailures('data'),
+  archiveFailure('-o small.db'),
+  {
+    when: 'a database that is a symbolic link',
+    line: IN_PLACE,
+    exitCode: 2,
+    code: 'io.not-a-file',
+    prepare(folder) {
+      renameSync(folder.path(DATABASE), folder.path('real.db'));
+      symlinkSync(folder.path('real.db'), folder.path(DATABASE));
+    },
+  },
   {
     when: 'a copy of a database that is in use',
     line: `${DATABASE} -o small.db`,

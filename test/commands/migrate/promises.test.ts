@@ -2,8 +2,11 @@
 import assert from 'node:assert/strict';
 import { chmodSync, linkSync } from 'node:fs';
 import { test } from 'node:test';
+import { v2Request } from '../../../src/format/proto/v2pb.ts';
+import { encodeIndex } from '../../../src/store/schema/rows.ts';
 import { memberDir, unpacked } from '../../support/fixtures.ts';
-import { NEEDS_LOCKS, NEEDS_ROOT } from '../../support/needs.ts';
+import { appendTo, editRows } from '../../support/member-copy.ts';
+import { NEEDS_LOCKS, NEEDS_ROOT, needsLinux } from '../../support/needs.ts';
 import {
   assertDurable,
   changeValue,
@@ -15,6 +18,7 @@ import {
   Folder,
   hex,
   lockFailures,
+  PAGE,
   SEGMENT,
   zeroing,
 } from '../../support/promises.ts';
@@ -150,6 +154,46 @@ failureTests('migrate', [
       linkSync(folder.path(DATABASE), folder.path('link.db'));
       corruptWrites(folder, text);
     }),
+  ),
+  {
+    ...failure('a locked WAL', UP, 4, 'lock.held', (folder) => folder.lock(SEGMENT)),
+    ...needsLinux('flock'),
+  },
+  failure('damage in the last commit', UP, 3, 'bolt.page.id', async (folder) => {
+    await editRows(folder.path('data'), 'key', { '\0': '' });
+    await editRows(folder.path('data'), 'key', { '\0': undefined });
+    const bytes = folder.read(DATABASE);
+    const pages = Array.from({ length: bytes.length / PAGE }, (_, page) => page);
+    for (const page of pages.filter((id) => bytes.subarray(id * PAGE, (id + 1) * PAGE).includes('val5')))
+      folder.change(DATABASE, zeroing(page));
+  }),
+  failure('a WAL with a hole before its last entries', UP, 3, 'wal.torn', (folder) => {
+    appendTo(folder.path('data'), (wal) => {
+      for (const index of [34, 35]) wal.entry({ type: 0, term: 2, index, data: Buffer.alloc(2000, 1) });
+      wal.state({ term: 2, vote: 0n, commit: 35 });
+    });
+    folder.change(SEGMENT, (bytes) => bytes.fill(0, 26 * 512, 27 * 512));
+  }),
+  failure(
+    'v2 data',
+    'data --no-lock --to 3.6 --fix-cluster-version',
+    4,
+    'migrate.blocked',
+    async (folder) => {
+      folder.addMember('data', memberDir('3.5'));
+      const data = v2Request.encode(
+        { id: 5n, method: 'PUT', path: '/1/foo', val: 'bar' },
+        { zeros: 'write' },
+      );
+      appendTo(folder.path('data'), (wal) => {
+        wal.entry({ type: 0, term: 2, index: 34, data });
+        wal.state({ term: 2, vote: 0n, commit: 34 });
+      });
+      await editRows(folder.path('data'), 'meta', { consistent_index: encodeIndex(34) });
+    },
+  ),
+  failure('a WAL that lacks a committed entry', UP, 4, 'migrate.blocked', (folder) =>
+    appendTo(folder.path('data'), (wal) => wal.state({ term: 2, vote: 0n, commit: 34 })),
   ),
   failure('a full disk', FIX, 1, 'io.no-space', (folder) => fillDiskAt(folder, 'clusterVersion3.5.0')),
 ]);

@@ -29,6 +29,11 @@ const COMPLETE: readonly Case[] = [
   ['an intact backup', 'backup.db', () => {}],
   ['a member without meta pages', 'data', (folder) => folder.change(DATABASE, zeroing(0, 2))],
   ['a member with a zeroed database', 'data', (folder) => folder.change(DATABASE, zeroing(0, 16))],
+  [
+    'a damaged backup and an intact one',
+    'bad.db backup.db',
+    (folder) => folder.write('bad.db', zeroing(4)(folder.read('backup.db'))),
+  ],
   ['a WAL alone', 'data/member/wal', () => {}],
   [
     'a damaged backup and a WAL',
@@ -118,6 +123,37 @@ test('recover stops at --until with the hash that etcd had there', async (t) => 
     await folder.run(`recover data -o ${hex(point)}.db --until ${point}`);
     assert.match((await folder.run(`hashkv ${hex(point)}.db`)).stdout, new RegExp(`^hash +${hash}$`, 'm'));
   }
+});
+
+test('recover takes the newest state, whatever the order of its inputs', async (t) => {
+  const folder = new Folder(t);
+  await folder.run('recover data -o old.db --until 15');
+  for (const inputs of ['old.db data', 'data old.db', 'old.db backup.db']) {
+    const output = `${hex(inputs)}.db`;
+    await folder.run(`recover ${inputs} -o ${output}`);
+    assert.deepEqual(userData(folder.buckets(output)), userData(dumpedBuckets()));
+  }
+});
+
+test('recover combines the readable pages of two damaged backups', async (t) => {
+  const folder = new Folder(t);
+  folder.write('other.db', zeroing(5)(folder.read('backup.db')));
+  folder.change('backup.db', zeroing(4));
+  await folder.run('recover backup.db other.db -o out.db', 3);
+  assert.deepEqual(folder.buckets('out.db')['key'], dumpedBuckets()['key']);
+});
+
+test('recover lists each uncertain key with --lost', async (t) => {
+  const folder = new Folder(t);
+  folder.change('backup.db', (bytes) => bytes.subarray(0, 20_000));
+  await folder.run('recover backup.db --lost lost.jsonl', 3);
+  assert.equal(
+    folder
+      .read('lost.jsonl')
+      .toString()
+      .match(/^\{"key":/gm)?.length,
+    10,
+  );
 });
 
 test('recover stops before a deletion', async (t) => {

@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { mkdirSync, statSync, utimesSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
+import { buildDatabase, deletion, put, sealed } from '../../store/database-builder.ts';
 import { restoredMemberDir, VERSIONS } from '../../support/fixtures.ts';
 import { editRows } from '../../support/member-copy.ts';
 import { NEEDS_LOCKS, NEEDS_ROOT } from '../../support/needs.ts';
 import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import {
+  archiveFailure,
   assertDurable,
   type Buckets,
   changeValue,
@@ -93,6 +95,47 @@ test('restore gives all members the same database, and a raised and compacted re
   }
   const readKeys = async (path: string): Promise<string> => (await folder.run(`kv ls ${path}`)).stdout;
   assert.equal(await readKeys(`${first}/snap/db`), await readKeys('backup.db'));
+});
+
+test('restore leaves out the history below a raised revision, and keeps each live record', async (t) => {
+  const folder = new Folder(t);
+  const value = 'v'.repeat(500);
+  const versions = Array.from({ length: 40 }, (_, i) =>
+    put(i + 4, 'often', { value, createRevision: 4, version: i + 1 }),
+  );
+  const records = [put(2, 'once'), put(3, 'gone'), ...versions, deletion(44, 'gone')];
+  folder.write('backup.db', sealed(buildDatabase({ records })));
+  await folder.run(`restore ${ALONE} --bump-revision 100 --mark-compacted`);
+  const [{ key, meta }, source] = [folder.buckets(RESULT), folder.buckets('backup.db')];
+  assert.deepEqual(Object.keys(key!).map(toRevision), [2, 43, 144]);
+  for (const [revision, record] of Object.entries(key!)) assert.equal(record, source['key']![revision] ?? '');
+  assert.equal(toRevision(meta![hex('finishedCompactRev')]), 144);
+});
+
+test('restore keeps no trace of removed members, or of an earlier recovery', async (t) => {
+  const folder = new Folder(t);
+  await folder.run('restore backup.db --data-dir plain');
+  folder.useLaggingMember();
+  await folder.run('recover data -o rescued.db');
+  await folder.run('restore rescued.db --data-dir out');
+  const { meta, members_removed: removed } = folder.buckets(RESULT);
+  assert.deepEqual(removed, {});
+  assert.deepEqual(Object.keys(meta!), Object.keys(folder.buckets('plain/member/snap/db')['meta']!));
+});
+
+test('restore marks a learner, and leaves it out of the voters', async (t) => {
+  const folder = new Folder(t);
+  await folder.run(`restore ${ALL} --learner c`);
+  const { members, meta } = folder.buckets('out/a.etcd/member/snap/db');
+  const toText = (value = ''): string => Buffer.from(value, 'hex').toString();
+  assert.match(
+    Object.values(members!)
+      .map(toText)
+      .filter((row) => row.includes('isLearner'))
+      .join(),
+    /^[^}]*"c"}$/,
+  );
+  assert.match(toText(meta![hex('confState')]), /"voters":\[\d+,\d+\],"learners":\[\d+\]/);
 });
 
 test('restore gives each new cluster other ids', async (t) => {
@@ -242,7 +285,10 @@ failureTests('restore', [
   occupied('a data directory that is not empty', ALONE, 'out/file'),
   occupied('a WAL directory that is not empty', `${ALONE} --wal-dir wal`, 'wal/file'),
   occupied('a last member that exists', ALL, 'out/c.etcd/file'),
+  archiveFailure('--data-dir out'),
   miswritten('val5', ALONE),
+  miswritten('val5', `${ALONE} --preserve-layout`),
+  { ...miswritten('\x08\x01\x10\x01\x18\x01"', ALONE), when: 'a disk that changes the first entry' },
   miswritten('val5', `${ALONE} --preserve-layout --quick`),
   miswritten('val5', 'data --data-dir out'),
   miswritten('"Root"', ALONE),

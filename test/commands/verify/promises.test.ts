@@ -2,16 +2,18 @@
 import assert from 'node:assert/strict';
 import { rmSync, utimesSync } from 'node:fs';
 import { test } from 'node:test';
-import { gzipSync } from 'node:zlib';
-import { VERSIONS } from '../../support/fixtures.ts';
+import { encodeIndex } from '../../../src/store/schema/rows.ts';
+import { memberDir, VERSIONS } from '../../support/fixtures.ts';
 import { appendTo, editRows } from '../../support/member-copy.ts';
 import {
+  archiveFailure,
   changeValue,
   DATABASE,
   type Failure,
   failureTests,
   Folder,
   PAGE,
+  readStart,
   RECORD_DAMAGE,
   replacing,
   resealed,
@@ -40,6 +42,17 @@ function damaged(when: string, code: string, file: string, change: (bytes: Buffe
   return { when, line, exitCode: 3, code, prepare: (folder) => folder.change(file, change) };
 }
 
+function edited(when: string, code: string, bucket: string, rows: Parameters<typeof editRows>[2]): Failure {
+  return {
+    when,
+    line: 'data',
+    exitCode: 3,
+    code,
+    prepare: (folder) => editRows(folder.path('data'), bucket, rows),
+  };
+}
+
+const REVISION_18 = `${'\0'.repeat(7)}\x12_${'\0'.repeat(8)}`;
 const flipping = (offset: number) => (bytes: Buffer) => bytes.fill(bytes.at(offset)! ^ 1, offset, offset + 1);
 const WRONG_DIGEST = damaged('a changed value', 'backup.digest', 'backup.db', changeValue);
 
@@ -82,16 +95,24 @@ failureTests('verify', [
     code: '',
     prepare: (folder) => rmSync(folder.path(DATABASE)),
   },
+  archiveFailure(),
+  edited('a database that lacks a write', 'mvcc.gap', 'key', { [REVISION_18]: undefined }),
+  edited('a database that lacks a user', 'agreement.', 'authUsers', { u1: undefined }),
+  edited('a consistent index beyond the WAL', 'log.', 'meta', { consistent_index: encodeIndex(40) }),
+  edited('a consistent index below the last write', 'agreement.', 'meta', {
+    consistent_index: encodeIndex(22),
+  }),
+  edited('the alarm CORRUPT', '', 'alarm', { '\x08\x01\x10\x02': '' }),
   {
-    when: 'an archive with a wrong checksum',
-    line: 'backup.db.gz',
+    when: 'the database of another cluster',
+    line: 'data',
     exitCode: 3,
-    code: 'bundle.gzip',
-    prepare(folder) {
-      const archive = gzipSync(folder.read('backup.db'));
-      folder.write('backup.db.gz', flipping(archive.length - 8)(archive));
-    },
+    code: 'log.start',
+    prepare: (folder) => folder.write(DATABASE, readStart(`${memberDir('3.5')}/snap/db`)),
   },
+  damaged('a backup without its SHA-256', 'backup.', 'backup.db', (bytes) =>
+    bytes.subarray(0, 10 * PAGE + 16),
+  ),
   {
     when: 'a missing file beside a good one',
     line: 'backup.db absent.db',
