@@ -64,6 +64,20 @@ const WITHOUT_FUNCTION: Readonly<Record<string, string[]>> = {
   completion: [],
 };
 
+/** The commands that share the type of their options with others. */
+const SHARED_OPTIONS: Readonly<Record<string, string>> = {
+  'member ls': 'SchemaOptions',
+  'alarm ls': 'SchemaOptions',
+  'meta ls': 'SchemaOptions',
+  'db info': 'DbOptions',
+  'db buckets': 'DbOptions',
+  'db pages': 'DbOptions',
+  'db hash': 'RunOptions',
+};
+
+const optionsName = (command: Command): string =>
+  SHARED_OPTIONS[command.name] ?? typeName(command, 'Options');
+
 const listRoots = (command: Command): string[] =>
   WITHOUT_FUNCTION[command.name] ??
   [typeName(command, 'Result'), typeName(command, 'Item')].filter((name) => exported.has(name));
@@ -170,7 +184,7 @@ test('docs/reference/json.md is up to date', () => {
 test('the library exports the function of each command, with its types', () => {
   const missing = functions.flatMap((command) => [
     ...(functionName(command) in library ? [] : [functionName(command)]),
-    ...(exported.has(typeName(command, 'Options')) ? [] : [typeName(command, 'Options')]),
+    ...(exported.has(optionsName(command)) ? [] : [optionsName(command)]),
     ...(documented.includes(command) && listRoots(command).length === 0 ? [typeName(command, 'Result')] : []),
   ]);
   assert.deepEqual(missing, []);
@@ -185,9 +199,9 @@ function listOptions(name: string): ReturnType<typeof checker.getPropertiesOfTyp
 
 test('each option has a doc comment', () => {
   const bare = functions.flatMap((command) =>
-    listOptions(typeName(command, 'Options'))
+    listOptions(optionsName(command))
       .filter((option) => option.getDocumentationComment(checker).length === 0)
-      .map(({ name }) => `${typeName(command, 'Options')}.${name}`),
+      .map(({ name }) => `${optionsName(command)}.${name}`),
   );
   assert.deepEqual(bare, []);
 });
@@ -205,7 +219,7 @@ test('the options of each function are the flags of its command', () => {
       .filter(([, flag]) => !flag.isOperand && !(command.ignoresConnection && flag.isHidden))
       .map(([name]) => optionName(name));
     const expected = selectOwn([...flags, ...(OPERAND_OPTIONS[command.name] ?? [])]);
-    const options = selectOwn(listOptions(typeName(command, 'Options')).map(({ name }) => name));
+    const options = selectOwn(listOptions(optionsName(command)).map(({ name }) => name));
     return [
       ...expected
         .filter((name) => !options.includes(name))
