@@ -43,8 +43,10 @@ function reachesStaging(entry: string): boolean {
 }
 
 test('every command that writes has a case or an exemption', () => {
+  const entries = readFileSync(COMMAND_TABLE, 'utf8').match(/(?<=import\('\.\.\/)commands\/[^']+/g)!;
+  assert.equal(entries.length, COMMAND_NAMES.length);
   const commands = [
-    ...COMMAND_NAMES.map((name) => ({ name, entry: `cli/commands/${name.replaceAll(' ', '/')}.js` })),
+    ...COMMAND_NAMES.map((name, at) => ({ name, entry: entries[at]! })),
     { name: 'ctl', entry: 'commands/ctl/table.js' },
   ];
   const writing = commands.filter(({ entry }) => reachesStaging(entry)).map(({ name }) => name);

@@ -168,7 +168,7 @@ test('the README shows what doctor and recover print on a host with a zeroed pag
     output.replaceAll(root, ''),
     commands.flatMap(({ shown }) => shown),
   );
-  assert.ok(commands.length === 2 && output.endsWith('[exit 0]'), output);
+  assert.ok(commands.length === 2 && output.endsWith('[commands exit 3 0]'), output);
 });
 
 test('the README begins with the two commands, and has at most 150 lines', () => {

@@ -14,7 +14,7 @@ const PRINTS_DATA =
   /^(?:db\/|k8s\/(?:dump|encryption|get|kinds|ls)|kv\/(?:events|get|history)|snap\/|wal\/(?:dump|explain))/;
 const COMMAND = /^ +(?:etcd|etcdkit|etcdctl|kubectl|sed|mv) /;
 /** JSON, `fields`, `table`, metrics, a line of the log, and a row that ends in a key. */
-const DATA = /^(?:[[{"+|]|etcdkit_|<time>\t)| {2}\/registry\/\S+$/;
+const DATA = /^(?:[[{"+|]|,"|etcdkit_|<time>\t)| {2}\/registry\/\S+$/;
 
 const cases = goldenFiles().flatMap(({ name, path }) =>
   parseGolden(readFileSync(path, 'utf8'))

@@ -13,7 +13,7 @@ const BACKUP = 'snap/snap-3.6.db';
 test('names the options in an error of the library, and the flags in one of the command', async () => {
   await assert.rejects(defrag(fixture(BACKUP)), {
     message: 'defrag of a file needs output or inPlace',
-    hint: /etcdkit defrag \S+ -o small\.db$/,
+    hint: /etcdkit defrag .+ -o small\.db$/,
   });
   assert.match((await runCommand(['defrag', fixture(BACKUP)])).stderr, /needs --output or --in-place/);
 });

@@ -10,7 +10,7 @@ const BACKUP = fixture('snap/snap-3.6.db');
 test('rejects the calls that only JavaScript can make', async () => {
   const calls: Array<[name: keyof typeof library, ...args: unknown[]]> = [
     ['verify', BACKUP, { layers: ['log'] }],
-    ['verify', BACKUP, { maxAge: '1h' }],
+    ['verify', BACKUP, { maxAge: 'soon' }],
     ['verify', BACKUP, { quick: 'false' }],
     ['verify', BACKUP, { signal: {} }],
     ['verify', { dataDir: BACKUP }],

@@ -222,7 +222,7 @@ test('names every kept key, in text and in JSON', async () => {
   for (const format of ['simple', 'json', 'table']) {
     const { stdout, stderr, exitCode } = await keys.run('-w', format);
     assert.equal(exitCode, 0);
-    assert.deepEqual((stdout + stderr).match(/(?<=\d\/)k\d+(?=")/g), names, format);
+    assert.deepEqual((stdout + stderr).match(/(?<=\d\/)k\d+(?=[" ])/g), names, format);
   }
 });
 

@@ -131,12 +131,12 @@ for (const [name, path] of Object.entries(INPUTS)) {
     assert.equal(sum(bins.map((bin) => bin[3])), written.sizeBytes);
 
     const counts: Record<string, number> = {};
-    const pages = await jsonOf<Array<{ id: number; kind: string }>>('db', 'pages', path);
+    const pages = await jsonOf<Array<{ page: number; kind: string }>>('db', 'pages', path);
     const { pageCount } = await jsonOf<{ pageCount: number }>('db', 'info', path);
-    for (const [at, { id, kind }] of pages.entries()) {
+    for (const [at, { page, kind }] of pages.entries()) {
       counts[kind] = (counts[kind] ?? 0) + 1;
       // The list has no rows for the pages that follow a long page.
-      const restCount = (pages[at + 1]?.id ?? pageCount) - id - 1;
+      const restCount = (pages[at + 1]?.page ?? pageCount) - page - 1;
       const rest = ['lost', 'unreached'].includes(kind) ? kind : 'overflow';
       if (restCount > 0) counts[rest] = (counts[rest] ?? 0) + restCount;
     }
