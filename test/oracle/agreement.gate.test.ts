@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { verify } from '../../src/check/verify.ts';
-import { CorruptError } from '../../src/errors.ts';
+import { CorruptError, RefusedError } from '../../src/errors.ts';
 import { ALARM_ACTION, ALARM_TYPE, alarmRequest } from '../../src/format/proto/rpcpb.ts';
 import { plainContext } from '../../src/context.ts';
 import { hashkv } from '../../src/commands/hashkv/hashkv.ts';
@@ -153,7 +153,8 @@ test(
         const saved = await saveSnapshot({ dataDir, output: `${dataDir}.db` }, context).catch(
           (error: unknown) => {
             // The WAL was copied before the database, or in the middle of a write.
-            assert.ok(error instanceof CorruptError && damageCount > 0, String(error));
+            const isLossy = error instanceof RefusedError && error.code === 'recover.loss';
+            assert.ok((error instanceof CorruptError || isLossy) && damageCount > 0, String(error));
           },
         );
         counts[saved ? (damageCount === 0 ? 'good' : 'recovered') : 'refused']++;
