@@ -65,6 +65,10 @@ failureTests('verify', [
   damaged('a changed free page', 'backup.digest', 'backup.db', flipping(10 * PAGE - 1)),
   damaged('a backup that is cut off', 'backup.size', 'backup.db', (bytes) => bytes.subarray(0, 9 * PAGE)),
   damaged('a changed meta page', 'bolt.meta.checksum', 'backup.db', resealed(flipping(64))),
+  {
+    ...damaged('a changed meta page with --quick', 'bolt.meta.checksum', DATABASE, flipping(64)),
+    line: 'data --quick',
+  },
   ...[...RECORD_DAMAGE, ...SCHEMA_DAMAGE].map(([what, code, change]) =>
     damaged(what, code, 'backup.db', resealed(change)),
   ),
