@@ -145,6 +145,12 @@ test('restore gives each new cluster other ids', async (t) => {
   assert.notDeepEqual(folder.buckets(RESULT)['members'], folder.buckets('other/member/snap/db')['members']);
 });
 
+test('restore gives the same ids to members that are restored one by one', async (t) => {
+  const folder = new Folder(t);
+  for (const name of ['a', 'b']) await folder.run(`restore backup.db --name ${name} ${CLUSTER}`);
+  assert.deepEqual(folder.buckets('a.etcd/member/snap/db'), folder.buckets('b.etcd/member/snap/db'));
+});
+
 test('restore raises the revision of Kubernetes data, and above that of an old directory', async (t) => {
   const folder = new Folder(t);
   await folder.run(`restore ${kubernetesDatabase('k8s-small')} --data-dir k8s`);
@@ -152,6 +158,13 @@ test('restore raises the revision of Kubernetes data, and above that of an old d
   await folder.run('restore backup.db --data-dir old --bump-revision 5000000000 --mark-compacted');
   await folder.run(`restore ${ALONE} --old-data-dir old`);
   assert.ok(compactRevision(folder.buckets(RESULT)) >= 6 * BILLION + 19);
+});
+
+test('restore raises the revision above the highest of several old directories', async (t) => {
+  const folder = new Folder(t);
+  await folder.run('restore backup.db --data-dir old --bump-revision 5000000000 --mark-compacted');
+  await folder.run(`restore ${ALONE} --old-data-dir data --old-data-dir old --old-data-dir data`);
+  assert.equal(compactRevision(folder.buckets(RESULT)), 6 * BILLION + 19);
 });
 
 test('restore writes the versions of --target-version', async (t) => {
