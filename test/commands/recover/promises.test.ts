@@ -59,6 +59,11 @@ const INCOMPLETE: readonly Case[] = [
   ['a lost last leaf', 'backup.db', (folder) => folder.change('backup.db', resealed(zeroing(5)))],
   ['a cut', 'backup.db', (folder) => folder.change('backup.db', (bytes) => bytes.subarray(0, 20_000))],
   ['a wrong SHA-256', 'backup.db', (folder) => folder.change('backup.db', changeValue)],
+  [
+    'an input that cannot be opened',
+    'backup.db later.db.gz',
+    (folder) => folder.write('later.db.gz', Buffer.from('1f8b08', 'hex')),
+  ],
   ['a lost entry', 'data/member/wal', (folder) => folder.change(SEGMENT, changeValue)],
   ['a value that the WAL contradicts', 'data', (folder) => folder.change(DATABASE, changeValue)],
 ];
