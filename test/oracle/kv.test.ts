@@ -33,7 +33,7 @@ function theirs(server: EtcdServer, args: readonly string[]): Promise<Said> {
 function ours(commands: readonly (readonly string[])[]): Said[] {
   const mark = '\u0000 the end of a command, which was ';
   const script = `
-    import { writeOut } from '${CLI.href}output.js';
+    import { writeOut } from '${CLI.href}../ui/output.js';
     import { run } from '${CLI.href}run.js';
     process.setMaxListeners(0);
     for (const argv of ${JSON.stringify(commands)}) {

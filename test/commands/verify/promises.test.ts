@@ -106,7 +106,7 @@ failureTests('verify', [
   edited('a consistent index below the last write', 'agreement.', 'meta', {
     consistent_index: encodeIndex(22),
   }),
-  edited('the alarm CORRUPT', '', 'alarm', { '\x08\x01\x10\x02': '' }),
+  edited('the alarm CORRUPT', 'schema.corrupt', 'alarm', { '\x08\x01\x10\x02': '' }),
   {
     when: 'the database of another cluster',
     line: 'data',
