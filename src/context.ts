@@ -26,8 +26,8 @@ export interface Context {
   progress?: (label: string, options?: { isPreparation: boolean }) => ProgressSink;
   /** Receives the number of phases before the first one starts, if there are several. */
   expectPhases?: (count: number) => void;
-  /** Receives informational lines, such as a note about a step that takes extra time or disk space. */
-  notice?: (line: string) => void;
+  /** Receives a line for the operator. A `routine` line only says what was done, and `--quiet` omits it. */
+  notice?: (line: string, kind?: 'routine') => void;
   /** Receives the content of an output named `-`. It must use the bytes before it returns, or throw. */
   stdout?: (bytes: Uint8Array) => void;
   /** Secret keys of age, `AGE-SECRET-KEY-…`, for encrypted inputs. */

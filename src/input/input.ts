@@ -94,7 +94,7 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
   const { folder, object } = await locate(operand, context);
   const only = folder && !options.isInPlace ? findOnlyBackup(folder) : undefined;
   if (only !== undefined) {
-    context.notice?.(`${operand}: reading ${only}, the backup of ${folder!.layout!.writer}`);
+    context.notice?.(`${operand}: reading ${only}, the backup of ${folder!.layout!.writer}`, 'routine');
     return await openOperand(only, options, context);
   }
   const origin = folder ? originOfFolder(folder) : originOfFile(operand, object, context);

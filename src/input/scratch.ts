@@ -99,7 +99,7 @@ export class Scratch implements Disposable {
       this.path = place;
       this.manifest = unpacked.manifest;
       const verb = archive.isRemote ? 'downloaded' : 'unpacked';
-      this.context.notice?.(`${label}: ${verb} to a temporary file, ${humanizeBytes(sizeBytes)}`);
+      this.context.notice?.(`${label}: ${verb} to a temporary file, ${humanizeBytes(sizeBytes)}`, 'routine');
       archive = splitArchivePath(join(place, rest));
     }
   }
@@ -109,7 +109,10 @@ export class Scratch implements Disposable {
     this.path = this.root;
     this.names.add(this.root, this.name);
     const sizeBytes = await downloadMember(folder, this.root, this.context);
-    this.context.notice?.(`${this.name}: downloaded to a temporary directory, ${humanizeBytes(sizeBytes)}`);
+    this.context.notice?.(
+      `${this.name}: downloaded to a temporary directory, ${humanizeBytes(sizeBytes)}`,
+      'routine',
+    );
   }
 
   #directoryAt(depth: number): string {
@@ -124,6 +127,6 @@ export class Scratch implements Disposable {
     this.copy = { ...(await copyLevel(directory, file, this.context)), directory, file };
     this.names.add(file, directory);
     const size = humanizeBytes(this.copy.sizeBytes);
-    this.context.notice?.(`${directory}: a LevelDB, copied to a temporary file, ${size}`);
+    this.context.notice?.(`${directory}: a LevelDB, copied to a temporary file, ${size}`, 'routine');
   }
 }

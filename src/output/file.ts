@@ -34,7 +34,7 @@ export class OutputFile {
     this.#context = context;
     assertOutputName(name, 'stream', 'this operation');
     if (detectOutputForm(name) === 'stdout') {
-      if (!context.stdout) throw new UsageError('usage', 'the context has no standard output');
+      if (!context.stdout) throw new UsageError('usage', 'only the command can write to standard output');
       return;
     }
     if (!this.#canReplace || name === '') assertAbsent(name);

@@ -339,7 +339,7 @@ async function openState(
       { rows: stored, revision: current, compactRevision, pacer },
       { wal: base?.wal, path: isLive ? 'STOPPED-MEMBER' : path, inputFlags },
     ));
-  if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`);
+  if (point && !('revision' in until)) context.notice?.(`reading at ${point.message}`, 'routine');
   const revision = point?.revision ?? asked;
   assertHeldRevision(revision, {
     current,

@@ -1,9 +1,10 @@
 /** Parses the value of `--until`, for the command line and for the library. */
 import { formatTime, parseTime, type ParsedTime, TIME_EXAMPLES } from '../base/text/time.ts';
+import type { Context } from '../context.ts';
 import { UsageError } from '../errors.ts';
 import type { Until } from './until.ts';
 
-type Notice = ((line: string) => void) | undefined;
+type Notice = Context['notice'];
 
 /** Throws `usage` for an invalid value. `notice` receives the meaning of a time that names no zone. */
 export function parseUntil(text: string, notice?: Notice): Until {
@@ -36,6 +37,7 @@ export function parseSince(text: string, notice?: Notice): number {
 }
 
 function announce(text: string, { timeMs, reading }: ParsedTime, notice: Notice): number {
-  if (reading !== undefined) notice?.(`${JSON.stringify(text)} is ${formatTime(timeMs)}, ${reading}`);
+  if (reading !== undefined)
+    notice?.(`${JSON.stringify(text)} is ${formatTime(timeMs)}, ${reading}`, 'routine');
   return timeMs;
 }

@@ -15,6 +15,8 @@ import { type Flags, flagValues } from './flags.ts';
 import { type AccessFlags, readInputAccess } from './input-access.ts';
 import {
   asGivenFlags,
+  type DamageOptions,
+  type ItemOptions,
   optionName,
   type RunOptions,
   selectOptionFlags,
@@ -24,6 +26,8 @@ import {
 
 export interface CallDefinition extends Pick<Command, 'flags' | 'operands' | 'isComparison'> {
   load(): Promise<(...parameters: never[]) => Promise<unknown>>;
+  callbacks?: readonly string[];
+  skipsDamage?: boolean;
 }
 
 interface CallRequest {
@@ -43,10 +47,21 @@ export async function callOperation(
   { inputs, options, explainsErrors }: CallRequest,
   context: Context,
 ): Promise<unknown> {
-  const { names } = context;
+  const { names, signal } = context;
   const operation = (await definition.load()) as (...parameters: unknown[]) => Promise<unknown>;
-  const { onFinding } = options;
-  const named = onFinding ? { ...options, onFinding: names.withDisplayPaths(onFinding) } : options;
+  const { onFinding, onItem } = options as Partial<DamageOptions & ItemOptions<unknown>>;
+  const pacer = new Pacer({ signal });
+  const named = {
+    ...options,
+    ...(onFinding && { onFinding: names.withDisplayPaths(onFinding) }),
+    // A listing that has its items in memory would not notice the signal.
+    ...(onItem && {
+      onItem(item: unknown) {
+        pacer.check();
+        return onItem(item);
+      },
+    }),
+  };
   try {
     return await names.withDisplayPaths(operation(...inputs, named, withDisplayNames(context)));
   } catch (error) {
@@ -80,12 +95,17 @@ export async function callFromLibrary(
 ): Promise<unknown> {
   const inputCount = (await definition.load()).length - TRAILING_PARAMETER_COUNT;
   const inputs = Array.from({ length: inputCount }, (_, index) => parameters[index]);
-  const { min, flags: standIns } = definition.operands;
+  const { min, max, flags: standIns } = definition.operands;
   const isOptional = min === 0 && standIns === undefined;
-  if (!inputs.every((input) => isText(input) || (isOptional && input === undefined)))
+  if (
+    !inputs.every(
+      (input) => isText(input, { mayBeList: max === Infinity }) || (isOptional && input === undefined),
+    )
+  )
     throw new UsageError('usage', 'an input or a key is missing, or is not a string');
   const flags = selectOptionFlags(definition.flags);
-  const { options, context } = readLibraryOptions(flags, parameters[inputCount] ?? {});
+  const accepted = [...(definition.callbacks ?? []), ...(definition.skipsDamage ? ['onFinding'] : [])];
+  const { options, context } = readLibraryOptions(flags, parameters[inputCount] ?? {}, accepted);
   const request = { inputs, options: { ...callbacks, ...options }, explainsErrors: true };
   return await callOperation(definition, request, context).catch((error: unknown) => {
     throw withOptionNames(error, flags);
@@ -93,17 +113,17 @@ export async function callFromLibrary(
 }
 
 /** Validates the options of a library function. Returns them with their defaults, as flags, and as a context. */
-export function readLibraryOptions(flags: Flags, argument: unknown) {
+export function readLibraryOptions(flags: Flags, argument: unknown, callbacks: readonly string[] = []) {
   if (typeof argument !== 'object') throw new UsageError('usage', 'the options must be an object');
   const { signal, log, onNotice, onProgress, ...own } = argument as RunOptions & Record<string, unknown>;
   if (signal !== undefined && !(signal instanceof AbortSignal))
     throw new UsageError('usage', 'the option signal takes an AbortSignal');
-  const { options, given, access } = readOptions(flags, own);
+  const { options, given, access } = readOptions(flags, own, callbacks);
   const context = plainContext({
     ...access,
     ...(signal && { signal }),
     ...(log && { log }),
-    ...(onNotice && { notice: onNotice }),
+    ...(onNotice && { notice: (line) => onNotice(line) }),
     ...(onProgress && { progress: (phase) => (done, total) => onProgress({ phase, done, total }) }),
     fileCauses: new Map(),
   });
@@ -112,16 +132,16 @@ export function readLibraryOptions(flags: Flags, argument: unknown) {
 }
 
 /** Returns whether an argument is a string, or a list of at least one. */
-function isText(value: unknown): boolean {
-  const items: unknown[] = [value].flat();
+function isText(value: unknown, { mayBeList }: { mayBeList: boolean }): boolean {
+  const items: unknown[] = mayBeList ? [value].flat() : [value];
   return items.length > 0 && items.every((item) => typeof item === 'string');
 }
 
 /** Returns the options with their defaults and callbacks, and the part of the context that they determine. */
-function readOptions(flags: Flags, own: Readonly<Record<string, unknown>>) {
+function readOptions(flags: Flags, own: Readonly<Record<string, unknown>>, callbacks: readonly string[]) {
   const entries = Object.entries(own).filter(([, value]) => value !== undefined);
   const isCallback = ([name, value]: [string, unknown]): boolean =>
-    /^on[A-Z]/.test(name) && typeof value === 'function';
+    callbacks.includes(name) && typeof value === 'function';
   const given = asGivenFlags(flags, Object.fromEntries(entries.filter((entry) => !isCallback(entry))));
   for (const { name, value } of given) {
     const kind = flags[name]?.writes;

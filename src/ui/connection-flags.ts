@@ -83,7 +83,7 @@ export async function readConnectionOrHost(
   );
   if (!own) return undefined;
   const login = own.certFile === undefined ? '' : ` with ${own.certFile}`;
-  if (!isAsked) notice?.(`using ${own.endpoint}${login}, from ${own.source}`);
+  if (!isAsked) notice?.(`using ${own.endpoint}${login}, from ${own.source}`, 'routine');
   const endpoints = isAsked ? listed : [own.endpoint];
   const given = readConnection({ ...options, endpoints }, environmentForHost(environment, own))!;
   const { certFile, keyFile } = given.certFile === undefined && given.keyFile === undefined ? own : given;

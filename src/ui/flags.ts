@@ -169,3 +169,8 @@ function readDuration(label: string, text: string): number {
   const go = typeof value === 'number' ? `time: invalid duration ${JSON.stringify(text)}` : value.problem;
   throw invalidValue(label, text, { native: 'is not a duration such as 500ms, 1m30s, 26h or 7d', go });
 }
+
+/** Returns the error for two flags that cannot be combined. */
+export function contradiction(a: string, b: string): UsageError {
+  return new UsageError('usage', `${flagText(a)} and ${flagText(b)} contradict each other`);
+}

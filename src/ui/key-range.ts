@@ -5,7 +5,7 @@
 import { prefixEnd } from '../base/bytes/order.ts';
 import { UsageError } from '../errors.ts';
 import type { RangeRequest } from '../format/proto/rpcpb.ts';
-import { flagText } from './flags.ts';
+import { contradiction, flagText } from './flags.ts';
 
 const FIRST_KEY = Uint8Array.of(0);
 /** Range end that means no upper bound. */
@@ -43,8 +43,4 @@ export function selectRange(
     throw new UsageError('usage', 'the key must not be empty', { hint });
   }
   return { key: bytes, rangeEnd: Buffer.from(end ?? '') };
-}
-
-export function contradiction(a: string, b: string): UsageError {
-  return new UsageError('usage', `${flagText(a)} and ${flagText(b)} contradict each other`);
 }

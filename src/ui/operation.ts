@@ -10,7 +10,14 @@ import { type Command, type CommandCall, defineCommand } from './command.ts';
 import type { ExitStatus } from './exit.ts';
 import type { Flags, FlagValues } from './flags.ts';
 import { iterate } from './iterate.ts';
-import { type CamelCase, type DamageOptions, type Filled, type RunOptions, toOptions } from './options.ts';
+import {
+  type CamelCase,
+  type DamageOptions,
+  type Filled,
+  type ItemOptions,
+  type RunOptions,
+  toOptions,
+} from './options.ts';
 import { DamageReport } from './print/damage.ts';
 import { chooseFormat, type ResultText, writeResult } from './print/printer.ts';
 
@@ -21,11 +28,6 @@ type Inputs<Op extends Operation> = Parameters<Op> extends [...infer Head, unkno
 type Options<Op extends Operation> = Parameters<Op> extends [...unknown[], infer Own, Context] ? Own : never;
 type Result<Op extends Operation> = Awaited<ReturnType<Op>>;
 type Item<Op extends Operation> = Options<Op> extends ItemOptions<infer Listed> ? Listed : never;
-
-/** The option through which a listing passes on its items. It stops once `onItem` returns false. */
-export interface ItemOptions<Listed> {
-  onItem: (item: Listed) => boolean | Promise<boolean>;
-}
 
 /** The methods that a listing expects in its option `printer`, which only the command sets. They receive what is not an item. */
 type PrinterHooks<Op extends Operation> = Options<Op> extends { printer?: infer Hooks } ? Hooks : unknown;
@@ -77,6 +79,8 @@ interface Definition<F extends Flags, Op extends Operation> extends Omit<
   load(): Promise<Op>;
   /** Returns the arguments before the options. Defaults to the first operand, if the operation takes one. */
   inputs?(call: CommandCall<NoInfer<F>>): ReadonlyArray<string | readonly string[] | undefined>;
+  /** The callbacks that a caller of the library may pass, besides `onFinding` and those of every function. */
+  callbacks?: ReadonlyArray<keyof Options<NoInfer<Op>> & `on${string}`>;
   /** Whether the operation passes findings to its option `onFinding` and continues. They decide the exit code. */
   skipsDamage?: boolean;
   /** The command that is suggested after damage. Defaults to `verify`. If it is empty, none is suggested. */
@@ -127,7 +131,15 @@ export interface Defined<Parameters extends unknown[], Returned> extends Command
   readonly call: (...parameters: Parameters) => Returned;
 }
 
-const QUIET = { quiet: { kind: 'boolean', isCommandOnly: true, text: 'Print only failures' } } as const;
+const QUIET = {
+  quiet: { kind: 'boolean', isCommandOnly: true, text: 'Print only failures and warnings' },
+} as const;
+
+/** Returns whether a success needs attention. Each of these fields has the same meaning in every result. */
+export function hasWarning(result: { warnings?: unknown[]; alarms?: unknown[]; verdict?: unknown }): boolean {
+  const { warnings = [], alarms = [], verdict } = result;
+  return warnings.length > 0 || alarms.length > 0 || verdict === 'partial';
+}
 
 /** Defines a command that has one result. It also gets `--quiet`. */
 export function defineOperation<const F extends Flags, Op extends Operation>(
@@ -144,7 +156,8 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
       const { perform, finish } = startCommand(definition, call);
       const print = (result: Result<Op>): ExitStatus => {
         const status = definition.status?.(result) ?? 'good';
-        if (status !== 'good' || !call.flags.quiet) writeResult(call, result, definition);
+        if (status !== 'good' || !call.flags.quiet || hasWarning(result as object))
+          writeResult(call, result, definition);
         return status;
       };
       return finish(definition.run ? await definition.run(call, { perform, print }) : print(await perform()));

@@ -43,6 +43,11 @@ export interface DamageOptions {
   onFinding?: ((finding: Finding) => void) | undefined;
 }
 
+/** The option through which a listing passes on its items. It stops once `onItem` returns false. */
+export interface ItemOptions<Listed> {
+  onItem: (item: Listed) => boolean | Promise<boolean>;
+}
+
 export type CamelCase<Name> = Name extends `${infer Head}-${infer Rest}`
   ? `${Head}${Capitalize<CamelCase<Rest>>}`
   : Name;

@@ -38,12 +38,12 @@ export interface ContextOptions {
 export function makeContext(options: ContextOptions): Context {
   removeAbandonedDirectories();
   const { quiet } = options.flags;
-  const usualLevel = options.style.compat ? 'info' : 'warn';
-  const level = options.flags['log-level'] ?? (quiet ? 'error' : usualLevel);
+  const level = options.flags['log-level'] ?? (options.style.compat && !quiet ? 'info' : 'warn');
   const logOptions = { level, caller: options.caller };
   const log = options.flags['log-format'] === 'json' ? jsonLog(logOptions) : consoleLog(logOptions);
   // Under --compat, notices go to the log, as in etcdutl.
-  const notice = options.style.compat || quiet ? (line: string) => log.info({}, line) : writeNotice;
+  const notice: Context['notice'] = (line, kind) =>
+    options.style.compat || (quiet && kind === 'routine') ? log.info({}, line) : writeNotice(line);
   return plainContext({
     log,
     signal: stopSignal(),

@@ -24,6 +24,8 @@ export interface Item {
   column?: string;
   /** Text in `table` and `simple`, if it differs from the value. */
   cell?: string;
+  /** Whether `table` aligns the cell on the left. */
+  isLeft?: boolean;
 }
 
 /** One row of a report. */
@@ -54,10 +56,19 @@ export function toEntry(document: object): ReportEntry {
 export function toRow(document: object): ReportEntry {
   return toEntry(document).map(({ field = '', value }) => ({
     field,
-    column: field.replaceAll(/[A-Z]/g, ' $&').toLowerCase(),
+    column: field
+      .replace(/Bytes$/, '')
+      .replaceAll(/[A-Z]/g, ' $&')
+      .toLowerCase(),
     value,
-    cell: value === null ? '' : plainText(value),
+    cell: fieldText(field, value),
   }));
+}
+
+/** Returns a field of a result as the text of a cell. The name of a size ends in `Bytes`. */
+export function fieldText(field: string, value: ReportValue): string {
+  if (typeof value === 'number' && field.endsWith('Bytes')) return humanizeBytes(value);
+  return [value ?? []].flat().map(plainText).join(', ');
 }
 
 /** Returns the value of a size in bytes, and its text for a table. */

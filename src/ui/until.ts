@@ -2,7 +2,7 @@
 import type { Context } from '../context.ts';
 import { parseUntil } from '../replay/until-text.ts';
 import type { Until } from '../replay/until.ts';
-import { contradiction } from './key-range.ts';
+import { contradiction } from './flags.ts';
 
 /** Returns undefined if the flag is absent. Throws `usage` for an invalid value, or if `--rev` is set too. */
 export function readUntil(

@@ -30,7 +30,6 @@ export const FOREIGN_FORMS: Readonly<Record<string, string>> = {
   'kv get': 'the JSON of `etcdctl get`',
   'kv events': 'the JSON of `etcdctl watch`',
   'k8s get': 'objects as `kubectl get -o json` prints them',
-  'k8s dump': 'one Kubernetes object on each line',
 };
 
 /** The options that a command takes from its operands, after the inputs. */

@@ -3,9 +3,9 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { defrag } from '../../src/index.ts';
+import { defrag, kvEvents } from '../../src/index.ts';
 import { runCommand } from '../support/command.ts';
-import { fixture, readFixture } from '../support/fixtures.ts';
+import { fixture, memberDir, readFixture } from '../support/fixtures.ts';
 import { scratch } from '../support/scratch.ts';
 
 const BACKUP = 'snap/snap-3.6.db';
@@ -35,6 +35,30 @@ test('prints nothing with --quiet, unless the command fails', async (t) => {
   assert.deepEqual([good.exitCode, good.stdout, good.stderr], [0, '', '']);
   const refused = await runCommand(words, { directory });
   assert.deepEqual([refused.exitCode, refused.stderr.split('\n')[0]], [4, 'Error: small.db exists']);
+});
+
+test('prints the warnings of a success despite --quiet', async (t) => {
+  const directory = scratch(t);
+  const words = ['defrag', memberDir('3.6'), '-o', 'small.db', '--quiet'];
+  const copied = await runCommand(words, { directory });
+  assert.deepEqual([copied.exitCode, copied.stdout], [0, '']);
+  assert.match(copied.stderr, /the WAL is neither compared/);
+  writeFileSync(join(directory, 'cut.db'), readFixture(BACKUP).subarray(0, 20_000));
+  const restore = ['restore', 'cut.db', '--data-dir', 'out', '--accept-loss', '--quiet'];
+  const restored = await runCommand(restore, { directory });
+  assert.equal(restored.exitCode, 0);
+  assert.match(restored.stdout, /lost/);
+});
+
+test('stops a listing when its signal is aborted', async () => {
+  const controller = new AbortController();
+  const events = kvEvents(fixture(BACKUP), { signal: controller.signal });
+  await assert.rejects(
+    async () => {
+      for await (const _ of events) controller.abort();
+    },
+    { code: 'interrupted' },
+  );
 });
 
 test('reports progress to onProgress', async (t) => {

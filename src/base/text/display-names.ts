@@ -20,12 +20,12 @@ export class DisplayNames {
 
   /**
    * Returns `value` with temporary paths replaced by display names. Strings, arrays and plain objects are copied, and
-   * errors are modified in place. For a promise, this applies to its result or error; for a callback, to its argument.
+   * errors are modified in place. For a promise, this applies to its result or error; for a callback, to its arguments.
    */
   withDisplayPaths<T>(value: T): T {
     const replace = (item: unknown): unknown => (this.#names.size === 0 ? item : this.#copy(item, new Map()));
     if (value instanceof Promise) return value.then(replace, (error) => Promise.reject(replace(error))) as T;
-    if (typeof value === 'function') return ((argument: unknown) => value(replace(argument))) as T;
+    if (typeof value === 'function') return ((...values: unknown[]) => value(...values.map(replace))) as T;
     return replace(value) as T;
   }
 

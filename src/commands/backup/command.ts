@@ -44,6 +44,7 @@ export const backupCommand = defineOperation({
     ['backup s3://backups/etcd/ --keep 14 --encrypt-to "$PUBLIC_KEY"', 'encrypt, and store in a bucket'],
     ['backup /var/backups/etcd -w prometheus -o etcdkit-job.prom', 'write metrics for the node exporter'],
   ],
+  callbacks: ['onFailure'],
   load: async () => (await import('./backup.ts')).backup,
   text: backupText,
   run,
@@ -80,7 +81,7 @@ async function run(
     }
     throw error;
   });
-  if (!quiet || failure) for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
+  for (const warning of result.warnings) writeNotice(`Warning: ${warning}`);
   if (format !== 'prometheus') print(result);
   else if (file && !quiet) writeReport(backupText(result));
   writeMetrics(result);

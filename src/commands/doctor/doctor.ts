@@ -2,7 +2,7 @@
 import type { Context } from '../../context.ts';
 import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
 import type { Cause } from '../../host/doctor/report.ts';
-import { contradiction } from '../../ui/key-range.ts';
+import { contradiction } from '../../ui/flags.ts';
 import { findSetOption } from '../../ui/options.ts';
 import { diagnoseHost, readDiagnosisOptions, replayFacts } from './diagnose.ts';
 import type { DoctorCause, DoctorOptions, DoctorResult } from './types.ts';

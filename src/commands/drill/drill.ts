@@ -198,7 +198,10 @@ async function chooseBackup(operand: string, options: ListOptions, context: Cont
     );
   const newest = list.isFolder ? (findNewestBackup(list) ?? list.backups.at(-1)) : undefined;
   if (newest && list.backups.length > 1)
-    context.notice?.(`${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`);
+    context.notice?.(
+      `${operand}: using the newest of ${list.backups.length} backups, ${newest.path}`,
+      'routine',
+    );
   if (list.isFolder && !newest) throw noBackupError(list);
   for (const { path, reason, isKnown } of list.skipped)
     if (reason === EXCLUDED || (!isKnown && !isNamedAsText(basename(path))))

@@ -164,7 +164,7 @@ function setPassword(
     throw new ToolError(
       'edit.rejected',
       `cannot ${doing}: it has ${size} bytes, expected 1 to ${PASSWORD_SIZE_MAX}`,
-      { hint: 'pass the password as the first line of standard input' },
+      { hint: 'the command reads the password from the first line of standard input' },
     );
   // The replacement character shows that the bytes were not UTF-8, and that the hash would be of other bytes.
   if (password.includes('\ufffd')) throw new ToolError('edit.rejected', `cannot ${doing}: it is not UTF-8`);

@@ -64,6 +64,7 @@ export const editCommand = defineOperation({
     ['edit /var/lib/etcd -o edited.db --password root', 'set a new root password'],
     ['edit backup.db -o open.db --auth disable', 'write a backup without authentication'],
   ],
+  callbacks: ['onPassword'],
   load: async () => (await import('./edit.ts')).edit,
   inputs: (call) => [readPath(call)],
   text: editText,

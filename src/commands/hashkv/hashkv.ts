@@ -54,7 +54,8 @@ async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promi
   if (base.damage) throw base.damage;
   if (base.loss) throw new CorruptError('log.tail', base.loss);
   const state = isUpToDate(base) ? undefined : await replayMember(base, { pacer });
-  for (const line of state ? describeReplay(state.replay) : []) context.notice?.(`${path}: ${line}`);
+  for (const line of state ? describeReplay(state.replay) : [])
+    context.notice?.(`${path}: ${line}`, 'routine');
   const leaves = state
     ? new GatheredLeaves(state.rows, { name: path, buckets: BUCKETS })
     : base.database.bolt;

@@ -27,7 +27,7 @@ export const k8sDumpCommand = defineListing({
   name: 'k8s dump',
   summary: 'Print Kubernetes objects with their storage metadata',
   detail:
-    'Prints one JSON line per object: key, apiVersion, kind, namespace, name, revisions, version, lease, encoding and the stored object.',
+    'Prints one JSON line per object: key, apiVersion, kind, namespace, name, revisions, version, leaseId, encoding and the stored object.',
   operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,
   examples: [

@@ -1,7 +1,7 @@
 /** `k8s dump`: reads every object with all its stored data. */
 import type { Context } from '../../context.ts';
 import type { KubeValue } from '../../format/kube/value.ts';
-import type { ItemOptions } from '../../ui/operation.ts';
+import type { ItemOptions } from '../../ui/options.ts';
 import type { RevisionOptions } from '../kv/read.ts';
 import { toLeaseId } from '../kv/stored-key.ts';
 import { type KindOptions, readObjects, type StoredObject } from './objects.ts';

@@ -5,7 +5,7 @@ import { ToolError } from '../../errors.ts';
 import type { KubeHead, KubeValue } from '../../format/kube/value.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import type { State } from '../../replay/state.ts';
-import type { ItemOptions } from '../../ui/operation.ts';
+import type { ItemOptions } from '../../ui/options.ts';
 import type { RevisionOptions } from '../kv/read.ts';
 import { splitObjectName } from './object-name.ts';
 import {

@@ -1,6 +1,6 @@
 /** `k8s kinds`: reports the number and size of objects by kind. */
 import type { Context } from '../../context.ts';
-import type { ItemOptions } from '../../ui/operation.ts';
+import type { ItemOptions } from '../../ui/options.ts';
 import type { RevisionOptions } from '../kv/read.ts';
 import { type KubeOptions, readObjects } from './objects.ts';
 

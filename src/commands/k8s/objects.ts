@@ -116,6 +116,7 @@ async function choosePrefix({ rows }: State, pacer: Pacer, { notice }: Context):
   if (prefix !== REGISTRY_PREFIX || rest)
     notice?.(
       `reading the objects under ${prefix}${rest}${prefix === '/kubernetes.io' ? OPENSHIFT_NOTE : ''}`,
+      'routine',
     );
   return prefix;
 }

@@ -63,6 +63,7 @@ export const kvRestoreCommand = defineOperation({
       'review setting a key back to an earlier value',
     ],
   ],
+  callbacks: ['onPreview'],
   load: async () => (await import('./kv-restore.ts')).kvRestore,
   inputs: ({ operands }) => operands,
   text: (result, call) =>

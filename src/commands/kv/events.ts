@@ -9,7 +9,7 @@ import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type RangeOptions, selectRange } from '../../ui/key-range.ts';
-import type { ItemOptions } from '../../ui/operation.ts';
+import type { ItemOptions } from '../../ui/options.ts';
 import { shownKeyParts, type ShownKey } from '../../ui/shown-key.ts';
 import { decodeHead, PreviousRecords } from './previous.ts';
 import { readInput, type KeyReadOptions } from './read.ts';

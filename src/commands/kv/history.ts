@@ -12,7 +12,7 @@ import { eachRecord } from '../../store/mvcc/records.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
 import { selectRange } from '../../ui/key-range.ts';
 import { type KeyJson, keyJson } from '../../ui/key-text.ts';
-import type { ItemOptions } from '../../ui/operation.ts';
+import type { ItemOptions } from '../../ui/options.ts';
 import { shownKeyParts } from '../../ui/shown-key.ts';
 import { PreviousRecords } from './previous.ts';
 import { type DecryptionOptions, readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';

@@ -6,7 +6,7 @@ import { prefixEnd } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
 import { KeyDirectory, type KeyEntry } from '../../store/mvcc/key-directory.ts';
-import type { ItemOptions } from '../../ui/operation.ts';
+import type { ItemOptions } from '../../ui/options.ts';
 import { readInput, type KeyReadOptions, type RevisionOptions } from './read.ts';
 
 /** The options of `kvLs`. */

@@ -10,7 +10,7 @@ import type { State } from '../../replay/state.ts';
 import type { ScanRange } from '../../store/backend/backend.ts';
 import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
 import { scanOf } from '../../store/mvcc/store.ts';
-import type { ItemOptions } from '../../ui/operation.ts';
+import type { ItemOptions } from '../../ui/options.ts';
 import { readHeader } from './get.ts';
 import { type KeyReadOptions, readInput, type RevisionOptions } from './read.ts';
 import { type StoredKey, toStoredKey } from './stored-key.ts';

@@ -30,6 +30,7 @@ export const memberInstallCommand = defineOperation({
     ['member install out/cp1.etcd --gone cp3', 'the host of cp3 is lost for good'],
     ['member install - --data-dir /data --yes < cp1.tar.gz', 'install a stream into a volume'],
   ],
+  callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./install.ts')).memberInstall,
   text: (result) => controlText(result, 'install'),
   async run(call, { perform, print }) {

@@ -204,7 +204,7 @@ export class LocalMember {
     for (let reason = await attempt(); reason !== undefined; reason = await attempt()) {
       signal?.throwIfAborted();
       if (Date.now() > endMs) throw new ToolError('member.deadline', `the time is up: ${reason}`, { hint });
-      if (!shown.has(reason)) notice?.(`  waiting: ${reason}`);
+      if (!shown.has(reason)) notice?.(`  waiting: ${reason}`, 'routine');
       shown.add(reason);
       await sleep(POLL_MS);
     }

@@ -27,6 +27,7 @@ export const memberReplaceCommand = defineOperation({
     ['member replace --dry-run', 'only check the conditions'],
     ['member replace --copy-from cp2 --yes', 'give up the writes that cp2 lacks'],
   ],
+  callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./replace.ts')).memberReplace,
   text: replaceText,
   async run(call, { perform, print }) {

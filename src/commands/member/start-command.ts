@@ -14,6 +14,7 @@ export const memberStartCommand = defineOperation({
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: PLAN_FLAGS,
   examples: [['member start', 'check the data, ask, and start the member']],
+  callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStart,
   text: (result) => controlText(result, 'start'),
   async run(call, { perform, print }) {

@@ -14,6 +14,7 @@ export const memberStopCommand = defineOperation({
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: PLAN_FLAGS,
   examples: [['member stop', 'show the plan, ask, and stop the member']],
+  callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStop,
   text: (result) => controlText(result, 'stop'),
   async run(call, { perform, print }) {

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
-import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
+import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { RestoreResult } from './result.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
 import { dataLine, labeledLine as line, tookLine, wrapped } from '../../ui/print/text.ts';
@@ -90,5 +90,5 @@ function describeTrimmed({ trimmedMembers, trimmedRemovedCount }: RestoreResult)
 /** Returns the rows of `table`: one for each member, or one for the backup. The steps would not fit into a cell. */
 export function tableRows({ members, output }: RestoreResult): ReportEntry[] {
   const rows = output === null ? members : [{ output }];
-  return rows.map((row) => toEntry(row).map(({ field = '', value }) => ({ column: field, value })));
+  return rows.map(toRow);
 }

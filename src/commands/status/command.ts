@@ -20,6 +20,7 @@ export const statusCommand = defineOperation({
     ['snapshot status backup.db', 'summarize a backup'],
     ['snapshot status backup.db -w json', 'print JSON, with sizes in bytes'],
   ],
+  callbacks: ['onSummary'],
   load: async () => (await import('./status.ts')).status,
   async run(call, { perform }) {
     const { compat } = call.style;

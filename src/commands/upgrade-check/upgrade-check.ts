@@ -105,7 +105,7 @@ export async function upgradeCheck(
   const { targetVersion: to, configFile } = options;
   const question = { ...readHostOptions(options, context.environment), path: input, configFile, to };
   const { path, walDir, source, release, config } = readUpgradeSubject(question);
-  if (source !== undefined) context.notice?.(`using the settings in ${source}`);
+  if (source !== undefined) context.notice?.(`using the settings in ${source}`, 'routine');
   const server = {
     to,
     release,

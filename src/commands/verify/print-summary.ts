@@ -74,7 +74,7 @@ function describeProblem({ findings, cluster, steps }: VerifiedInput): string {
   const finding = findings.find(countsAsDamage);
   if (finding) return `${finding.code}: ${finding.message}`;
   if (cluster) return `not of the cluster at ${cluster.endpoint}: ${cluster.reason}`;
-  return steps.map(({ text, command }) => (command === null ? text : `${text}: ${command}`)).join('; ');
+  return steps.map(({ text, commands }) => [text, ...commands].join(': ')).join('; ');
 }
 
 /** Returns the last line, such as `50 backups: 44 good, 6 damaged`. Other states are named only if they occur. */
@@ -99,12 +99,9 @@ export function noticeLines(
   const { inputs, skipped, warnings, tooOld } = result;
   const mayBeOther = (input: VerifiedInput): boolean =>
     toState(input) === 'unchecked' && isOutsideLayout(input.path, inputs);
-  const remarks = [
-    ...skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`),
-    ...warnings.map((warning) => `Warning: ${warning}`),
-  ];
   return [
-    ...(quiet ? [] : remarks),
+    ...(quiet ? [] : skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`)),
+    ...warnings.map((warning) => `Warning: ${warning}`),
     ...(inputs.some(mayBeOther)
       ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
       : []),

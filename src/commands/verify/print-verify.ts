@@ -133,7 +133,9 @@ function damageLines({ findings, path, verdict, damageCount }: VerifiedInput, li
 /** Returns each step as a sentence, with its command below it. */
 function nextLines({ steps }: VerifiedInput): string {
   return steps
-    .map(({ text, command }) => (command === null ? hintStepLines(text) : stepLines(text, command)))
+    .map(({ text, commands: [command] }) =>
+      command === undefined ? hintStepLines(text) : stepLines(text, command),
+    )
     .join('');
 }
 

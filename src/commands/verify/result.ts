@@ -207,8 +207,8 @@ export interface VerifiedCluster {
 export interface VerifiedStep {
   /** The words. */
   text: string;
-  /** The command that follows them. */
-  command: ShellText | null;
+  /** The command that follows them, if there is one. */
+  commands: ShellText[];
 }
 
 /** The verdict of a check in JSON. */
@@ -267,7 +267,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
         }
       : null,
     steps,
-    next: steps.flatMap(({ text, command }) => command ?? splitCommand(text.trimStart()).command ?? []),
+    next: steps.flatMap(({ text, commands }) => commands[0] ?? splitCommand(text.trimStart()).command ?? []),
   };
 }
 
@@ -312,7 +312,9 @@ function listSteps(advice: Advice): VerifiedStep[] {
   return parts.flatMap((part, at): VerifiedStep[] => {
     if (typeof part !== 'string') return [];
     const following = parts[at + 1];
-    if (typeof following !== 'object') return part.split('\n').map((text) => ({ text, command: null }));
-    return [{ text: part.replace(/^; |: $/g, '').replace(' && ', 'then run'), command: following.command }];
+    if (typeof following !== 'object') return part.split('\n').map((text) => ({ text, commands: [] }));
+    return [
+      { text: part.replace(/^; |: $/g, '').replace(' && ', 'then run'), commands: [following.command] },
+    ];
   });
 }

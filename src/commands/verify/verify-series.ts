@@ -54,7 +54,7 @@ export interface VerifyOptions extends RunOptions, ConnectionOptions {
   /** Receives the given paths after the folders are listed, before any input is checked. */
   onListed?: ((operands: readonly ListedOperand[]) => void) | undefined;
   /** Receives each input as soon as it is checked. */
-  onInput?: ((input: VerifiedInput) => void) | undefined;
+  onInput?: ((input: VerifiedInput) => void | Promise<void>) | undefined;
 }
 
 /** A given path. */
@@ -149,7 +149,7 @@ async function findHostWal(path: string, { environment, notice }: Context): Prom
   const { Root } = await import('../../host/root.ts');
   const host = hostUsing(path, new Root(environment['ETCDKIT_ROOT'] || undefined));
   const walDir = host && settingPath(host, 'wal-dir');
-  if (walDir !== undefined) notice?.(`using the WAL in ${walDir}, from ${host!.source}`);
+  if (walDir !== undefined) notice?.(`using the WAL in ${walDir}, from ${host!.source}`, 'routine');
   return walDir;
 }
 
@@ -192,12 +192,12 @@ export async function verifySeries(
   const checked: CheckedBackup[] = [];
   const inputs: VerifiedInput[] = [];
   const skipped = lists.flatMap((list) => list.skipped);
-  const add = (report: VerifyReport, listed?: ListedBackup): void => {
+  const add = async (report: VerifyReport, listed?: ListedBackup): Promise<void> => {
     const backup = checkedBackup(report, listed);
     const input = toVerifiedInput(report, backup);
     checked.push(backup);
     inputs.push(input);
-    options.onInput?.(input);
+    await options.onInput?.(input);
   };
   context.expectPhases?.(lists.flatMap(({ backups }) => backups).length);
   for (const list of lists) {
@@ -207,9 +207,10 @@ export async function verifySeries(
       const isMissing = report.findings.some(({ code }) => SIGNS_OF_REMOVAL.includes(code));
       if (list.isFolder && isMissing && !(await isStillListed(backup, list, options, context)))
         skipped.push({ path: backup.path, reason: 'removed during the check' });
-      else add(report, backup);
+      else await add(report, backup);
     }
-    if (checked.length === countBefore) add(unreadableReport(list.path, list.error ?? noBackupError(list)));
+    if (checked.length === countBefore)
+      await add(unreadableReport(list.path, list.error ?? noBackupError(list)));
   }
   const doubts = lists.flatMap(({ doubt }) => doubt ?? []);
   return {

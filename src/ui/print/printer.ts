@@ -8,7 +8,7 @@ import type { Style } from '../style.ts';
 import { detectTerminal } from '../terminal.ts';
 import { printFields } from './fields.ts';
 import { encodeJson, printJson, printJsonLines } from './json.ts';
-import { plainText, type Report, type ReportEntry, type ReportValue, toEntry } from '../report-entry.ts';
+import { fieldText, type Report, type ReportEntry, type ReportValue, toEntry } from '../report-entry.ts';
 import { printLabeled, printSimple } from './simple.ts';
 import { printTable } from './table.ts';
 import { writeVerdicts } from './verdict-colours.ts';
@@ -57,7 +57,7 @@ export function writeResult<Result, Call extends Pick<CommandCall, 'flags' | 'st
   choosePrinter(call)({ entries, isLabeled: true });
 }
 
-/** A table has one row for each field, because all of them would not fit side by side. */
+/** A table has one row for each field that is set, because all of them would not fit side by side. */
 function deriveEntries(result: object, format: Format): ReportEntry[] {
   const entry = toEntry(result);
   if (format === 'fields') return [entry];
@@ -68,12 +68,12 @@ function deriveEntries(result: object, format: Format): ReportEntry[] {
 function listRows(field: string, value: ReportValue): ReportEntry[] {
   if ([value].flat().some((item) => typeof item === 'object' && item !== null))
     return toEntry(value as object).flatMap((part) => listRows(`${field}.${part.field}`, part.value));
-  return [
-    [
-      { column: 'field', value: field },
-      { column: 'value', value: plainText(value) },
-    ],
+  const text = fieldText(field, value);
+  const row = [
+    { column: 'field', value: field, isLeft: true },
+    { column: 'value', value: text, isLeft: true },
   ];
+  return text === '' ? [] : [row];
 }
 
 /** Returns the requested output format. Throws `usage.format` for an unknown format. */

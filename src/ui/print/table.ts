@@ -70,9 +70,11 @@ export class TextTable implements TableLayout {
   }
 
   row(entry: ReportEntry): string {
-    const cells = tableCells(entry).map((cell, column) => {
+    const items = entry.filter((item) => item.column !== undefined);
+    const cells = tableCells(items).map((cell, column) => {
       const width = this.#widths[column]!;
-      return padStart(cut(cell, width), width);
+      const text = cut(cell, width);
+      return items[column]!.isLeft ? text + padStart('', width - displayWidth(text)) : padStart(text, width);
     });
     return this.#line(cells);
   }
