@@ -21,6 +21,7 @@ import {
   SEGMENT,
   zeroing,
 } from '../../support/promises.ts';
+import { serveAt } from '../../support/served.ts';
 
 const SNAP = 'data/member/snap/0000000000000002-0000000000000015.snap';
 
@@ -143,6 +144,17 @@ test('verify reads the WAL of --wal-dir', async (t) => {
   await folder.run('verify data --wal-dir wal');
   folder.change(segment, changeValue);
   await folder.run('verify data --wal-dir wal', 3);
+});
+
+test('verify calls a backup and a member of another cluster FOREIGN', async (t) => {
+  const folder = new Folder(t);
+  const { server, endpoint } = await serveAt(folder.path('other'));
+  try {
+    const { stdout } = await folder.run(`verify backup.db data --endpoints ${endpoint}`, 1);
+    assert.match(stdout, /^backup\.db: FOREIGN[^]*^data: FOREIGN/m);
+  } finally {
+    await server.stop(0);
+  }
 });
 
 test('verify checks every backup of a folder, and the age of the newest', async (t) => {
