@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, statSync, utimesSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
+import { openFile } from '../../../src/base/fs/source.ts';
+import { encodeMetaPage, readMetas } from '../../../src/format/bolt/meta.ts';
 import { buildDatabase, deletion, put, sealed } from '../../store/database-builder.ts';
 import { restoredMemberDir, VERSIONS } from '../../support/fixtures.ts';
 import { editRows } from '../../support/member-copy.ts';
@@ -22,6 +24,7 @@ import {
   Folder,
   hex,
   onWrite,
+  PAGE,
   readStart,
   RECORD_DAMAGE,
   resealed,
@@ -249,6 +252,17 @@ function miswritten(text: string, line: string): Failure {
   return { when: `a disk that changes ${text} in ${line}`, line, exitCode: 3, code: '', prepare };
 }
 
+/** Makes the meta page name a leaf as the freelist. */
+function misplaceFreelist(folder: Folder): void {
+  using source = openFile(folder.path('backup.db'));
+  const { live } = readMetas(source);
+  const meta = encodeMetaPage({ ...live, freelist: 5 });
+  folder.change(
+    'backup.db',
+    resealed((bytes) => bytes.fill(meta, live.page * PAGE, (live.page + 1) * PAGE)),
+  );
+}
+
 failureTests('restore', [
   ...['', '--dry-run', '--preserve-layout', '--preserve-layout --quick'].map((flags) =>
     damaged(`a wrong SHA-256 ${flags}`, flags, 'backup.digest', changeValue),
@@ -257,6 +271,13 @@ failureTests('restore', [
     damaged(what, '', code, resealed(change)),
   ),
   damaged('damage with --preserve-layout', '--preserve-layout', 'bolt.page.id', resealed(zeroing(5))),
+  {
+    when: 'a wrong freelist with --preserve-layout',
+    line: `${ALONE} --preserve-layout`,
+    exitCode: 3,
+    code: 'bolt.page.freed',
+    prepare: misplaceFreelist,
+  },
   damaged('damage with --skip-hash-check', '--skip-hash-check', 'bolt.page.id', zeroing(5)),
   damaged('a backup that is cut off', '', 'backup.size', (bytes) => bytes.subarray(0, 20_000)),
   {
