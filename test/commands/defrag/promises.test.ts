@@ -46,6 +46,13 @@ test('defrag replaces only the database of a member, by a rename, and keeps its 
   await folder.run('verify data');
 });
 
+test('defrag appends a new SHA-256 to a backup that it replaces', async (t) => {
+  const folder = new Folder(t);
+  await folder.runKeeping('defrag backup.db --in-place --no-lock', { outputs: ['backup.db'] });
+  assert.deepEqual(folder.buckets('backup.db'), dumpedBuckets());
+  folder.assertSealed('backup.db');
+});
+
 test('defrag keeps the owner', NEEDS_ROOT, async (t) => {
   const folder = new Folder(t);
   folder.setOwner(DATABASE, 123, 456);
