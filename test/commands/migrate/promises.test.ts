@@ -195,5 +195,8 @@ failureTests('migrate', [
   failure('a WAL that lacks a committed entry', UP, 4, 'migrate.blocked', (folder) =>
     appendTo(folder.path('data'), (wal) => wal.state({ term: 2, vote: 0n, commit: 34 })),
   ),
+  failure('a fix of a WAL whose last segment is zeroed', FIX, 3, 'log.tail', (folder) =>
+    folder.write('data/member/wal/0000000000000001-0000000000000022.wal', Buffer.alloc(PAGE)),
+  ),
   failure('a full disk', FIX, 1, 'io.no-space', (folder) => fillDiskAt(folder, 'clusterVersion3.5.0')),
 ]);
