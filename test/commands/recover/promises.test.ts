@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { memberDir, readFixture, unpacked } from '../../support/fixtures.ts';
+import { gardenerName } from '../../support/layouts.ts';
 import { appendTo } from '../../support/member-copy.ts';
 import { NEEDS_LOCKS } from '../../support/needs.ts';
 import {
@@ -63,6 +64,14 @@ const INCOMPLETE: readonly Case[] = [
     'an input that cannot be opened',
     'backup.db later.db.gz',
     (folder) => folder.write('later.db.gz', Buffer.from('1f8b08', 'hex')),
+  ],
+  [
+    'a later delta of gardener',
+    'v2',
+    (folder) => {
+      folder.write(`v2/${gardenerName('Full', 0, 19)}`, folder.read('backup.db'));
+      folder.write(`v2/${gardenerName('Incr', 20, 29)}`, '[]');
+    },
   ],
   ['a lost entry', 'data/member/wal', (folder) => folder.change(SEGMENT, changeValue)],
   ['a value that the WAL contradicts', 'data', (folder) => folder.change(DATABASE, changeValue)],
@@ -183,6 +192,12 @@ failureTests('recover', [
     code: 'restore.target-exists',
   },
   { when: 'an output inside an input', line: 'data -o data/out.db', exitCode: 2, code: 'usage' },
+  {
+    when: 'an output inside --wal-dir',
+    line: 'backup.db --wal-dir data/member/wal -o data/member/wal/out.db',
+    exitCode: 2,
+    code: 'usage',
+  },
   { when: 'one path for both outputs', line: 'data -o out.db --lost out.db', exitCode: 2, code: 'usage' },
   { when: 'a missing input', line: 'data absent.db -o out.db', exitCode: 1, code: 'io.not-found' },
   { when: 'a point in the future', line: 'data -o out.db --until 20', exitCode: 1, code: 'mvcc.future' },
