@@ -38,7 +38,7 @@ export interface K8sDumpItem {
   /** The object in Kubernetes' JSON form, or null if it does not decode. */
   object: unknown;
   /** The raw protobuf fields of an unknown kind or a damaged object. */
-  fields: readonly unknown[];
+  rawFields: readonly unknown[];
   /** The value, if it is plain text. */
   text: string | null;
   /** Fields omitted from `object` because this build does not know them. */
@@ -82,7 +82,7 @@ function describeObject({ key, place, entry }: StoredObject, value: KubeValue): 
     encoding: value.encoding,
     stored: value.stored ?? null,
     object: value.object ?? null,
-    fields: value.fields ?? [],
+    rawFields: value.fields ?? [],
     text: value.text ?? null,
     unknownFields: value.unknownFields ?? [],
     provider: value.provider ?? null,
