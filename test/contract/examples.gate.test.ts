@@ -92,7 +92,7 @@ async function toParameters(command: Command, argv: readonly string[]): Promise<
     named.map((name) => [optionName(name), values[name]]),
   );
   // The command continues after an object that it cannot decrypt.
-  options['onFinding'] = () => {};
+  if ('skipsDamage' in command) options['onFinding'] = () => {};
   const [first, ...others] = line.operands;
   if (command.name === 'snapshot save') return [{ ...options, dataDir: first }];
   if (command.name === 'wal dump') return [first, options];
@@ -120,7 +120,9 @@ function parseSteady({ name }: Command, json: string): { items?: unknown } {
   // A bundle holds the time of its creation.
   const isUnsteady = (field: string): boolean =>
     UNSTEADY.test(field) || (name === 'bundle create' && ['sha256', 'sizeBytes'].includes(field));
-  return JSON.parse(json, (field, value: unknown) => (isUnsteady(field) ? 0 : value)) as object;
+  // The library gives an integer of a Kubernetes object as a string, if a number would round it.
+  const exact = name === 'k8s dump' ? json.replaceAll(/(?<=":)\d{16,}\b/g, '"$&"') : json;
+  return JSON.parse(exact, (field, value: unknown) => (isUnsteady(field) ? 0 : value)) as object;
 }
 
 for (const command of (await loadCommands()).filter((defined) => functionName(defined) in library)) {

@@ -8,6 +8,7 @@ const DEFINITION = {
   flags: { rev: SHARED_FLAGS.rev, until: SHARED_FLAGS.until, 'wal-dir': SHARED_FLAGS['wal-dir'] },
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
   load: async () => (await import('./reader.ts')).holdInput,
+  skipsDamage: true,
 } as const;
 
 /**

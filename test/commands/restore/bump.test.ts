@@ -17,6 +17,7 @@ import { memberOf } from '../../check/directories.ts';
 import { readDatabaseRows } from '../../support/database-rows.ts';
 import { hastyDisk } from '../../support/faulty-disk.ts';
 import { fixture, readFixture, unpacked } from '../../support/fixtures.ts';
+import { NEEDS_LOCKS } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { puts } from '../../support/workloads.ts';
 import { databasePath, SimulatedMember } from '../../support/simulated-member.ts';
@@ -199,7 +200,7 @@ describe('a bump from an old data directory', () => {
     await assert.rejects(auto(19, scratch(t)), { code: 'kind.unknown' });
   });
 
-  test('reads a directory that is in use', async (t) => {
+  test('reads a directory that is in use', NEEDS_LOCKS, async (t) => {
     const [dir, revision] = await restore(t, { bump: 'auto' });
     using _ = await lockExclusive(databasePath(dir), { timeoutMs: 10_000 });
     assert.equal((await auto(19, dir))!.newRevision, revision + BUMP_MARGIN);
