@@ -95,11 +95,12 @@ export async function callFromLibrary(
 ): Promise<unknown> {
   const inputCount = (await definition.load()).length - TRAILING_PARAMETER_COUNT;
   const inputs = Array.from({ length: inputCount }, (_, index) => parameters[index]);
-  const { min, max, flags: standIns } = definition.operands;
+  const { min, max, areInputs = false, flags: standIns } = definition.operands;
   const isOptional = min === 0 && standIns === undefined;
   if (
     !inputs.every(
-      (input) => isText(input, { mayBeList: max === Infinity }) || (isOptional && input === undefined),
+      (input) =>
+        isText(input, { mayBeList: areInputs || max === Infinity }) || (isOptional && input === undefined),
     )
   )
     throw new UsageError('usage', 'an input or a key is missing, or is not a string');
