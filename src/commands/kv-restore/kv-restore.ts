@@ -65,7 +65,7 @@ export async function kvRestore(
     using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
     assertUndamaged(state.firstDamage(), path);
     return await withClient(server, signal, (client) =>
-      run({ path, range, state, directory, client, options }, context),
+      run({ path, key, range, state, directory, client, options }, context),
     );
   });
 }
@@ -92,6 +92,7 @@ function assertUndamaged(finding: Finding | undefined, path: string): void {
 
 interface Job extends KeySource {
   path: string;
+  key: string;
   range: ScanRange;
   client: Client;
   options: KvRestoreOptions;
@@ -125,7 +126,8 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
     previewRevision: options.previewRev ?? clusterRevision,
   };
   using record = new RestoreRecord(options.record, header, context.disk);
-  const plan = await makePlan(job, client, { ...options, clusterRevision });
+  const keyPrefix = options.prefix ? job.key : undefined;
+  const plan = await makePlan(job, client, { ...options, clusterRevision, keyPrefix });
   const preview = { path: job.path, endpoints: [...client.endpoints], ...plan.preview };
   options.onPreview?.(preview);
   const { dryRun = false } = options;

@@ -1,7 +1,7 @@
 /** The preview of `kv restore`: chooses an action for each key from the state of the cluster alone. */
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import type { Client } from '../../client/client.ts';
-import { isEtcdError } from '../../client/kv.ts';
+import { isEtcdError, prefixRange } from '../../client/kv.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
 import { knownPrefixOf } from '../../format/kube/registry.ts';
 import type { KeyValue } from '../../format/proto/mvccpb.ts';
@@ -34,7 +34,7 @@ export function nameKey(bytes: Uint8Array): NamedKey {
 export async function makePlan(
   source: KeySource,
   client: Client,
-  options: GuardOptions & { clusterRevision: number },
+  options: GuardOptions & { clusterRevision: number; keyPrefix: string | undefined },
 ): Promise<Plan> {
   const { path, revision: sourceRevision } = source.state;
   const { previewRev, clusterRevision } = options;
@@ -42,6 +42,7 @@ export async function makePlan(
     const reason = `the cluster is at revision ${clusterRevision}, before revision ${previewRev} of the preview`;
     throw new RefusedError('kv.preview', `nothing was written: ${reason}`, { hint: REVIEW_AGAIN });
   }
+  const counted = options.keyPrefix === undefined ? undefined : await countKeys(client, options.keyPrefix);
   const preview: Plan['preview'] = {
     sourceRevision,
     clusterRevision,
@@ -50,6 +51,7 @@ export async function makePlan(
     keepCount: 0,
     conflictCount: 0,
     sameCount: 0,
+    extraCount: counted?.count ?? null,
     leasedCount: 0,
     kubernetesCount: 0,
     previewedKeys: [],
@@ -64,6 +66,7 @@ export async function makePlan(
       const action = actionFor(item, { live: found[i], hasExisted: past[i] !== undefined }, options);
       plan.actions.push(action);
       plan.seenRevisions.push(found[i]?.modRevision ?? 0);
+      if (counted && (found[i]?.createRevision ?? Infinity) <= counted.revision) preview.extraCount!--;
       const isExample = preview[`${action}Count`]++ < EXAMPLES_MAX && action !== 'same';
       if (isExample || action === 'keep') preview.previewedKeys.push({ ...nameKey(item.key), action });
       if (!isWrite(action)) continue;
@@ -76,6 +79,20 @@ export async function makePlan(
   throw new ToolError('bolt.not-found', `${path} has no such key at revision ${sourceRevision}`, {
     hint: 'a prefix needs --prefix, and a key that was deleted by then needs --until before-delete:KEY',
   });
+}
+
+/** Counts the live keys with a prefix. Returns undefined if the user may not read all of them. */
+async function countKeys(
+  client: Client,
+  prefix: string,
+): Promise<{ count: number; revision: number } | undefined> {
+  try {
+    const { count, header } = await client.call('Range', { ...prefixRange(prefix), countOnly: true });
+    return { count, revision: header!.revision };
+  } catch (error) {
+    if (isEtcdError(error, 'permission denied')) return undefined;
+    throw error;
+  }
 }
 
 async function readAtPreview(

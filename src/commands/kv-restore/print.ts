@@ -51,6 +51,11 @@ export function previewText(preview: KvRestorePreview): string {
     text += shown.map(keyLine).join('');
     if (shown.length > 0 && count > shown.length) text += dataLine('', `  and ${count - shown.length} more`);
   }
+  if (preview.extraCount)
+    text += line(
+      'leave',
+      `${plural(preview.extraCount, 'key')} under the prefix, in the cluster but not in the input`,
+    );
   if (leasedCount > 0) text += line('leases', `${plural(leasedCount, 'key')} had a lease`);
   if (kubernetesCount === 0) return text;
   const extract = sh`etcdkit k8s extract ${argument(path)} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;

@@ -83,6 +83,11 @@ export interface KvRestorePreview {
   conflictCount: number;
   /** Number of keys that are equal in the cluster. */
   sameCount: number;
+  /**
+   * Number of live keys under the prefix that the input lacks. They are left as they are. Null without `prefix`, or if
+   * the user may not read the whole range.
+   */
+  extraCount: number | null;
   /** Number of keys to write that have a lease. */
   leasedCount: number;
   /** Number of keys to write that are Kubernetes objects. */

@@ -273,3 +273,37 @@ test('takes a key with an equal value off its lease if leases are dropped, and b
   }
   assert.deepEqual(counts, [2, 2, 0, 2]);
 });
+
+test('counts the live keys under the prefix that the input lacks, and leaves them', async () => {
+  const keys = new Keys({ same: '1', different: '1', absent: '1' });
+  await keys.set('same', '1');
+  await keys.set('different', '2');
+  assert.doesNotMatch((await keys.run('--dry-run')).stdout, /leave/);
+  await keys.set('new', '3');
+  await keys.set('newer', '4');
+  assert.match((await keys.run('--dry-run')).stdout, /leave +2 keys under the prefix/);
+  assert.equal((await keys.restore()).extraCount, 2);
+  assert.deepEqual(await keys.live(), { absent: '1', different: '2', new: '3', newer: '4', same: '1' });
+  const options = { endpoints: [endpoint], record: keys.record, dryRun: true };
+  assert.equal(
+    (await kvRestore(keys.backup, `${keys.prefix}same`, options, plainContext())).extraCount,
+    null,
+  );
+});
+
+test('restores without that count if the user may not read the whole prefix', async (t) => {
+  const keys = new Keys({ own: '1' });
+  for (const line of [
+    'user add root:pw',
+    'user grant-role root root',
+    'user add app:pw',
+    'role add app',
+    `role grant-permission app readwrite ${keys.prefix} ${keys.prefix}p`,
+    'user grant-role app app',
+    'auth enable',
+  ])
+    ctl(...line.split(' '));
+  t.after(() => ctl('--user=root:pw', 'auth', 'disable'));
+  const { extraCount, complete } = await keys.restore({ user: 'app:pw' });
+  assert.deepEqual([extraCount, complete], [null, true]);
+});
