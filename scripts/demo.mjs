@@ -97,6 +97,9 @@ zeroPage('damaged.etcd/member/snap/db', 40);
 run('verify damaged.etcd', { exitCode: EXIT_DAMAGE });
 run('recover damaged.etcd -o rescued.db');
 
+explain('List its Kubernetes objects, without kubectl.');
+run('k8s get rescued.db pods -n kube-system');
+
 explain("Serve the result with etcd's API, and read from it.");
 const { server, address } = await serve('serve rescued.db --listen-client-urls http://127.0.0.1:0');
 run(`ctl --endpoints ${address} get /registry/namespaces --prefix --keys-only`);

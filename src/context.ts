@@ -38,6 +38,8 @@ export interface Context {
   networkTimeoutMs?: number | undefined;
   /** Receives the fault of each unpacked file by the name of its input, because a failure removes the file. */
   fileCauses?: Map<string, ToolError>;
+  /** Receives the backup that was read for each folder of backups, by operand. */
+  newestBackups?: Map<string, string>;
   /** The archives and streams that are already unpacked, by operand. Only `sharingInputs` sets it. */
   unpacked?: Map<string, Promise<Disposable>>;
 }

@@ -52,21 +52,14 @@ export type {
   MemberStopResult,
 } from './commands/member/types.ts';
 export { k8sDeleted } from './commands/k8s/deleted-command.ts';
-export type {
-  DeletedObject,
-  EarlierState,
-  Incident,
-  K8sDeletedOptions,
-  K8sDeletedResult,
-} from './commands/k8s/deleted.ts';
-export { k8sDump } from './commands/k8s/dump-command.ts';
-export type { K8sDumpItem, K8sDumpOptions } from './commands/k8s/dump.ts';
+export type { K8sDeletedOptions, K8sDeletedResult } from './commands/k8s/deleted.ts';
 export { k8sExtract } from './commands/k8s/extract-command.ts';
 export type { K8sExtractOptions, K8sExtractResult } from './commands/k8s/extract.ts';
-export { k8sGet, type KubeObject } from './commands/k8s/get-command.ts';
+export { k8sGet } from './commands/k8s/get-command.ts';
 export type { K8sGetItem, K8sGetOptions } from './commands/k8s/get.ts';
-export { k8sKinds } from './commands/k8s/kinds-command.ts';
-export type { K8sKindsItem, K8sKindsOptions } from './commands/k8s/kinds.ts';
+export type { DeletedObject, Incident } from './commands/k8s/incidents.ts';
+export { k8sServe, type K8sServer } from './commands/k8s/serve-command.ts';
+export type { K8sServeOptions } from './commands/k8s/serve.ts';
 export { type KeyEvent, kvEvents } from './commands/kv/events-command.ts';
 export type { KvEventsOptions } from './commands/kv/events.ts';
 export { kvGet } from './commands/kv/get-command.ts';

@@ -41,10 +41,11 @@ const UNRECOGNISED: readonly ErrorCode[] = [
 export async function explainInputError(
   error: unknown,
   { operands, walDir }: NamedInputs,
-  context: Pick<Context, 'signal' | 'fileCauses'>,
+  context: Pick<Context, 'signal' | 'fileCauses' | 'newestBackups'>,
 ): Promise<unknown> {
   if (!(error instanceof ToolError)) return error;
-  const operand = findFailedOperand(error, operands);
+  const paths = operands.map((operand) => context.newestBackups?.get(operand) ?? operand);
+  const operand = findFailedOperand(error, paths);
   const isAboutInput = error instanceof CorruptError || UNRECOGNISED.includes(error.code);
   if (operand === undefined || !isAboutInput) return classified(error);
   const name = inputDisplayName(operand);

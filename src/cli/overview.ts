@@ -28,8 +28,8 @@ Examples:
   etcdkit verify backup.db                                    # is the backup good?
   etcdkit restore backup.db --all-members out                 # restore every member
   etcdkit recover /var/lib/etcd -o rescued.db                 # if there is no good backup
-  etcdkit k8s deleted /var/lib/etcd --since 1h                # get a deleted namespace back
-  etcdkit serve backup.db                                     # read a backup with etcdctl
+  etcdkit k8s deleted backup.db /var/lib/etcd                 # get deleted objects back
+  etcdkit k8s serve backup.db -- kubectl get pods -A          # read a backup with kubectl
 
 Run etcdkit <command> --help for flags and more examples. Other commands: version, completion.
 `;

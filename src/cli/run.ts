@@ -8,7 +8,7 @@ import { isS3Url, parseS3Url } from '../input/s3/url.ts';
 import { toLocalPath, findStreamSource } from '../input/sources.ts';
 import { type CommandLine, isSpelledOut, readCommandLine } from './argv.ts';
 import { readCompletionRequest } from '../ui/completion.ts';
-import type { Command, CommandCall, Invocation } from '../ui/command.ts';
+import type { Command, CommandCall, Ending, Invocation } from '../ui/command.ts';
 import {
   COMPARISON_EXIT_CODES,
   describeError,
@@ -98,7 +98,7 @@ async function runCommand(
     style,
     context: () => (context ??= openContext(command, call)),
   };
-  const start = async (): Promise<ExitStatus | void> => {
+  const start = async (): Promise<Ending | void> => {
     const [operand] = line.operands;
     const path = command.isHashed && operand !== undefined ? toLocalPath(operand) : undefined;
     if (path !== undefined) (await import('../base/hash/sha256.ts')).prepareSha256(path);
@@ -115,7 +115,7 @@ async function runCommand(
     ? start()
     : (await import('../ui/output-names.ts')).withOutputs(outputs, line.operands, start));
   endOutput();
-  return chooseExitCode(ending ?? 'good', style, { command });
+  return typeof ending === 'number' ? ending : chooseExitCode(ending ?? 'good', style, { command });
 }
 
 /** Throws `usage` if the line did not ask for help, so that a script does not take it for a success. */
@@ -156,6 +156,7 @@ async function openContext(command: Command, call: CommandCall): ReturnType<Comm
     ...access,
     environment: call.environment,
     fileCauses: new Map(),
+    newestBackups: new Map(),
   };
 }
 

@@ -5,14 +5,14 @@ import { GLOBAL_FLAGS } from '../ui/shared-flags.ts';
 import { COMMAND_NAMES, loadCommand, commandVerb } from './commands.ts';
 import { findCtlCommand } from '../commands/ctl/line.ts';
 import { CTL_COMMANDS } from '../commands/ctl/table.ts';
-import { parseFlags, type Selection, unknownCommand } from '../ui/parser.ts';
+import { parseFlags, type CommandSelection, unknownCommand } from '../ui/parser.ts';
 import { similarNames } from '../ui/suggest.ts';
 
 /** Returns the error of the command line, with a hint at the command that it may mean. */
 export async function withSuggestion(
   problem: UsageError,
   argv: readonly string[],
-  { path, unknown }: Selection,
+  { path, unknown }: CommandSelection,
 ): Promise<UsageError> {
   if (await hasOnlyServerFlags(argv))
     return new UsageError('usage', 'etcdkit needs a command', {

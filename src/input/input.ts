@@ -41,6 +41,8 @@ import { findStreamSource } from './sources.ts';
 export interface InputOptions {
   /** Whether the caller changes the input. A folder of backups is then not read as the backup in it. */
   isInPlace?: boolean;
+  /** Whether a folder of backups stands for its newest backup. A notice names that backup. */
+  takesNewest?: boolean;
   /** Limits on archives that replace the defaults. */
   limits?: Partial<ArchiveLimits> | undefined;
   /** WAL directory, if it is outside the member directory. */
@@ -97,6 +99,8 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
     context.notice?.(`${operand}: reading ${only}, the backup of ${folder!.layout!.writer}`, 'routine');
     return await openOperand(only, options, context);
   }
+  const newest = folder && options.takesNewest ? await takeNewest(operand, folder, context) : undefined;
+  if (newest !== undefined) return await openOperand(newest, options, context);
   const origin = folder ? originOfFolder(folder) : originOfFile(operand, object, context);
   const walInner = walPathInArchive(options, origin?.archive);
   if (!origin && (options.skipsLevelCopy || findLevelDatabase(operand) === undefined))
@@ -116,6 +120,24 @@ async function openOperand(operand: string, options: InputOptions, context: Cont
   return shared && origin
     ? borrowed(scratch, options)
     : new OpenedInput(scratch.name, options, scratch.context, scratch);
+}
+
+/** Returns the newest backup of a folder of backups, and names it in a notice. */
+async function takeNewest(operand: string, folder: Folder, context: Context): Promise<string | undefined> {
+  if (folder.isMember) return undefined;
+  assertNotGardenerFolder(folder);
+  const known = context.newestBackups?.get(operand);
+  if (known !== undefined) return known;
+  const newest = await (await import('./newest-backup.ts')).chooseNewestBackup(operand, context);
+  if (!newest) return undefined;
+  const { path, count, doubt, deltas } = newest;
+  const choice = `${operand}: reading ${path}, ${count === 1 ? 'its only backup' : `the newest of ${count} backups`}`;
+  context.notice?.(
+    [choice, doubt, deltas].filter(Boolean).join('; '),
+    doubt || deltas ? undefined : 'routine',
+  );
+  context.newestBackups?.set(operand, path);
+  return path;
 }
 
 /** Returns undefined for a plain local file. */

@@ -22,7 +22,7 @@ import { BoltFile } from '../format/bolt/file.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
 import { openConsistentCopy } from '../input/consistent-copy.ts';
 import type { Context } from '../context.ts';
-import { openInput, type OpenedInput } from '../input/input.ts';
+import { type InputOptions, openInput, type OpenedInput } from '../input/input.ts';
 import { type InputPaths, recognise } from '../datadir/paths.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import {
@@ -48,7 +48,7 @@ import { LenientView } from './lenient-view.ts';
 import { describeReplay, isUpToDate, replayMember } from './member-replay.ts';
 import type { Until } from './until.ts';
 
-export interface StateOptions {
+export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   /** The words that name `revision` in a hint. Defaults to `--rev`. */
   revisionFlag?: string;
   /** WAL directory, if it is outside the member directory. */

@@ -150,7 +150,7 @@ async function beforeDelete(
     throw notFound(
       `cannot find a deletion of key ${showBytes(key)}${since}`,
       since
-        ? 'pass the whole key; for an earlier deletion, run etcdkit recover on an older backup with its WAL'
+        ? 'pass the whole key; for an earlier deletion, read the key from an older backup'
         : 'pass the whole key; etcdkit kv events lists the deletions',
     );
   }

@@ -127,6 +127,7 @@ export function readLibraryOptions(flags: Flags, argument: unknown, callbacks: r
     ...(onNotice && { notice: (line) => onNotice(line) }),
     ...(onProgress && { progress: (phase) => (done, total) => onProgress({ phase, done, total }) }),
     fileCauses: new Map(),
+    newestBackups: new Map(),
   });
   new Pacer({ signal }).check();
   return { options, given, context };

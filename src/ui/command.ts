@@ -56,8 +56,11 @@ export interface Operands {
   problem?: string;
 }
 
+/** The outcome of a command, or the exit code of a program that it has run for the user. */
+export type Ending = ExitStatus | number;
+
 /** A command that runs with `Call`, and ends with `Outcome`. Only `ctl` has types of its own for them. */
-export interface Command<Call = CommandCall, Outcome = ExitStatus> {
+export interface Command<Call = CommandCall, Outcome = Ending> {
   /** Full name, such as `snapshot status`. */
   name: string;
   /** One line that starts with an imperative verb. */
@@ -105,7 +108,7 @@ export const IGNORED_FLAGS: Flags = Object.fromEntries(
  * Adds `--data-dir` to a command outside `ctl` that takes an input, unless it defines that flag itself. The signature makes the
  * compiler check that `run` reads only defined flags.
  */
-export function defineCommand<const F extends Flags, Call = CommandCall, Outcome = ExitStatus>(
+export function defineCommand<const F extends Flags, Call = CommandCall, Outcome = Ending>(
   command: Omit<Command, 'flags' | 'required' | 'run'> & {
     flags: F;
     run: (call: NoInfer<Call> & { flags: FlagValues<NoInfer<F>> }) => Promise<NoInfer<Outcome> | void>;

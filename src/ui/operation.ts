@@ -208,7 +208,8 @@ export function startCommand<F extends Flags, Op extends Operation>(
 ) {
   const { flags, skipsDamage } = definition;
   const inputs: readonly unknown[] = definition.inputs?.(call) ?? call.operands.slice(0, 1);
-  const damage = new DamageReport();
+  let context: Context | undefined;
+  const damage = new DamageReport((operand) => context?.newestBackups?.get(operand) ?? operand);
   return {
     damage,
     perform: async (more: object = {}): Promise<Result<Op>> => {
@@ -219,7 +220,8 @@ export function startCommand<F extends Flags, Op extends Operation>(
       };
       // etcdutl reports the first error as it is.
       const request = { inputs, options, explainsErrors: !call.style.compat };
-      return (await callOperation(definition, request, await call.context())) as Result<Op>;
+      context = await call.context();
+      return (await callOperation(definition, request, context)) as Result<Op>;
     },
     finish: (status: ExitStatus | void): ExitStatus => {
       const found = damage.finish(String(inputs[0]), definition.damageCheck);

@@ -30,7 +30,7 @@ export interface Branch {
   branches: readonly Branch[];
 }
 
-export interface Selection {
+export interface CommandSelection {
   /** Recognized command words, with prefixes expanded. */
   path: string[];
   /** The same words as they were typed, with a leading `help`. */
@@ -69,7 +69,11 @@ export function bareParser(): Argv {
 }
 
 /** Selects a command. Each word may be an unambiguous prefix. `flags` are those that may precede the last word. */
-export function selectCommand(argv: readonly string[], roots: readonly Branch[], flags: Flags): Selection {
+export function selectCommand(
+  argv: readonly string[],
+  roots: readonly Branch[],
+  flags: Flags,
+): CommandSelection {
   const { words } = normalize(argv, flags);
   const help: Branch = { word: 'help', name: 'help', isExact: true, branches: roots };
   const selected: Branch[] = [];

@@ -127,6 +127,7 @@ export const SHARED_FLAGS = {
     words: VERSIONS,
     text: 'Write the result for this etcd version',
   },
+  under: { kind: 'text', text: 'Select only keys with this prefix' },
   namespace: { kind: 'text', short: 'n', text: 'Select only objects in this namespace' },
   selector: { kind: 'text', short: 'l', text: 'Select objects by their labels, such as app=web,tier!=cache' },
   'all-namespaces': {

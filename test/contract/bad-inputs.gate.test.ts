@@ -247,6 +247,9 @@ test('shows a value that does not decode by its bytes, never as empty', async (t
   };
   assert.match(await run('k8s get bad.db cm app-config -n shop'), /^problem: .+\nstored: azhz/m);
   assert.doesNotMatch(await run('k8s get bad.db cm -A'), /etcdkit verify/);
-  assert.match(await run('k8s dump bad.db cm -n shop -w jsonl'), /"encoding":"protobuf","stored":"azhz/);
+  assert.match(
+    await run('k8s get bad.db cm -n shop -w jsonl'),
+    /"encoding":"protobuf","object":null,.*"stored":"azhz/,
+  );
   assert.match(await run(`diff good.db bad.db --values --under ${key}`), /596 → 596 bytes/);
 });

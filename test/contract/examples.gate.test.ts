@@ -20,8 +20,10 @@ import { scratch } from '../support/scratch.ts';
 const EXCEPTIONS: ReadonlyArray<readonly [RegExp, string]> = [
   [/--endpoints|s3:\/\/|^backup /, 'needs a cluster or a bucket'],
   [/^(?:doctor|member (?!ls)|upgrade check --to)|--config-file/, 'needs the etcd of a host'],
-  [/^serve /, 'has no result'],
+  [/^(?:k8s )?serve /, 'has no result'],
   [/--to-command|--etcd |--password/, 'needs another program, or standard input'],
+  [/^k8s get .* -o /, 'prints the forms of kubectl'],
+  [/^k8s deleted yesterday/, 'names an option by an operand'],
   [/^diff .* --by/, 'prints groups, which the library leaves to its caller'],
   [/-w prometheus/, 'prints metrics'],
 ];
@@ -38,7 +40,7 @@ const VALUES: ReadonlyArray<readonly [RegExp, string]> = [
   [/\b1200\b/g, '312'],
   [/\b1(?:210|300)\b/g, '340'],
   [/"\$CLUSTER"/g, 'a=http://10.0.0.1:2380,b=http://10.0.0.2:2380'],
-  [/(?<=^k8s get )backup\.db/, 'yesterday.db'],
+  [/(?<=^k8s (?:get|extract) )backup\.db/, 'yesterday.db'],
   [/"\$NEW"/g, 'token'],
   [/ -w \w+| --json| > \S+/g, ''],
   [/^snapshot restore (?!.*-token).*/, '$& --initial-cluster-token token'],
@@ -121,7 +123,7 @@ function parseSteady({ name }: Command, json: string): { items?: unknown } {
   const isUnsteady = (field: string): boolean =>
     UNSTEADY.test(field) || (name === 'bundle create' && ['sha256', 'sizeBytes'].includes(field));
   // The library gives an integer of a Kubernetes object as a string, if a number would round it.
-  const exact = name === 'k8s dump' ? json.replaceAll(/(?<=":)\d{16,}\b/g, '"$&"') : json;
+  const exact = name === 'k8s get' ? json.replaceAll(/(?<=":)\d{16,}\b/g, '"$&"') : json;
   return JSON.parse(exact, (field, value: unknown) => (isUnsteady(field) ? 0 : value)) as object;
 }
 

@@ -78,7 +78,7 @@ test('a long listing exits quietly when stdout is closed', () => {
   for (const line of [
     "kv get FILE '' --prefix",
     'kv events FILE -w jsonl',
-    'k8s dump FILE -w jsonl',
+    'k8s get FILE -w jsonl',
     'db page FILE --all',
   ]) {
     const command = `"${process.execPath}" "${BIN}" ${line.replace('FILE', `"${file}"`)}`;

@@ -58,7 +58,7 @@ for (const [name, list] of Object.entries(LISTS)) {
 test('selects an object by its name', async () => {
   const objects = await collect(k8sGet(BACKUP, { kind: 'ns', name: 'default' }));
   assert.deepEqual(
-    objects.map(({ metadata }) => metadata.name),
+    objects.map(({ name }) => name),
     ['default'],
   );
   await assert.rejects(collect(k8sGet(BACKUP, { kind: 'ns', name: 'shop' })), { code: 'kube.not-found' });
@@ -92,7 +92,7 @@ test('does not report a missing file as damage', async (t) => {
 });
 
 test('JSON.stringify accepts the items of every list', async () => {
-  for (const list of [...Object.values(LISTS), library.k8sKinds, library.k8sDump]) {
+  for (const list of Object.values(LISTS)) {
     const items = await collect<unknown>(list(BACKUP));
     assert.ok(JSON.stringify(items).length > '[]'.length);
   }

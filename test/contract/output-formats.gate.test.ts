@@ -58,6 +58,7 @@ const EXEMPT = [
   'member start',
   'member install',
   'serve',
+  'k8s serve',
   'version',
   'completion',
 ];

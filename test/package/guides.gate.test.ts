@@ -98,7 +98,7 @@ test('npm start shows the main commands on two screens, and can be repeated', ()
   for (let count = 0; count < 2; count++) {
     const output = execFileSync(process.execPath, [DEMO], { cwd: home, encoding: 'utf8' });
     const commands = output.match(/(?<=^\$ etcdkit )\w+/gm)!.join(' ');
-    assert.equal(commands, 'verify restore defrag migrate verify recover serve ctl');
+    assert.equal(commands, 'verify restore defrag migrate verify recover k8s serve ctl');
     assert.match(output, /^\/registry\/namespaces\/default$/m);
     assert.ok(output.split('\n').length <= 80);
     appendFileSync(join(home, 'demo/notes'), 'kept ');

@@ -82,8 +82,8 @@ const listRoots = (command: Command): string[] =>
   WITHOUT_FUNCTION[command.name] ??
   [typeName(command, 'Result'), typeName(command, 'Item')].filter((name) => exported.has(name));
 
-// `serve` prints no result.
-const commands = (await loadCommands()).filter(({ name }) => name !== 'serve');
+// `serve` and `k8s serve` print no result.
+const commands = (await loadCommands()).filter(({ name }) => !name.endsWith('serve'));
 const functions = commands.filter(({ name }) => !(name in WITHOUT_FUNCTION));
 const documented = commands.filter(({ name }) => !(name in FOREIGN_FORMS) && name !== 'completion');
 

@@ -227,12 +227,20 @@ function mask(text: string, work: string): string {
     sentence.includes(work) ? sentence.replaceAll(/\n +/g, ' ') : sentence;
   return text
     .replaceAll(/^.*(?:\n {7,}(?!etcd)\S.*)+/gm, joined)
+    .replaceAll(TABLE_WITH_AGES, maskAges)
     .replaceAll(work, '<work>')
     .replaceAll(/(?<=needed in <work>, of )[\d.]+ \w+(?= free)/g, '<space>')
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g, '<time>')
     .replace(/(?<![\w.])\d+(?:\.\d+)?(?:ns|µs|ms|s)\b(?! left)/g, (duration) =>
       isSetting(duration) ? duration : '<took>',
     );
+}
+
+const TABLE_WITH_AGES = /^.*\b(?:AGE|LAST SEEN)\b.*(?:\n\S.* {3}.*)+/gm;
+
+/** The ages of Kubernetes objects grow, and with them the widths of their columns. */
+function maskAges(table: string): string {
+  return table.replaceAll(/\b\d+(?:y\d+d|y|d)\b/g, '<age>').replaceAll(/ {3,}/g, '   ');
 }
 
 /** Reports whether a duration is a constant from help or a message, as opposed to a measurement. */

@@ -29,7 +29,6 @@ export type Definitions = Record<string, Shape>;
 export const FOREIGN_FORMS: Readonly<Record<string, string>> = {
   'kv get': 'the JSON of `etcdctl get`',
   'kv events': 'the JSON of `etcdctl watch`',
-  'k8s get': 'objects as `kubectl get -o json` prints them',
 };
 
 /** The options that a command takes from its operands, after the inputs. */
@@ -38,9 +37,8 @@ export const OPERAND_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   'kv ls': ['prefix'],
   'kv events': ['key', 'rangeEnd'],
   'k8s get': ['kind', 'name'],
-  'k8s deleted': ['kind'],
-  'k8s dump': ['kind'],
-  'k8s extract': ['kind'],
+  'k8s deleted': ['kind', 'name'],
+  'k8s extract': ['kind', 'name'],
 };
 
 /** Returns the name of a command's library function: `walLs` for `wal ls`. */

@@ -1,9 +1,11 @@
 /** Kubernetes objects in the fixtures, and their expected decoding by Kubernetes' Go types. */
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { parseRegistryKey } from '../../src/format/kube/registry.ts';
 import { type JsonObject, parseJson } from '../../src/format/proto/json-ids.ts';
 import { keyValue } from '../../src/format/proto/mvccpb.ts';
+import { buildDatabase, deletion, put, sealed } from '../store/database-builder.ts';
 import { readDatabaseRows } from './database-rows.ts';
 import { readFixture, unpacked } from './fixtures.ts';
 
@@ -66,3 +68,44 @@ export function kubernetesVectors(): KubernetesVector[] {
     return { name, value: Buffer.from(value, 'base64'), object };
   });
 }
+
+/** Returns an object of the API version `v1`, unless `fields` has another, named after the end of its key. */
+function objectAtKey(key: string, kind: string, fields: object = {}): object {
+  const { namespace, name } = parseRegistryKey(`/registry/${key}`)!;
+  const { metadata, ...rest } = fields as { metadata?: object };
+  return { apiVersion: 'v1', kind, metadata: { name, namespace, ...metadata }, ...rest };
+}
+
+/** Values by their key below `/registry/`. A pair is a kind and further fields, a string is stored as it is, and null deletes. */
+export type ObjectWrites = ReadonlyArray<
+  readonly [key: string, value: string | null | readonly [string, object?]]
+>;
+
+/** Writes a backup with one revision for each write, and returns its path. */
+export function writeKubeBackup(path: string, writes: ObjectWrites): string {
+  const records = writes.map(([key, value], at) => {
+    if (value === null) return deletion(at + 2, `/registry/${key}`);
+    const text = typeof value === 'string' ? value : JSON.stringify(objectAtKey(key, ...value));
+    return put(at + 2, `/registry/${key}`, { value: text });
+  });
+  writeFileSync(path, sealed(buildDatabase({ records })));
+  return path;
+}
+
+export const WIDGET_DEFINITION = [
+  'apiextensions.k8s.io/customresourcedefinitions/widgets.example.com',
+  [
+    'CustomResourceDefinition',
+    {
+      apiVersion: 'apiextensions.k8s.io/v1',
+      spec: {
+        group: 'example.com',
+        scope: 'Namespaced',
+        names: { plural: 'widgets', kind: 'Widget', shortNames: ['wg', 'po'], categories: ['all'] },
+        versions: [{ name: 'v1', served: true, storage: true }],
+      },
+    },
+  ],
+] as const;
+
+export const WIDGET = ['Widget', { apiVersion: 'example.com/v1' }] as const;

@@ -16,6 +16,7 @@ export const SECTIONS = {
   checkUpgrade: ['docs/guides/upgrade.md', 'Check every member'],
   backUpBeforeUpgrade: ['docs/guides/upgrade.md', 'Make a backup'],
   checkUpgraded: ['docs/guides/upgrade.md', 'Upgrade each member'],
+  kubectlOnBackup: ['docs/guides/inspect.md', 'Use kubectl on a backup'],
   serveBackup: ['docs/guides/serve.md', 'Serve a backup'],
   serveDirectory: ['docs/guides/serve.md', 'Serve a data directory'],
   allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With kubeadm, systemd or Docker'],

@@ -309,9 +309,11 @@ class StagedDirectory implements Staged {
     }
   }
 
-  /** Writes and syncs a new file. Throws `io.exists` if the name is taken. */
+  /** Writes and syncs a new file. The name may begin with one folder. Throws `io.exists` if the name is taken. */
   add(name: string, content: Uint8Array): void {
-    writeSynced(this.#disk, join(this.temporary, name), content, FILE_MODE);
+    const path = join(this.temporary, name);
+    if (!entryAt(dirname(path))) this.#disk.makeDirectory(dirname(path), DIRECTORY_MODE);
+    writeSynced(this.#disk, path, content, FILE_MODE);
   }
 
   prepare(): void {

@@ -8,7 +8,8 @@ import { DiffPrinter, type Listing } from './print.ts';
 import { toDiffItem } from './result.ts';
 
 const FLAGS = {
-  under: { kind: 'text', text: 'Compare only keys with this prefix' },
+  under: SHARED_FLAGS.under,
+  namespace: SHARED_FLAGS.namespace,
   until: { ...SHARED_FLAGS.until, text: 'Read <before> at a revision, index:N, before-delete:KEY or a time' },
   'encryption-config': SHARED_FLAGS['encryption-config'],
   'ignore-lease': { kind: 'boolean', text: 'Treat keys that differ only in their lease as equal' },
@@ -27,7 +28,7 @@ const FLAGS = {
     isCommandOnly: true,
     text: 'Count keys by prefixes of this many path segments; 0 means no limit',
   },
-  'registry-prefix': { ...SHARED_FLAGS['registry-prefix'], isCommandOnly: true },
+  'registry-prefix': SHARED_FLAGS['registry-prefix'],
 } as const satisfies Flags;
 
 const DEPTH = 2;
@@ -48,6 +49,7 @@ export const diffCommand = defineListing({
     ['diff backup.db@1200 backup.db --values', 'show the fields that changed since revision 1200'],
     ['diff backup.db@1200 backup.db --by namespace', 'count the changes by Kubernetes namespace'],
     ['diff backup.db /var/lib/etcd --under /registry/secrets/', 'compare only the keys under a prefix'],
+    ['diff yesterday.db today.db -n shop', 'compare only the objects of a Kubernetes namespace'],
     ['diff a.db b.db -w jsonl', 'print one JSON line per key'],
   ],
   load: async () => (await import('./diff.ts')).diff,
@@ -55,8 +57,8 @@ export const diffCommand = defineListing({
   skipsDamage: true,
   toItem: toDiffItem,
   printer(call) {
-    const { by, depth = DEPTH, values, 'registry-prefix': registryPrefix } = call.flags;
-    const grouping = { by, depth, registryPrefix };
+    const { by, depth = DEPTH, values } = call.flags;
+    const grouping = { by, depth };
     return new DiffPrinter(call, { listing: chooseListing(call), hasValues: values, grouping });
   },
 });
@@ -66,15 +68,15 @@ export const diff = diffCommand.call;
 
 /** Returns the listing mode that the flags select. Throws `usage` for conflicting flags. */
 function chooseListing({ flags, given }: CommandCall<typeof FLAGS>): Listing {
-  const counting = (['by', 'depth', 'registry-prefix'] as const).filter((name) => given.has(name));
+  const counting = (['by', 'depth'] as const).filter((name) => given.has(name));
   const keys = (['all', 'values'] as const).find((name) => flags[name]);
   const refuse = (name: string, why: string): never => {
     throw new UsageError('usage', `${flagText(name)} ${why}`);
   };
   if (keys && counting[0]) refuse(counting[0], `cannot be combined with ${flagText(keys)}`);
   if (flags.by !== 'prefix' && given.has('depth')) refuse('depth', `needs ${flagText('by')} prefix`);
-  if (flags.by === 'prefix' && given.has('registry-prefix'))
-    refuse('registry-prefix', `needs ${flagText('by')} kind or namespace`);
+  if (flags.by === 'prefix' && !flags.namespace && given.has('registry-prefix'))
+    refuse('registry-prefix', `needs ${flagText('namespace')}, or ${flagText('by')} kind or namespace`);
   if (keys) return 'keys';
   return counting.length > 0 ? 'groups' : 'short';
 }

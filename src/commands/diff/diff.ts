@@ -8,6 +8,7 @@ import type { FindingSink } from '../../errors.ts';
 import type { State } from '../../replay/state.ts';
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 import type { ItemOptions, DamageOptions, RunOptions } from '../../ui/options.ts';
+import type { KeySelectionOptions } from '../du/selection.ts';
 import { type DecryptionOptions, toStateOptions } from '../kv/read.ts';
 import { firstDifference, type StoredValue } from '../kv/value-diff/stored.ts';
 import type { ValueChange } from '../kv/value-diff/values.ts';
@@ -17,9 +18,7 @@ import type { MatchedKey } from './pairs.ts';
 import { readSides, type Side, type SideOptions } from './sides.ts';
 
 /** The options of `diff`. */
-export interface DiffOptions extends RunOptions, DamageOptions, DecryptionOptions {
-  /** Compares only the keys with this prefix. */
-  under?: string | undefined;
+export interface DiffOptions extends RunOptions, DamageOptions, DecryptionOptions, KeySelectionOptions {
   /** Point at which the first input is read: a revision, `index:N`, `before-delete:KEY` or a time. */
   until?: string | number | Date | undefined;
   /** Treats keys that differ only in their lease as equal. */
@@ -42,12 +41,16 @@ export interface KeyDifference extends MatchedKey {
 export interface ComparedState {
   path: string;
   revision: number;
+  /** Prefix of its Kubernetes keys, or undefined for any that a distribution uses. */
+  registryPrefix: string | undefined;
 }
 
 export interface DiffListing extends DiffOptions, ItemOptions<KeyDifference> {
   printer?: {
     /** Receivers of the findings of each input. They replace `onFinding`. */
     findingSinks: readonly FindingSink[];
+    /** Whether the printer needs the `registryPrefix` of each state. */
+    groupsObjects: boolean;
     /** Called once, before the first change. */
     begin(before: ComparedState, after: ComparedState): void;
   };
@@ -90,33 +93,41 @@ export async function diffStates(
 ): Promise<DiffReport> {
   context.expectPhases?.(2);
   const details = options.values ? (await import('../kv/value-diff/values.ts')).diffValues : undefined;
-  const prefix = Buffer.from(options.under ?? '');
-  return await readSides({ ...sides, prefix }, context, async (before, after, { pairs, untouchedCount }) => {
-    options.printer?.begin(describe(before), describe(after));
-    const compareKey = comparison(before.state, after.state, { ignoreLease: options.ignoreLease, details });
-    const pacer = new Pacer({ signal: context.signal });
-    const same = untouchedCount;
-    const counts = { before: same, after: same, ...noChanges(), same, rewritten: 0 };
-    let count = 0;
-    for (const pair of pairs) {
-      if (++count % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
-      if (pair.before) counts.before++;
-      if (pair.after) counts.after++;
-      const change = compareKey(pair);
-      if (change) {
-        counts[change.change]++;
-        const isWanted = options.onItem(change);
-        if (isWanted !== true && !(await isWanted)) break;
-      } else {
-        counts.same++;
-        if (pair.before?.modRevision !== pair.after?.modRevision) counts.rewritten++;
+  const needsRegistry = Boolean(options.namespace || options.printer?.groupsObjects);
+  return await readSides(
+    { ...sides, selection: options, needsRegistry },
+    context,
+    async (before, after, { pairs, untouchedCount }) => {
+      options.printer?.begin(describe(before), describe(after));
+      const compareKey = comparison(before.state, after.state, { ignoreLease: options.ignoreLease, details });
+      const pacer = new Pacer({ signal: context.signal });
+      const same = untouchedCount;
+      const counts = { before: same, after: same, ...noChanges(), same, rewritten: 0 };
+      let count = 0;
+      for (const pair of pairs) {
+        if (++count % KEYS_A_LOOK === 0 && pacer.isDue()) await pacer.yieldIfDue();
+        if (pair.before) counts.before++;
+        if (pair.after) counts.after++;
+        const change = compareKey(pair);
+        if (change) {
+          counts[change.change]++;
+          const isWanted = options.onItem(change);
+          if (isWanted !== true && !(await isWanted)) break;
+        } else {
+          counts.same++;
+          if (pair.before?.modRevision !== pair.after?.modRevision) counts.rewritten++;
+        }
       }
-    }
-    return counts;
-  });
+      return counts;
+    },
+  );
 }
 
-const describe = ({ state: { path }, revision }: Side): ComparedState => ({ path, revision });
+const describe = ({ state: { path }, revision, registryPrefix }: Side): ComparedState => ({
+  path,
+  revision,
+  registryPrefix,
+});
 
 interface ComparisonOptions {
   ignoreLease: boolean | undefined;

@@ -40,7 +40,7 @@ export async function pairStates<T>(before: DiffReading, after: DiffReading, use
  * keys changed, and then reads the older records of those keys.
  */
 export async function pairRevisions<T>(
-  { rows, ...options }: DiffReading,
+  { rows, filter: isSelected = () => true, ...options }: DiffReading,
   revision: number,
   use: UsePairs<T>,
 ): Promise<T> {
@@ -53,6 +53,7 @@ export async function pairRevisions<T>(
     isDigested: false,
     rows: { scan: (bucket) => rows.scan(bucket, { from: next }) },
     filter: (bytes, record) => {
+      if (!isSelected(bytes, record)) return false;
       touched.touch(bytes, record);
       return true;
     },
@@ -61,7 +62,7 @@ export async function pairRevisions<T>(
     ...options,
     isDigested: false,
     rows: { scan: (bucket) => rows.scan(bucket, { to: next }) },
-    filter: (bytes, record) => touched.isTouched(bytes, record),
+    filter: (bytes, record) => isSelected(bytes, record) && touched.isTouched(bytes, record),
   };
   return await withDirectory(later, (changes) =>
     withDirectory(older, (old) =>

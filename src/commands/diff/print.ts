@@ -1,7 +1,6 @@
 /** Prints a diff: the changed keys, or counts by group if there are many. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { withCommas } from '../../base/text/humanize.ts';
-import type { KeyEntry } from '../../store/mvcc/key-entry.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { ExitStatus } from '../../ui/exit.ts';
 import { keyText } from '../../ui/key-text.ts';
@@ -12,13 +11,12 @@ import { type ListPrinter, openList } from '../../ui/print/list.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
 import { toDocument, toEntry } from '../../ui/report-entry.ts';
 import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
-import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
+import { chooseGrouping, type GroupingOptions, groupsObjects } from '../du/grouping.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../kv/print-value-changes.ts';
 import { toLeaseId } from '../kv/stored-key.ts';
 import type { ComparedState, DiffReport, KeyDifference } from './diff.ts';
 import { type ChangeCounts, CHANGES, GroupCounts, countChanges } from './group-counts.ts';
 import { type DiffGroup, type DiffResult, toDiffItem } from './result.ts';
-import { parseSide } from './side-name.ts';
 
 /** How to list the differences. `short` means `keys` if only a few keys differ, and `groups` otherwise. */
 export type Listing = 'keys' | 'groups' | 'short';
@@ -32,7 +30,7 @@ interface DiffPrinterOptions {
   listing: Listing;
   /** Whether to print the differences between the old and the new value of a changed key. */
   hasValues: boolean;
-  grouping: GroupingOptions;
+  grouping: Omit<GroupingOptions, 'registryPrefix'>;
 }
 
 /** Printer for one output format. */
@@ -47,13 +45,13 @@ interface DiffForm {
 export class DiffPrinter {
   readonly #damages = [new DamageReport(), new DamageReport()];
   readonly findingSinks = this.#damages.map(({ sink }) => sink);
+  readonly groupsObjects: boolean;
   readonly #listing: Listing;
   readonly #form: DiffForm;
-  readonly #nameGroup: (entry: KeyEntry) => string;
+  readonly #grouping: DiffPrinterOptions['grouping'];
   readonly #groups = new GroupCounts();
   /** First changes, buffered until the listing mode is decided. */
   readonly #first: KeyDifference[] = [];
-  readonly #paths: readonly string[];
   #states!: readonly [ComparedState, ComparedState];
 
   /** Throws `usage.format` for an unknown format. */
@@ -65,8 +63,8 @@ export class DiffPrinter {
     this.#listing = listing;
     this.#form =
       format === 'simple' ? new DiffText(call.environment) : new DiffList(call, { ...options, listing });
-    this.#nameGroup = chooseGrouping(options.grouping);
-    this.#paths = call.operands.map((name) => parseSide(name).path);
+    this.#grouping = options.grouping;
+    this.groupsObjects = groupsObjects(options.grouping);
   }
 
   begin(before: ComparedState, after: ComparedState): void {
@@ -76,7 +74,9 @@ export class DiffPrinter {
 
   add(change: KeyDifference): boolean {
     if (this.#listing === 'keys') return this.#form.change(change);
-    this.#groups.add(this.#nameGroup((change.after ?? change.before)!), change.change);
+    const { registryPrefix } = this.#states[change.after ? 1 : 0];
+    const nameGroup = chooseGrouping({ ...this.#grouping, registryPrefix });
+    this.#groups.add(nameGroup((change.after ?? change.before)!), change.change);
     if (this.#first.length <= FEW_KEYS) this.#first.push(change);
     return true;
   }
@@ -86,7 +86,7 @@ export class DiffPrinter {
       for (const change of this.#first) this.#form.change(change);
     else if (this.#listing !== 'keys') this.#form.groups(this.#groups);
     this.#form.end(report, this.#states);
-    const endings = this.#damages.map((damage, side) => damage.finish(this.#paths[side]!));
+    const endings = this.#damages.map((damage, side) => damage.finish(this.#states[side]!.path));
     if (!endings.includes('damage')) return countChanges(report) > 0 ? 'different' : 'good';
     writeError('  hint: damage can cause false differences or hide real ones\n');
     return 'damage';
@@ -193,8 +193,8 @@ class DiffList implements DiffForm {
     this.#list.end();
     if (!this.#isDocument) return;
     const rest: Omit<DiffResult, 'items' | 'groups'> = {
-      before: { ...before, keyCount: report.before },
-      after: { ...after, keyCount: report.after },
+      before: { path: before.path, revision: before.revision, keyCount: report.before },
+      after: { path: after.path, revision: after.revision, keyCount: report.after },
       ...countsJson(report),
       sameCount: report.same,
       rewrittenCount: report.rewritten,

@@ -1,15 +1,20 @@
 /** Opens the two states of a comparison. If both are revisions of one file, the file is opened and read once. */
-import { prefixEnd } from '../../base/bytes/order.ts';
+import { latin1 } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { type ErrorCode, type FindingSink, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { isSameInput } from '../../input/operand.ts';
 import { readState, type State, type StateOptions } from '../../replay/state.ts';
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
+import { KeyDirectory } from '../../store/mvcc/key-directory.ts';
+import { chooseRegistryPrefix, type KeySelectionOptions, selectKeys } from '../du/selection.ts';
 import { type MatchedKey, type KeyPairs, pairRevisions, pairStates, type DiffReading } from './pairs.ts';
 import { parseSide } from './side-name.ts';
 
-export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionConfig' | 'walDir'> {
+export interface SideOptions extends Pick<
+  StateOptions,
+  'until' | 'encryptionConfig' | 'walDir' | 'takesNewest'
+> {
   /** The side as `FILE` or `FILE@REVISION`. If a file with the whole name exists, the `@` is part of its name. */
   name: string;
   /** Receives the findings for this side. */
@@ -19,13 +24,16 @@ export interface SideOptions extends Pick<StateOptions, 'until' | 'encryptionCon
 interface SidesOptions {
   before: SideOptions;
   after: SideOptions;
-  /** Prefix of the keys to compare. */
-  prefix: Uint8Array;
+  /** The keys to compare. */
+  selection: KeySelectionOptions;
+  /** Whether to find the prefix of the Kubernetes keys, which takes another pass over each side. */
+  needsRegistry: boolean;
 }
 
 export interface Side {
   state: State;
   revision: number;
+  registryPrefix: string | undefined;
 }
 
 /** A callback that receives both sides of a diff. `keys` holds the keys of both sides, matched up and sorted. */
@@ -34,13 +42,14 @@ export type UseSides<T> = (before: Side, after: Side, keys: KeyPairs) => Promise
 /** Opens both sides and passes them to `use`. Throws the same errors as `readState`. */
 export async function readSides<T>(options: SidesOptions, context: Context, use: UseSides<T>): Promise<T> {
   const [before, after] = [locateSide(options.before), locateSide(options.after)];
-  const prepareReading = (state: State): DiffReading => readingFor(state, options.prefix, context);
+  const prepare = (state: State): Promise<PreparedSide> => prepareSide(state, options, context);
   if (isSameInput(before.path, after.path) && !before.until && !after.until)
-    return await readRevisions(before, after, { prepareReading, context, use });
+    return await readRevisions(before, after, { prepare, context, use });
   return await readPlace(before, context, (old) =>
-    readPlace(after, context, (now) =>
-      pairStates(prepareReading(old), prepareReading(now), (keys) => use(toSide(old), toSide(now), keys)),
-    ),
+    readPlace(after, context, async (now) => {
+      const [first, second] = [await prepare(old), await prepare(now)];
+      return await pairStates(first.reading, second.reading, (keys) => use(first, second, keys));
+    }),
   );
 }
 
@@ -77,20 +86,33 @@ async function readPlace<T>(place: Place, context: Context, read: (state: State)
 const REVISION_WORDS = 'use revision';
 const REVISION_CODES: readonly ErrorCode[] = ['mvcc.compacted', 'mvcc.future'];
 
-const toSide = (state: State, revision = state.revision): Side => ({ state, revision });
+interface PreparedSide extends Side {
+  reading: DiffReading;
+}
 
-function readingFor(
-  { rows, report }: State,
-  prefix: Uint8Array,
+async function prepareSide(
+  state: State,
+  { selection, needsRegistry }: SidesOptions,
   { disk, signal, progress }: Context,
-): DiffReading {
-  const end = prefixEnd(prefix);
-  const range = prefix.length === 0 ? undefined : { from: prefix, to: end.length > 0 ? end : undefined };
-  return { rows, report, range, disk, pacer: new Pacer({ signal, progress: progress?.('reading') }) };
+): Promise<PreparedSide> {
+  const { rows, report, revision } = state;
+  let registryPrefix: string | undefined;
+  if (needsRegistry) {
+    const pacer = new Pacer({ signal });
+    using directory = await KeyDirectory.read(rows, { disk, pacer, report });
+    registryPrefix = await chooseRegistryPrefix(state, directory, selection, pacer);
+  }
+  const pacer = new Pacer({ signal, progress: progress?.('reading') });
+  const reading: DiffReading = { rows, report, disk, pacer };
+  if (selection.under || selection.namespace) {
+    const isSelected = selectKeys({ ...selection, registryPrefix });
+    reading.filter = (bytes, { keyStart, keyEnd }) => isSelected(latin1(bytes.subarray(keyStart, keyEnd)));
+  }
+  return { state, revision, registryPrefix, reading };
 }
 
 interface RevisionsJob<T> {
-  prepareReading: (state: State) => DiffReading;
+  prepare: (state: State) => Promise<PreparedSide>;
   context: Context;
   use: UseSides<T>;
 }
@@ -98,7 +120,7 @@ interface RevisionsJob<T> {
 async function readRevisions<T>(
   before: Place,
   after: Place,
-  { prepareReading, context, use }: RevisionsJob<T>,
+  { prepare, context, use }: RevisionsJob<T>,
 ): Promise<T> {
   const asked = [before.revision, after.revision];
   const revision = asked.includes(0) ? 0 : Math.max(...asked);
@@ -115,8 +137,9 @@ async function readRevisions<T>(
       });
     const from = before.revision || current;
     const to = after.revision || current;
-    return await pairRevisions(prepareReading(state), Math.min(from, to), (keys) =>
-      use(toSide(state, from), toSide(state, to), from > to ? reversed(keys) : keys),
+    const side = await prepare(state);
+    return await pairRevisions(side.reading, Math.min(from, to), (keys) =>
+      use({ ...side, revision: from }, { ...side, revision: to }, from > to ? reversed(keys) : keys),
     );
   });
 }

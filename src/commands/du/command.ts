@@ -6,6 +6,8 @@ import { detectTerminal } from '../../ui/terminal.ts';
 import { spaceRows, spaceText } from './print.ts';
 
 const FLAGS = {
+  under: SHARED_FLAGS.under,
+  namespace: SHARED_FLAGS.namespace,
   by: {
     kind: 'choice',
     words: ['prefix', 'kind', 'namespace', 'revisions'],
@@ -39,13 +41,16 @@ export const duCommand = defineOperation({
   summary: 'Show disk usage by prefix, and the size after a defragmentation',
   detail: [
     'Reads the database once, without locking or changing it. The rows account for every byte of the file, and --verbose prints their sum. Live data is the latest record of each existing key; history is the data that a compaction removes.',
+    'With --under or --namespace, the rows cover only the selected keys. The size after a defragmentation remains that of the whole file.',
     'The size after a defragmentation is estimated to within 1%, both for etcdkit and for etcd, which leaves room in its pages. A running etcd preallocates up to 16 MB more.',
   ],
-  operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
+  operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,
   examples: [
     ['du backup.db', 'show the largest prefixes, history and free space'],
     ['du backup.db --by namespace', 'group by Kubernetes namespace'],
+    ['du backup.db --by kind', 'count the Kubernetes objects of each kind'],
+    ['du backup.db --by kind -n shop', 'count only those of one namespace'],
     ['du /var/lib/etcd --top 10', 'list the ten largest keys'],
     [
       'du backup.db --top 10 --top-by churn --from-rev 1200',

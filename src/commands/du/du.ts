@@ -4,18 +4,18 @@ import { throwDamage, UsageError } from '../../errors.ts';
 import { flagText } from '../../ui/flags.ts';
 import { keyText } from '../../ui/key-text.ts';
 import { type DamageOptions, optionName, type RunOptions } from '../../ui/options.ts';
+import { groupsObjects } from './grouping.ts';
 import { measureSpace, type SpaceReport } from './measure.ts';
 import type { SpacePart } from './parts.ts';
 import { sumBytes, type SpaceSums } from './rows.ts';
+import type { KeySelectionOptions } from './selection.ts';
 
 /** The options of `du`. */
-export interface DuOptions extends RunOptions, DamageOptions {
+export interface DuOptions extends RunOptions, DamageOptions, KeySelectionOptions {
   /** The grouping of the keys. `kind` and `namespace` apply to Kubernetes. Defaults to `prefix`. */
   by?: 'prefix' | 'kind' | 'namespace' | 'revisions' | undefined;
   /** Number of path segments in a prefix, or 0 for all. Defaults to 2. */
   depth?: number | undefined;
-  /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
-  registryPrefix?: string | undefined;
   /** Number of single keys to list instead of groups. */
   top?: number | undefined;
   /** The ranking of those keys: by size, retained revisions or write volume. Defaults to `size`. */
@@ -30,7 +30,7 @@ export interface DuOptions extends RunOptions, DamageOptions {
 
 /** The result of `du`. */
 export interface DuResult {
-  /** The input, as it was given. */
+  /** The input, as it was given, or the newest backup of a folder. */
   path: string;
   /** Current revision, or null if damage has left no record. */
   revision: number | null;
@@ -44,6 +44,8 @@ export interface DuResult {
   parts: DuPart[];
   /** The other files of a data directory. */
   beside: DuPart[];
+  /** The keys that `rows`, `others` and `total` cover, or null for all keys. */
+  selection: DuSelection | null;
   /** The revisions whose writes the rows count, for `churn`. */
   written: DuRange | null;
   /** Up to 10,000 groups, or the requested number of keys, largest first. */
@@ -56,6 +58,14 @@ export interface DuResult {
   total: DuSums;
   /** The estimate, or null for a LevelDB and for a file that `defrag` refuses. */
   defrag: DuForecast | null;
+}
+
+/** The conditions that the counted keys meet. */
+export interface DuSelection {
+  /** Their prefix. */
+  under: string | null;
+  /** Their Kubernetes namespace. */
+  namespace: string | null;
 }
 
 /** The space of a set of keys. */
@@ -120,12 +130,13 @@ export async function du(path: string, options: DuOptions, context: Context): Pr
   const { by = 'prefix', depth = 2, registryPrefix, top, topBy = 'size', fromRev, toRev } = options;
   const measurement = {
     grouping: { by, depth, registryPrefix },
+    selection: options,
     top: top === undefined ? undefined : { by: topBy, from: fromRev, to: toRev },
     rowsMax: top ?? GROUPS_MAX,
     compactRevision: options.compactRev || undefined,
     report: options.onFinding ?? throwDamage,
   };
-  return toResult(await measureSpace(path, measurement, context));
+  return toResult(await measureSpace(path, measurement, context), options);
 }
 
 /** Throws `usage` for options that conflict or that require another option. */
@@ -136,15 +147,16 @@ function assertCompatible(options: DuOptions): void {
     if (given) throw new UsageError('usage', `${flagText(given)} ${why}`);
   };
   if (top === undefined) refuse(['top-by'], `needs ${flagText('top')}`);
-  else refuse(['by', 'depth', 'registry-prefix'], `cannot be combined with ${flagText('top')}`);
+  else refuse(['by', 'depth'], `cannot be combined with ${flagText('top')}`);
   if (topBy !== 'churn') refuse(['from-rev', 'to-rev'], `needs ${flagText('top-by')} churn`);
   if (by !== 'prefix') refuse(['depth'], `needs ${flagText('by')} prefix`);
-  else refuse(['registry-prefix'], `needs ${flagText('by')} kind or namespace`);
+  if (!options.namespace && !groupsObjects({ by }))
+    refuse(['registry-prefix'], `needs ${flagText('namespace')}, or ${flagText('by')} kind or namespace`);
   if (fromRev !== undefined && toRev !== undefined && fromRev > toRev)
     refuse(['from-rev'], `${fromRev} is behind ${flagText('to-rev')} ${toRev}`);
 }
 
-function toResult(report: SpaceReport): DuResult {
+function toResult(report: SpaceReport, { under, namespace }: DuOptions): DuResult {
   const { written, others, levelBytes = null } = report;
   const forecast = levelBytes === null ? report.forecast : undefined;
   return {
@@ -155,6 +167,7 @@ function toResult(report: SpaceReport): DuResult {
     levelBytes,
     parts: report.parts.map(toPart),
     beside: report.beside.map(toPart),
+    selection: under || namespace ? { under: under || null, namespace: namespace || null } : null,
     written: written ? { fromRevision: written.from, toRevision: written.to } : null,
     rows: report.rows.map((row) => ({ name: keyText(row.name), ...toSums(row) })),
     otherRowCount: others.rowCount,

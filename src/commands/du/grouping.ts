@@ -24,6 +24,10 @@ const GROUPINGS: Record<GroupingOptions['by'], GroupNamer> = {
   revisions: ({ putCount, tombstoneCount }) => describeMagnitude(putCount + tombstoneCount),
 };
 
+/** Returns whether the groups are those of Kubernetes objects. */
+export const groupsObjects = ({ by }: Pick<GroupingOptions, 'by'>): boolean =>
+  by === 'kind' || by === 'namespace';
+
 /** Returns a function that maps a key to its group name. */
 export function chooseGrouping(options: GroupingOptions): (entry: KeyEntry) => string {
   const nameGroup = GROUPINGS[options.by];

@@ -15,7 +15,7 @@ import { encodeRevision } from '../../store/mvcc/record.ts';
 import { PageSurvey } from '../db/survey.ts';
 import { followWalk, type LeadingWalk } from './follow.ts';
 import { type Forecast, SizeForecast } from './forecast.ts';
-import { type GroupingOptions, chooseGrouping } from './grouping.ts';
+import { type GroupingOptions, chooseGrouping, groupsObjects } from './grouping.ts';
 import { PageMeasure, type RecordObserver } from './pages.ts';
 import { listParts, type SpacePart } from './parts.ts';
 import {
@@ -28,6 +28,7 @@ import {
   type SpaceSums,
   measureKey,
 } from './rows.ts';
+import { chooseRegistryPrefix, type KeySelectionOptions, selectKeys } from './selection.ts';
 
 /** Number of keys processed between two checks of whether it is time to yield to the event loop. */
 const KEYS_A_LOOK = 1024;
@@ -41,6 +42,8 @@ export interface TopOptions {
 
 export interface SpaceOptions {
   grouping: GroupingOptions;
+  /** The keys that the rows cover. If set, it also decides the prefix of Kubernetes keys for `grouping`. */
+  selection?: KeySelectionOptions | undefined;
   /** If set, rows are individual keys instead of groups. */
   top?: TopOptions | undefined;
   /** Maximum number of rows. The rest are summed in one row. */
@@ -96,13 +99,13 @@ interface RevisionRange {
   to: number;
 }
 
-/** Measures a backup, a database, or the database of a data directory. */
+/** Measures a backup, a database, the database of a data directory, or the newest backup of a folder. */
 export async function measureSpace(
   path: string,
   options: SpaceOptions,
   context: Context,
 ): Promise<SpaceReport> {
-  using input = await openInput(path, {}, context);
+  using input = await openInput(path, { takesNewest: true }, context);
   return await measureOpened(input, options);
 }
 
@@ -159,7 +162,13 @@ async function measureState(
 
   const isNewest = forecastAt === revision;
   const directory = followed?.directory ?? (await pages.records({ disk: context.disk, pacer }));
-  const all = await count(directory, options, pacer, (entry) => {
+  const counting = await withRegistryPrefix(options, state, directory, pacer).catch((error: unknown) => {
+    directory.close();
+    throw error;
+  });
+  const whole = emptySums();
+  const all = await count(directory, counting, pacer, (entry) => {
+    addSums(whole, measureKey(entry));
     observer?.key(entry);
     if (isNewest) forecast.keep(entry);
   });
@@ -180,18 +189,35 @@ async function measureState(
     to: encodeRevision(written.to + 1, 0),
   };
   const shown = records
-    ? await count(await read(() => state.rows.scan('key', records)), options, pacer)
+    ? await count(await read(() => state.rows.scan('key', records)), counting, pacer)
     : all;
   const isIntact = state.firstDamage() === undefined;
   return {
-    revision: isIntact || all.total.recordCount > 0 ? revision : undefined,
+    revision: isIntact || whole.recordCount > 0 ? revision : undefined,
     compactRevision: isIntact || compactRevision >= 0 ? compactRevision : undefined,
     ...shown.finish(),
     total: shown.total,
     written,
-    parts: listParts(bytes, all.total, pages.isIncomplete),
+    parts: listParts(bytes, whole, pages.isIncomplete),
     sizeBytes: database.source.size,
     forecast: isDamaged ? undefined : forecast.finish(),
+  };
+}
+
+/** Returns the options with the prefix of the API server, if the selection or the grouping needs it. */
+async function withRegistryPrefix(
+  options: SpaceOptions,
+  state: State,
+  directory: KeyDirectory,
+  pacer: Pacer,
+): Promise<SpaceOptions> {
+  const { selection, grouping } = options;
+  if (!selection || !(selection.namespace || groupsObjects(grouping))) return options;
+  const registryPrefix = await chooseRegistryPrefix(state, directory, selection, pacer);
+  return {
+    ...options,
+    selection: { ...selection, registryPrefix },
+    grouping: { ...grouping, registryPrefix },
   };
 }
 
@@ -210,13 +236,15 @@ function resolveRevisions(
   return { forecastAt, written: { from, to } };
 }
 
-/** Accumulates the total and the per-row sums of keys. */
+/** Accumulates the total and the per-row sums of the selected keys. */
 class Tally {
   readonly total = emptySums();
   readonly #rows: LargestRows;
   readonly #nameRow: (entry: KeyEntry) => string;
+  readonly #isSelected: (key: string) => boolean;
 
-  constructor({ grouping, top, rowsMax }: SpaceOptions) {
+  constructor({ grouping, selection = {}, top, rowsMax }: SpaceOptions) {
+    this.#isSelected = selectKeys(selection);
     this.#nameRow = top ? ({ key }) => key : chooseGrouping(grouping);
     const weigh = top?.by === 'revisions' ? ({ recordCount }: SpaceSums) => recordCount : sumBytes;
     this.#rows = new LargestRows({ limit: rowsMax, weigh, isOnce: top !== undefined });
@@ -227,6 +255,7 @@ class Tally {
   }
 
   add(entry: KeyEntry): void {
+    if (!this.#isSelected(entry.key)) return;
     const sums = measureKey(entry);
     addSums(this.total, sums);
     this.#rows.add(this.#nameRow(entry), sums);

@@ -4,7 +4,7 @@ import { humanizeBytes, withCommas } from '../../base/text/humanize.ts';
 import { type BarRow, printBars } from '../../ui/print/bars.ts';
 import { labeledLine as line } from '../../ui/print/text.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
-import type { DuOptions, DuPart, DuResult, DuRow, DuSums } from './du.ts';
+import type { DuOptions, DuPart, DuResult, DuRow, DuSelection, DuSums } from './du.ts';
 import { addSums, sumBytes } from './rows.ts';
 
 /** Number of groups in the text. */
@@ -24,12 +24,18 @@ export function spaceText(
 ): string {
   const { path, written, sizeBytes, parts, beside } = result;
   let text = `${escapeControls(path)}: ${humanizeBytes(sizeBytes)}${historyText(result)}\n`;
+  if (result.selection) text += selectionText(result.selection);
   if (written) text += `Written in revisions ${written.fromRevision} to ${written.toRevision}:\n`;
   const heading = { cells: HEADINGS, name: top === undefined ? by : 'key', size: 0 };
   text += printBars([heading, ...barRows(result, top ?? SHOWN_GROUPS)], width);
   if (verbose) text += line('bytes', `${partsText(parts)} = ${withCommas(sizeBytes)}`);
   if (verbose && beside.length > 0) text += line('beside', partsText(beside));
   return text + forecastText(result);
+}
+
+function selectionText({ under, namespace }: DuSelection): string {
+  const conditions = [namespace && `in namespace ${namespace}`, under && `under ${under}`];
+  return `Only keys ${escapeControls(conditions.filter(Boolean).join(' and '))}:\n`;
 }
 
 function partsText(parts: readonly DuPart[]): string {
@@ -82,10 +88,10 @@ function labelRows({ rows, others, otherRowCount }: DuResult, limit = Infinity):
   return [...shown, { name: `(${withCommas(restCount)} more)`, ...rest, sizeBytes: sumBytes(rest) }];
 }
 
-/** Returns the space not used by keys, by category. There is none for the write volume, which is not a part of the file. */
-function sumOverhead({ parts, written }: DuResult): Array<[label: string, sizeBytes: number]> {
+/** Returns the space not used by keys, by category. There is none for the write volume or a selection. */
+function sumOverhead({ parts, written, selection }: DuResult): Array<[label: string, sizeBytes: number]> {
   const sums = new Map<string, number>();
-  for (const { category, sizeBytes } of written ? [] : parts)
+  for (const { category, sizeBytes } of written || selection ? [] : parts)
     if (category !== null) sums.set(category, (sums.get(category) ?? 0) + sizeBytes);
   return Array.from(sums, ([category, sizeBytes]) => [`(${category})`, sizeBytes]);
 }

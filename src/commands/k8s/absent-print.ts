@@ -1,54 +1,38 @@
 /** Messages that tell the user about deleted objects and unknown fields, because the output contains neither. */
-import { argument, option, sh } from '../../base/text/shell.ts';
-import type { Deletions } from './objects.ts';
 import { flagText } from '../../ui/flags.ts';
 import { stepLines, wrapped } from '../../ui/print/text.ts';
+import type { Deletions } from './absence.ts';
 
-interface Nothing {
-  revision: number;
-  deletions: Deletions | null;
-}
+export const OLDER_BACKUP_STEP =
+  'to find what was deleted before the last compaction, compare with an older backup';
 
-/** The flags that select objects. */
-type Selection = Record<
-  'kind' | 'namespace' | 'selector' | 'wal-dir' | 'registry-prefix',
-  string | undefined
->;
-
-/** Returns the message for an empty result, including any objects of that kind and namespace that were deleted. */
-export function describeNothing({ revision, deletions }: Nothing, path: string, flags: Selection): string {
-  const { kind, namespace: name, selector } = flags;
-  const none = `There are no such objects at revision ${revision}.`;
-  if (!deletions) return `${none}\n`;
-  const {
-    objectCount: count,
-    revision: last,
-    namespaceRevision,
-    namespaceDeletedAt,
-    lastRevision,
-  } = deletions;
-  const when = namespaceDeletedAt === null ? '' : ` at ${namespaceDeletedAt}`;
-  // A tombstone has no labels.
-  const labels = selector === undefined ? '' : ', perhaps with other labels';
-  const what =
-    namespaceRevision !== null
-      ? `The namespace was deleted${when}, from revision ${namespaceRevision} on`
-      : `${count} ${count === 1 ? 'was' : 'were'} deleted${labels}, the last at revision ${last}`;
+/** Returns the message for an empty selection, with the way to the objects that were deleted. */
+export function describeNothing(
+  revision: number,
+  deletions: Deletions,
+  selector: string | undefined,
+): string {
+  const { lastRevision, compacted, next } = deletions;
   const hint =
     lastRevision === null ? '' : `: ${flagText('rev')} ${lastRevision} shows the state before that`;
-  if (deletions.complete) return wrapped('', `${none} ${what}${hint}.`);
-  const earlier = hint && ' Some objects were deleted earlier.';
-  const words = [
-    argument(path),
-    ...(kind === undefined ? [] : [argument(kind)]),
-    ...(name === undefined ? [] : [sh`-n`, argument(name)]),
-  ];
-  for (const flag of ['wal-dir', 'registry-prefix'] as const)
-    if (flags[flag] !== undefined) words.push(option(flag, flags[flag]));
-  return stepLines(
-    `${none} ${what}${hint}.${earlier} To list the deletions`,
-    sh`etcdkit k8s deleted ${words}`,
-  );
+  // A tombstone has no labels.
+  const labels = selector === undefined ? '' : ', perhaps with other labels';
+  const deleted = deletions.objectCount === 0 ? '' : ` ${describeDeletions(deletions)}${labels}${hint}.`;
+  const text = wrapped('', `There are no such objects at revision ${revision}.${deleted}`);
+  if (next.length === 0) return text;
+  return text + stepLines(compacted ? OLDER_BACKUP_STEP : 'To list all deletions', next[0]);
+}
+
+function describeDeletions({
+  objectCount,
+  revision,
+  namespaceRevision,
+  namespaceDeletedAt,
+}: Deletions): string {
+  if (namespaceRevision === null)
+    return `${objectCount} ${objectCount === 1 ? 'was' : 'were'} deleted, the last at revision ${revision}`;
+  const when = namespaceDeletedAt === null ? '' : ` at ${namespaceDeletedAt}`;
+  return `The namespace was deleted${when}, from revision ${namespaceRevision} on`;
 }
 
 /** Returns the message about unknown fields, or an empty string. */

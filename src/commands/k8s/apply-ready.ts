@@ -6,11 +6,10 @@ import { itemsOf, membersOf, present } from '../../format/kube/members.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import type { JsonObject, JsonValue } from '../../format/proto/json-ids.ts';
 
-/**
- * Names of volumes that are retained after their claim is deleted. A restored claim that names such a volume gets its
- * data back.
- */
-export type KeptVolumes = ReadonlySet<string>;
+interface Trimming {
+  /** Whether a claim and its volume stay together, because the volume is retained. */
+  keepsVolume: boolean;
+}
 
 /**
  * Resource types whose objects are skipped if a controller owns them, because the controller recreates them. Secrets
@@ -106,30 +105,30 @@ const STALE_ANNOTATIONS = [
 ];
 
 /** Returns a copy for `kubectl apply`. Its metadata keeps only name, namespace, labels and annotations. */
-export function applyReady(object: JsonObject, { kind }: RegistryKey, kept: KeptVolumes): JsonObject {
+export function applyReady(object: JsonObject, { kind }: RegistryKey, trimming: Trimming): JsonObject {
   const { name, namespace, labels, annotations } = membersOf(object['metadata']);
   const metadata = { name, namespace, labels, annotations: without(annotations, STALE_ANNOTATIONS) };
   const { status: _, ...rest } = object;
   const trim = kind === undefined ? undefined : TRIMS[kind];
-  return present({ ...rest, metadata: present(metadata), ...trim?.(object, kept) });
+  return present({ ...rest, metadata: present(metadata), ...trim?.(object, trimming) });
 }
 
 /** Additional cleanup for specific kinds. Each function returns fields that replace those of the stored object. */
-const TRIMS: Readonly<Record<string, (object: JsonObject, kept: KeptVolumes) => JsonObject>> = {
+const TRIMS: Readonly<Record<string, (object: JsonObject, trimming: Trimming) => JsonObject>> = {
   Namespace: () => ({ spec: undefined }),
   // The cluster IP may now belong to another service, so it is removed. A headless service keeps the value `None`.
   Service: ({ spec }) => {
     const { clusterIP } = membersOf(spec);
     return { spec: without(spec, clusterIP === 'None' ? ['clusterIPs'] : ['clusterIP', 'clusterIPs']) };
   },
-  PersistentVolumeClaim: ({ spec }, kept) => {
-    const { volumeName } = membersOf(spec);
-    return { spec: kept.has(volumeName as string) ? spec : without(spec, ['volumeName']) };
-  },
+  PersistentVolumeClaim: ({ spec }, { keepsVolume }) => ({
+    spec: keepsVolume ? spec : without(spec, ['volumeName']),
+  }),
   // Remove the uid from the claim reference, so that the volume can bind to a new claim with the same name.
-  PersistentVolume: ({ spec }) => {
+  PersistentVolume: ({ spec }, { keepsVolume }) => {
     const claimRef = without(membersOf(spec)['claimRef'], ['uid', 'resourceVersion']);
-    return { spec: present({ ...membersOf(spec), claimRef }) };
+    const policy = keepsVolume ? { persistentVolumeReclaimPolicy: 'Retain' } : {};
+    return { spec: present({ ...membersOf(spec), ...policy, claimRef }) };
   },
   Pod: ({ spec }) => ({ spec: without(spec, ['nodeName', 'ephemeralContainers', 'priority']) }),
   Job: (job) => (membersOf(job['spec'])['manualSelector'] === true ? {} : { spec: withoutSelector(job) }),

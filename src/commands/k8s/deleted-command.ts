@@ -1,21 +1,26 @@
 /** The `k8s deleted` command. */
+import { UsageError } from '../../errors.ts';
+import { RESOURCES } from '../../format/kube/resources.ts';
+import { existsLocally } from '../../input/operand.ts';
+import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeError } from '../../ui/output.ts';
+import { DamageReport } from '../../ui/print/damage.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { compactionLines, deletedEntries, deletedText } from './deleted-print.ts';
-import { KIND_OPERAND, REGISTRY_FLAGS } from './flags.ts';
+import { MISSING_FROM_FLAG, REGISTRY_FLAGS, SELECTION_FLAGS, SELECTION_HELP } from './flags.ts';
+import { resolveResources } from './resource-words.ts';
 
 const FLAGS = {
-  ...KIND_OPERAND,
+  ...SELECTION_FLAGS,
+  ...MISSING_FROM_FLAG,
   since: {
     kind: 'text',
     also: ['Date'],
     text: 'List only deletions since this time, such as 1h or "2026-03-02 09:00"',
   },
-  namespace: SHARED_FLAGS.namespace,
-  'all-namespaces': SHARED_FLAGS['all-namespaces'],
   ...REGISTRY_FLAGS,
   verbose: { ...SHARED_FLAGS.verbose, text: 'List every object, and the command for every incident' },
 } as const satisfies Flags;
@@ -24,26 +29,58 @@ export const k8sDeletedCommand = defineOperation({
   name: 'k8s deleted',
   summary: 'List deleted Kubernetes objects, and the command that brings them back',
   detail: [
-    'Lists the deletions since the last compaction by time, namespace and kind. The API server compacts every five minutes, so be quick: the input may be the directory of a running member.',
-    'Events and leases are listed only if they are named as the kind. A time with ~ is that of a write nearby.',
+    'With two inputs, lists what the older one has and the newer one lacks. The newer one may be the directory of a running member, and is the same as --missing-from.',
+    'With one input, lists the deletions since its last compaction, with their times. The API server compacts every five minutes. A time with ~ is that of a write nearby.',
+    `${SELECTION_HELP} Events and leases are listed only if they are named.`,
   ],
-  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
+  operands: { usage: '[older] <file|dir> [kind] [name]', min: 1, max: 4, upstream: 'own' },
   flags: FLAGS,
   examples: [
-    ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last hour'],
+    ['k8s deleted yesterday.db /var/lib/etcd', 'find what was deleted since a backup'],
+    ['k8s deleted yesterday.db today.db secret db-credentials -n shop', 'get the command for one secret'],
+    ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last minutes'],
     ['k8s deleted backup.db secrets -n shop --verbose', 'list the deleted secrets of a namespace'],
   ],
   load: async () => (await import('./deleted.ts')).k8sDeleted,
   skipsDamage: true,
-  text: (result, { flags: { kind, namespace, verbose } }) =>
-    deletedText(result, { isVerbose: verbose, isFiltered: kind !== undefined || namespace !== undefined }),
+  text(result, call) {
+    const { namespace, selector, verbose } = call.flags;
+    const isFiltered = (readOperands(call).kind ?? namespace ?? selector) !== undefined;
+    return deletedText(result, { isVerbose: verbose, isFiltered });
+  },
   entries: deletedEntries,
   async run(call, { perform, print }) {
-    const result = await perform();
+    const damage = new DamageReport();
+    const result = await perform({ ...readOperands(call), onFinding: damage.sink });
     print(result);
     if (chooseFormat(call) !== 'simple' && !call.flags.quiet) writeError(compactionLines(result));
+    return damage.finish([result.path, result.missingFrom ?? []].flat());
   },
 });
 
-/** Returns the deletions since the last compaction, grouped into incidents. Throws like `k8sGet`. */
+/**
+ * Returns the deletions since the last compaction, grouped into incidents. With `missingFrom`, returns the objects that
+ * this newer input lacks. Throws like `k8sGet`.
+ */
 export const k8sDeleted = k8sDeletedCommand.call;
+
+/** Stdin, a path that no kind can look like, a URL, or the name of a backup. */
+const INPUT_FORM = /^-$|^[./]|\/$|:\/\/|\.(?:db|gz|zst|age|tar|zip|etcd)$/;
+
+/** Returns the options that the operands after the first stand for. */
+function readOperands({ operands, flags }: CommandCall<typeof FLAGS>) {
+  const words = operands.slice(1);
+  const hasNewer = flags['missing-from'] === undefined && words[0] !== undefined && isInput(words[0]);
+  const missingFrom = hasNewer ? words.shift() : flags['missing-from'];
+  const [kind, name, extra] = words;
+  if (extra !== undefined)
+    throw new UsageError('usage.arguments', 'k8s deleted takes one or two inputs, then a kind and a name');
+  return { missingFrom, kind, name };
+}
+
+/** A built-in kind wins over a file of its name, such as a directory `secrets` from an earlier `k8s extract`. */
+function isInput(word: string): boolean {
+  const [first = ''] = word.split(/[,/]/);
+  const isKind = resolveResources(first, RESOURCES).length > 0;
+  return isKind ? existsLocally(word) && word.includes('/') : existsLocally(word) || INPUT_FORM.test(word);
+}

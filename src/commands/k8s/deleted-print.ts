@@ -1,15 +1,14 @@
 /** Formats the report of `k8s deleted`: the deletions by time, namespace and kind, and the commands that undo them. */
-import { plural } from '../../base/text/humanize.ts';
-import { escapeControls } from '../../base/text/go-text.ts';
-import { sh } from '../../base/text/shell.ts';
+import { joinWithAnd, plural } from '../../base/text/humanize.ts';
 import { formatTime } from '../../base/text/time.ts';
-import type { DeletedObject, K8sDeletedResult, Incident } from './deleted.ts';
 import { flagText } from '../../ui/flags.ts';
 import { Columns } from '../../ui/print/columns.ts';
-import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
 import { headLine, stepLines, wrapped } from '../../ui/print/text.ts';
+import { type ReportEntry, toEntry } from '../../ui/report-entry.ts';
+import type { K8sDeletedResult } from './deleted.ts';
+import { type DeletedObject, hasContainer, type Incident } from './incidents.ts';
 
-/** Number of commands for the latest incidents, besides those for whole namespaces. */
+/** Number of commands for the latest incidents, besides those for namespaces and cluster-wide objects. */
 const SHOWN_COMMANDS = 3;
 
 const secondText = (time: string): string => formatTime(Math.floor(Date.parse(time) / 1000) * 1000);
@@ -22,31 +21,14 @@ export function deletedText(
   report: K8sDeletedResult,
   { isVerbose, isFiltered }: { isVerbose: boolean; isFiltered: boolean },
 ): string {
-  const { path, incidents, newestAt, sinceAt } = report;
-  const count = incidents.reduce((sum, { objects }) => sum + objects.length, 0);
-  const since = sinceAt === null ? '' : ` since ${secondText(sinceAt)}`;
-  if (count === 0) {
-    const end = newestAt === null ? '' : `; its last dated write is of ${secondText(newestAt)}`;
-    const scope = report.earlier ? ' since its last compaction' : since;
-    return (
-      wrapped('', `${path} shows no ${isFiltered ? 'matching ' : ''}deletion${scope}${end}`, 2) +
-      compactionLines(report)
-    );
-  }
-  const names = [
-    ...new Set(incidents.filter(({ wholeNamespace }) => wholeNamespace).map(({ namespace }) => namespace)),
-  ];
-  const among =
-    names.length === 0
-      ? ''
-      : `, with the ${names.length > 1 ? 'namespaces' : 'namespace'} ${names.join(', ')}`;
-  // Without a later dated write, a deletion can have any later time.
-  const [newestMs, sinceMs] = [newestAt, sinceAt].map((time) => (time === null ? 0 : Date.parse(time)));
-  const when = newestMs! < sinceMs! ? `, perhaps${since}` : since;
-  const rows = incidents.flatMap((incident) => listRows(incident, isVerbose));
+  const { path, incidents, missingFrom } = report;
+  if (incidents.length === 0)
+    return wrapped('', describeNone(report, isFiltered), 2) + compactionLines(report);
+  const allRows = incidents.flatMap((incident) => listRows(incident, isVerbose));
+  const rows = allRows.map((row) => row.filter(({ column }) => missingFrom === null || column !== 'time'));
   const table = new Columns(rows);
   return [
-    headLine(path, `${plural(count, 'object')} deleted${when}${among}`),
+    headLine(path, summarize(report)),
     table.head(),
     ...rows.map((row) => table.row(row)),
     commandLines(report, isVerbose),
@@ -54,105 +36,134 @@ export function deletedText(
   ].join('');
 }
 
-function listRows({ namespace, objects }: Incident, isVerbose: boolean): ReportEntry[] {
-  const groups = isVerbose
-    ? objects.map((object) => [object])
-    : [...new Set(objects.map(({ kind }) => kind))].map((kind) =>
-        objects.filter((object) => object.kind === kind),
-      );
-  return groups.map(([first, ...more]) => [
-    { column: 'time', value: timeText(first!) },
-    { column: 'namespace', value: namespace ?? '<none>' },
-    { column: 'kind', value: first!.kind },
-    {
-      column: 'name',
-      value:
-        first!.name +
-        (more.length > 0 ? ` and ${more.length} more` : first!.existsAgain ? ' (exists again)' : ''),
-    },
-  ]);
+const sinceText = ({ sinceAt }: K8sDeletedResult): string =>
+  sinceAt === null ? '' : ` since ${secondText(sinceAt)}`;
+
+function describeNone(report: K8sDeletedResult, isFiltered: boolean): string {
+  const { path, missingFrom, newestAt, next } = report;
+  const matching = isFiltered ? 'matching ' : '';
+  if (missingFrom !== null) return `${path} has no ${matching}object that ${missingFrom} lacks`;
+  const end = newestAt === null ? '' : `; its last dated write is of ${secondText(newestAt)}`;
+  return `${path} shows no ${matching}deletion${next.length > 0 ? ' since its last compaction' : sinceText(report)}${end}`;
 }
 
-/** Points to `recover` for an incident that is compacted, or for a time before the compaction. */
-export function compactionLines({ compactRevision, oldestAt, live, earlier }: K8sDeletedResult): string {
-  if (!earlier) return '';
+function summarize(report: K8sDeletedResult): string {
+  const { incidents, missingFrom, newestAt, sinceAt } = report;
+  const all = incidents.flatMap(({ objects }) => objects);
+  const listed = missingFrom === null ? all : all.filter(({ existsAgain }) => !existsAgain);
+  const names = [...new Set(listed.filter(({ kind }) => kind === 'Namespace').map(({ name }) => name))];
+  const among =
+    names.length === 0
+      ? ''
+      : `, with the ${names.length > 1 ? 'namespaces' : 'namespace'} ${joinWithAnd(names)}`;
+  const count = plural(listed.length, 'object');
+  if (missingFrom !== null) return `${count} that ${missingFrom} lacks${among}`;
+  // Without a later dated write, a deletion can have any later time.
+  const [newestMs, sinceMs] = [newestAt, sinceAt].map((time) => (time === null ? 0 : Date.parse(time)));
+  return `${count} deleted${newestMs! < sinceMs! ? ', perhaps' : ''}${sinceText(report)}${among}`;
+}
+
+function listRows({ wholeNamespace, objects }: Incident, isVerbose: boolean): ReportEntry[] {
+  const groups = new Map<unknown, DeletedObject[]>();
+  for (const object of objects) {
+    const name = isVerbose ? object : `${object.resource} ${object.namespace}`;
+    if (groups.has(name)) groups.get(name)!.push(object);
+    else groups.set(name, [object]);
+  }
+  return [...groups.values()].map(([first, ...more]) => {
+    const { namespace, kind, name, existsAgain } = first!;
+    const suffix = existsAgain ? ' (exists again)' : '';
+    return [
+      { column: 'time', value: timeText(first!) },
+      { column: 'namespace', value: namespace ?? (wholeNamespace ? name : '<none>') },
+      { column: 'kind', value: kind },
+      { column: 'name', value: name + (more.length > 0 ? ` and ${more.length} more` : suffix) },
+    ];
+  });
+}
+
+/** Points to an older backup for an incident that is compacted, or for a time before the compaction. */
+export function compactionLines({ compactRevision, oldestAt, next }: K8sDeletedResult): string {
+  if (next.length === 0) return '';
   const time = oldestAt === null ? '' : `, about ${secondText(oldestAt)}`;
-  const goal = earlier.needed
-    ? 'what it has dropped, or with its name another namespace'
-    : 'a namespace that was deleted earlier';
-  const copy = live
-    ? ' COPY is a stopped member, or a copy of this one: copy member/snap first, and then member/wal.'
-    : '';
-  const text = `The history is compacted up to revision ${compactRevision}${time}, so earlier deletions are not listed. If the next command cannot reach back that far, add an older backup or a data directory to its arguments.${copy} To rebuild ${goal}`;
-  const [recover, extract] = earlier.next;
-  const single = stepLines(
-    'For one object, put its key after before-delete:, such as /registry/secrets/NAMESPACE/NAME',
+  const text = `The history is compacted up to revision ${compactRevision}${time}. Read what was deleted before that from an older backup, or a folder of them`;
+  return (
+    stepLines(text, next[0]) +
+    stepLines('For an object that is in no backup, see "etcdkit runbook deleted-namespace"')
   );
-  const rest = stepLines('To list what was deleted before that', sh`etcdkit k8s deleted earlier.db`);
-  return `${stepLines(text, recover)}  ${escapeControls(extract!)}\n${earlier.needed ? rest : single}`;
 }
 
-function commandLines({ incidents, live }: K8sDeletedResult, isVerbose: boolean): string {
+/** Returns the incidents whose command is printed, in the order in which to run them. */
+function selectShown({ incidents, missingFrom }: K8sDeletedResult, isVerbose: boolean): Incident[] {
   const restorable = incidents.filter(({ command }) => command !== null);
   // Objects can be applied only after their namespace and their definition.
-  const isBasic = ({ wholeNamespace, namespace }: Incident): boolean => wholeNamespace || namespace === null;
-  const others = restorable.filter((incident) => !isBasic(incident));
+  const namespaces = restorable.filter(({ wholeNamespace }) => wholeNamespace);
+  const clusterWide = restorable.filter(({ namespace }) => namespace === null);
+  const others = restorable.filter(({ wholeNamespace, namespace }) => !wholeNamespace && namespace !== null);
+  const hiddenCount = isVerbose || missingFrom !== null ? 0 : others.length - SHOWN_COMMANDS;
   // An uninstall deletes objects just before their namespace, and the command for the namespace lacks them.
-  const shown = [
-    ...restorable.filter(isBasic),
-    ...others.filter(
-      ({ namespace }, at) =>
-        isVerbose ||
-        at >= others.length - SHOWN_COMMANDS ||
-        restorable.some((incident) => incident.wholeNamespace && incident.namespace === namespace),
-    ),
+  const isUninstall = ({ namespace }: Incident): boolean =>
+    namespaces.some((whole) => whole.namespace === namespace);
+  return [
+    ...namespaces,
+    ...clusterWide,
+    ...others.filter((incident, at) => at >= hiddenCount || isUninstall(incident)),
   ];
-  const lines = shown.map(({ namespace, wholeNamespace, objects, revision, compacted, command }) => {
-    const lacksSome = others.some(
-      (incident) => incident.namespace === namespace && incident.revision < revision,
-    );
+}
+
+function describeIncident(
+  incident: Incident,
+  shown: readonly Incident[],
+  { missingFrom }: K8sDeletedResult,
+): string {
+  const { namespace, wholeNamespace, definition, objects, revision } = incident;
+  const first = objects[0]!;
+  if (definition !== null)
+    return `the definition ${definition}${objects.length > 1 ? ' with its objects' : ''}`;
+  if (!wholeNamespace) {
     const place = namespace === null ? 'outside of namespaces' : `in ${namespace}`;
-    const isRepeated =
-      shown.filter((incident) => incident.wholeNamespace && incident.namespace === namespace).length > 1;
-    const what = wholeNamespace
-      ? `the namespace ${namespace}${isRepeated ? ` as of ${timeText(objects[0]!)}` : ''}${lacksSome ? ', without what was deleted before it' : ''}`
-      : `what was deleted ${place} ${objects[0]!.deletedAt === null ? `after revision ${revision}` : `since ${timeText(objects[0]!)}`}`;
-    const wait =
-      wholeNamespace && objects[0]!.endRevision === null
-        ? 'It is still terminating: apply the manifests once it is gone'
-        : undefined;
-    return (
-      stepLines(`To bring back ${compacted ? 'a part of ' : ''}${what}`, command!) +
-      (wait ? stepLines(wait) : '')
-    );
-  });
-  const recreated = incidents.filter(({ earlierCommand }) => earlierCommand !== null);
-  const comparisons = recreated
-    .filter((incident) => isVerbose || incident.wholeNamespace || incident === recreated.at(-1))
-    .map(({ earlierCommand: command }) =>
+    if (missingFrom !== null) return `what is missing ${place}`;
+    return `what was deleted ${place} ${first.deletedAt === null ? `after revision ${revision}` : `since ${timeText(first)}`}`;
+  }
+  const siblings = shown.filter((other) => other !== incident && other.namespace === namespace);
+  const isRepeated = siblings.some((other) => other.wholeNamespace);
+  const lacksSome = siblings.some((other) => !other.wholeNamespace && other.revision < revision);
+  return `the namespace ${namespace}${isRepeated ? ` as of ${timeText(first)}` : ''}${lacksSome ? ', without what was deleted before it' : ''}`;
+}
+
+function commandLines(report: K8sDeletedResult, isVerbose: boolean): string {
+  const { incidents, live } = report;
+  const shown = selectShown(report, isVerbose);
+  const lines: string[] = [];
+  const lacksKeys = ({ objects, command }: Incident): boolean =>
+    objects.some(({ encrypted }) => encrypted) && !command!.includes(flagText('encryption-config'));
+  if (shown.some(lacksKeys))
+    lines.push(
       stepLines(
-        'Some objects were created again, perhaps with other content. To write their old state',
-        command!,
+        `Some objects are encrypted: add ${flagText('encryption-config')} with the file of the API server`,
       ),
     );
-  const hiddenCount = restorable.length - shown.length;
-  const needsKeys = shown.some(
-    ({ objects, command }) =>
-      objects.some(({ encrypted }) => encrypted) && !command!.includes(flagText('encryption-config')),
-  );
-  return [
-    needsKeys
-      ? stepLines(
-          `Some objects are encrypted: add ${flagText('encryption-config')} with the file of the API server`,
-        )
-      : '',
-    ...lines,
-    ...comparisons,
-    hiddenCount > 0
-      ? stepLines(`${flagText('verbose')} prints the commands for ${plural(hiddenCount, 'earlier incident')}`)
-      : '',
-    live && shown.length > 0 ? stepLines('Run that now: the next compaction drops these revisions') : '',
-  ].join('');
+  for (const incident of shown) {
+    const part = incident.compacted ? 'a part of ' : '';
+    lines.push(
+      stepLines(`To bring back ${part}${describeIncident(incident, shown, report)}`, incident.command!),
+    );
+    if (hasContainer(incident) && incident.objects[0]!.endRevision === null)
+      lines.push(stepLines('It is still terminating: apply the manifests once it is gone'));
+  }
+  const recreated = incidents.filter(({ earlierCommand }) => earlierCommand !== null);
+  const comparison = 'Some objects were created again, perhaps with other content. To write their old state';
+  for (const incident of recreated)
+    if (isVerbose || hasContainer(incident) || incident === recreated.at(-1))
+      lines.push(stepLines(comparison, incident.earlierCommand!));
+  const hiddenCount = incidents.filter(({ command }) => command !== null).length - shown.length;
+  if (hiddenCount > 0)
+    lines.push(
+      stepLines(`${flagText('verbose')} prints the commands for ${plural(hiddenCount, 'earlier incident')}`),
+    );
+  if (live && shown.length > 0)
+    lines.push(stepLines('Run that now: the next compaction drops these revisions'));
+  return lines.join('');
 }
 
 /** Returns the rows of `table` and `fields`: one for each deleted object, with the revision and command of its incident. */

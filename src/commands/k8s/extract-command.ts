@@ -1,32 +1,38 @@
 /** The `k8s extract` command. */
 import { plural } from '../../base/text/humanize.ts';
-import { argument, sh, type ShellText, withOperands } from '../../base/text/shell.ts';
 import type { CommandCall } from '../../ui/command.ts';
-import type { Flags } from '../../ui/flags.ts';
+import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { writeError } from '../../ui/output.ts';
 import { DamageReport } from '../../ui/print/damage.ts';
 import { chooseFormat } from '../../ui/print/printer.ts';
-import { hintLines, labeledLine, stepLines } from '../../ui/print/text.ts';
+import { dataLine, hintLines, labeledLine, stepLines } from '../../ui/print/text.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { describeNothing, describeUnknownFields } from './absent-print.ts';
-import type { K8sExtractResult, Unreadable } from './extract.ts';
-import { KIND_OPERAND, REGISTRY_FLAGS, REVISION_FLAGS } from './flags.ts';
+import { planApplySteps } from './apply-steps.ts';
+import type { K8sExtractResult } from './extract.ts';
+import {
+  MISSING_FROM_FLAG,
+  REGISTRY_FLAGS,
+  REVISION_FLAGS,
+  SELECTION_FLAGS,
+  SELECTION_HELP,
+} from './flags.ts';
+import { UNREADABLE_HINTS } from './unreadable.ts';
 
 const FLAGS = {
-  ...KIND_OPERAND,
+  ...SELECTION_FLAGS,
   output: {
     ...SHARED_FLAGS.output,
     text: 'Write the manifests to this directory, which must be absent or empty',
     isRequired: true,
   },
-  namespace: SHARED_FLAGS.namespace,
-  selector: SHARED_FLAGS.selector,
   'apply-ready': {
     kind: 'boolean',
     text: 'Omit status, ids, addresses and generated objects, for kubectl apply',
   },
   deleted: { kind: 'boolean', text: 'Write what was deleted after --rev or --until, as it last was' },
+  ...MISSING_FROM_FLAG,
   ...REVISION_FLAGS,
   ...REGISTRY_FLAGS,
 } as const satisfies Flags;
@@ -37,14 +43,20 @@ export const k8sExtractCommand = defineOperation({
   name: 'k8s extract',
   summary: 'Write Kubernetes objects as manifests, one file each',
   detail: [
-    'The directory must be absent or empty, and appears only when all its files are written. File names sort in the order that kubectl apply -f needs.',
-    'With --apply-ready, manifests keep only the fields needed to create the object, and objects that the cluster generates are skipped and reported.',
+    SELECTION_HELP,
+    'The directory appears only when all its files are written. The definitions and the retained volumes that the objects need go into subfolders. Other cluster-wide objects that refer to them are named.',
+    'With --apply-ready, manifests keep only the fields needed to create the object, objects that the cluster generates are skipped, and the commands for kubectl are printed.',
     'Exits with 3 if an object cannot be read in full, such as an encrypted Secret without --encryption-config; the other manifests are still written. Exits with 1 if there is nothing to write.',
   ],
-  operands: { usage: '<file|dir> [kind]', min: 1, max: 2, isOneBackup: true, upstream: 'own' },
+  operands: { usage: '<file|dir> [kind] [name]', min: 1, max: 3, upstream: 'own' },
   flags: FLAGS,
   examples: [
-    ['k8s extract backup.db -n shop -o shop --apply-ready', 'extract a namespace for kubectl apply -f shop'],
+    ['k8s extract backup.db -n shop -o shop --apply-ready', 'get a namespace back'],
+    ['k8s extract backup.db secret db-credentials -n shop -o secret --apply-ready', 'get one secret back'],
+    [
+      'k8s extract yesterday.db --missing-from today.db -o missing --apply-ready',
+      'get back all that is missing now',
+    ],
     ['k8s extract backup.db deploy -o deployments', 'extract deployments unchanged, including status'],
   ],
   load: async () => (await import('./extract.ts')).k8sExtract,
@@ -52,17 +64,16 @@ export const k8sExtractCommand = defineOperation({
   text: extractText,
   status: ({ verdict }) => STATUSES[verdict],
   async run(call, { perform, print }) {
-    const path = call.operands[0]!;
     // The findings end before the report, which names the next steps.
     const damage = new DamageReport();
     const result = await perform({ onFinding: damage.sink });
-    const { fileCount, leftOut, unreadable } = result;
-    const isEmpty = fileCount === 0 && leftOut.length === 0 && unreadable.length === 0;
-    if (isEmpty) writeError(describeNothing(result, path, call.flags));
+    const { revision, deletions, unreadable } = result;
+    if (deletions) writeError(describeNothing(revision, deletions, call.flags.selector));
     writeError(describeUnknownFields(result.unknownFields));
-    damage.finish(path);
-    if (!isEmpty || chooseFormat(call) !== 'simple') print(result);
-    for (const kind of new Set(unreadable.map((object) => object.kind))) writeError(hintLines(HINTS[kind]));
+    damage.finish([call.operands[0]!, call.flags['missing-from'] ?? []].flat());
+    if (!deletions || chooseFormat(call) !== 'simple') print(result);
+    for (const kind of new Set(unreadable.map((object) => object.kind)))
+      writeError(hintLines(UNREADABLE_HINTS[kind]));
     return STATUSES[result.verdict];
   },
 });
@@ -70,41 +81,32 @@ export const k8sExtractCommand = defineOperation({
 /** Writes objects as manifests. Read `verdict` before you use them. Throws `restore.target-exists`, and like `k8sGet`. */
 export const k8sExtract = k8sExtractCommand.call;
 
-const HINTS: Readonly<Record<Unreadable['kind'], string>> = {
-  encrypted: 'extract to a new directory with --encryption-config and a file that has these keys',
-  kms: '--encryption-config cannot read KMS objects; connect an API server to serve --snapshot',
-  undecodable: '--rev selects an earlier version, and etcdkit k8s dump shows what is stored',
-  'unknown-fields': 'use a newer etcdkit, or add the missing fields to the manifests',
-};
-
-function extractText(
-  { verdict, output, revision, fileCount, leftOut, unreadable, keptVolumes }: K8sExtractResult,
-  { flags }: CommandCall<typeof FLAGS>,
-): string {
-  const { 'apply-ready': isApplyReady, deleted: isOnlyDeleted, kind, namespace } = flags;
-  const isIncomplete = verdict === 'partial';
+function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLAGS>): string {
+  const { verdict, output, revision, fileCount, leftOut, unreadable, definitions, keptVolumes, referrers } =
+    result;
+  const { deleted: isOnlyDeleted, 'missing-from': missingFrom } = flags;
   const written = fileCount === 0 ? 'no manifests' : `${plural(fileCount, 'manifest')} in ${output}`;
-  let text = `${isIncomplete ? 'PARTIAL: ' : ''}${written}, ${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}\n`;
+  const filter = missingFrom === undefined ? '' : `, of the objects that ${missingFrom} lacks`;
+  const point = `${isOnlyDeleted ? 'deleted after' : 'as of'} revision ${revision}`;
+  let text = `${verdict === 'partial' ? 'PARTIAL: ' : ''}${written}, ${point}${filter}\n`;
   for (const { key, reason } of unreadable) text += labeledLine('unreadable', `${key}: ${reason}`);
-  for (const { reason, objectCount: count, firstKey: first } of leftOut)
-    text += labeledLine('left out', `${first}${count > 1 ? ` and ${count - 1} more` : ''}: ${reason}`);
-  for (const volume of keptVolumes)
+  for (const { reason, objectCount, firstKey } of leftOut)
+    text += labeledLine('left out', `${nameFirst(firstKey, objectCount)}: ${reason}`);
+  if (definitions.length > 0) text += dataLine('definition', nameFirst(definitions[0]!, definitions.length));
+  if (keptVolumes.length > 0) text += dataLine('volume', nameFirst(keptVolumes[0]!, keptVolumes.length));
+  text += referrers.map((referrer, at) => dataLine(at === 0 ? 'related' : '', referrer)).join('');
+  const steps = flags['apply-ready'] ? planApplySteps(result) : [];
+  text += steps.map(({ purpose, command }) => stepLines(purpose, command)).join('');
+  if (steps.length > 0 && !isOnlyDeleted && missingFrom === undefined)
     text += stepLines(
-      `Before a claim can have the volume ${volume} back`,
-      sh`kubectl patch pv ${withOperands([volume], RELEASE)}`,
+      `That also sets objects that still exist back to this state, or reports a conflict. To leave them alone, extract with ${flagText('missing-from')} and a current backup`,
     );
-  if (!isApplyReady || fileCount === 0) return text;
-  const what = isIncomplete ? 'the objects of this incomplete result' : 'the objects';
-  const command = (verb: string): ShellText => sh`kubectl ${argument(verb)} -f ${argument(output)}`;
-  if (isOnlyDeleted) return text + stepLines(`To create ${what}`, command('apply'));
-  if (kind === undefined && namespace !== undefined)
-    return text + stepLines(`To create ${what}, and set any that exist back to this state`, command('apply'));
+  if (result.referrersCommand === null) return text;
   return (
     text +
-    stepLines(`To create ${what} that are missing, and leave the others as they are`, command('create')) +
-    stepLines('With apply instead of create, the others are set back to this state')
+    stepLines('If the cluster also lacks the related objects, extract them too', result.referrersCommand)
   );
 }
 
-/** Arguments of `kubectl patch` that release a retained volume by removing the uid of its deleted claim. */
-const RELEASE = sh`--type json -p '[{"op":"remove","path":"/spec/claimRef/uid"}]'`;
+const nameFirst = (first: string, count: number): string =>
+  count > 1 ? `${first} and ${count - 1} more` : first;

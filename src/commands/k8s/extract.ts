@@ -1,38 +1,27 @@
 /** `k8s extract`: writes objects to a new directory, one manifest file per object. */
 import { type StagedDirectory, stageDirectory } from '../../base/fs/staging.ts';
-import { latin1 } from '../../base/bytes/order.ts';
-import { argument, sh } from '../../base/text/shell.ts';
-import { Pacer } from '../../base/work/pacer.ts';
-import { CorruptError, findingOf, UsageError } from '../../errors.ts';
-import { servedDefinition } from '../../format/kube/definition.ts';
-import { membersOf } from '../../format/kube/members.ts';
-import { type RegistryKey, registryRoot } from '../../format/kube/registry.ts';
-import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
-import { toYaml } from '../../format/yaml.ts';
-import type { JsonObject } from '../../format/proto/json-ids.ts';
+import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
-import { encodeRevision } from '../../store/mvcc/record.ts';
-import { eachRecord, type TakeRecord } from '../../store/mvcc/records.ts';
+import { UsageError } from '../../errors.ts';
 import { assertAbsentOrEmpty } from '../../output/path.ts';
-import { flagText } from '../../ui/flags.ts';
+import { contradiction, flagText } from '../../ui/flags.ts';
 import type { RevisionOptions } from '../kv/read.ts';
-import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
-import { manifestName } from './manifest-name.ts';
-import {
-  type Deletions,
-  type KindOptions,
-  type KubeObjects,
-  readObjects,
-  type StoredObject,
-} from './objects.ts';
-import { servedObject } from './served.ts';
+import { type Deletions, findDeletions } from './absence.ts';
+import { planApplySteps } from './apply-steps.ts';
+import { readCatalog } from './catalog.ts';
+import { type DeletedKey, findDeletedKeys } from './deleted-keys.ts';
+import { type LeftOut, ManifestWriter } from './manifest-writer.ts';
+import { compareWithNewer, type MissingOptions, withoutNewer } from './missing-keys.ts';
+import { type KubeObjects, readObjects, type StoredObject } from './objects.ts';
+import { findReferrers } from './referrers.ts';
+import { decodingFlags, Selection, type SelectionOptions } from './selection.ts';
+import type { Unreadable } from './unreadable.ts';
+import { readLaterVolumes } from './volumes.ts';
 
 /** The options of `k8sExtract`. */
-export interface K8sExtractOptions extends KindOptions, RevisionOptions {
+export interface K8sExtractOptions extends SelectionOptions, RevisionOptions, MissingOptions {
   /** Directory for the manifests. It must be absent or empty. */
   output: string;
-  /** Label selector, such as `app=web,tier!=cache`. */
-  selector?: string | undefined;
   /** Omits status, ids, addresses and generated objects, so that `kubectl apply` accepts the manifests. */
   applyReady?: boolean | undefined;
   /** Writes the objects that were deleted after `rev` or `until`, each as it last was. */
@@ -50,7 +39,7 @@ export interface K8sExtractResult {
   output: string;
   /** Revision at which the input was read. */
   revision: number;
-  /** Number of manifests. */
+  /** Number of manifests, with the prerequisites. */
   fileCount: number;
   /** Objects that were skipped on purpose, because they should not be applied. */
   leftOut: readonly LeftOut[];
@@ -58,224 +47,141 @@ export interface K8sExtractResult {
   unreadable: readonly Unreadable[];
   /** Fields omitted from the manifests because this build does not know them. */
   unknownFields: readonly string[];
+  /** Names of the custom resource definitions that were written, into the folder `definitions`. */
+  definitions: readonly string[];
+  /** Number of manifests in the folders `definitions` and `volumes`. They must be created, and never applied. */
+  prerequisiteCount: number;
   /** Retained volumes that the extracted claims refer to. */
   keptVolumes: readonly string[];
-  /** Summary of the matching objects that were deleted. Set only if no manifest was written. */
+  /** Cluster-wide objects that refer to the manifests but have none, such as `clusterroles.rbac.authorization.k8s.io/a`. */
+  referrers: readonly string[];
+  /** The command that extracts `referrers`. */
+  referrersCommand: ShellText | null;
+  /** Summary of the matching objects that were deleted. Set only if no object was selected. */
   deletions: Deletions | null;
+  /** The commands that bring the objects back, in order. Set only with `applyReady`. */
+  next: ShellText[];
 }
 
-/** The objects that were skipped for one reason. */
-export interface LeftOut {
-  /** The reason in words. */
-  reason: string;
-  /** Number of objects. */
-  objectCount: number;
-  /** Key of the first of them. */
-  firstKey: string;
-}
-
-/** An object without a full manifest. */
-export interface Unreadable {
-  /** The key in etcd. */
-  key: string;
-  /** With `unknown-fields`, the manifest was written without those fields. Otherwise there is no manifest. */
-  kind: 'encrypted' | 'kms' | 'undecodable' | 'unknown-fields';
-  /** The cause in words. */
-  reason: string;
-}
-
-/** Extracts the selected objects. Does not create the directory if there is nothing to write. */
+/** Extracts the selected objects with their prerequisites. Does not create the directory if there is nothing to write. */
 export async function k8sExtract(
   path: string,
   options: K8sExtractOptions,
   context: Context,
 ): Promise<K8sExtractResult> {
-  const { output, kind } = options;
+  const selection = new Selection(options);
+  if (options.deleted && options.missingFrom !== undefined) throw contradiction('deleted', 'missing-from');
   if (options.deleted && !options.rev && options.until === undefined)
     throw new UsageError('usage', `${flagText('deleted')} needs ${flagText('rev')} or ${flagText('until')}`, {
       hint: `to find the revision: ${sh`etcdkit k8s deleted ${argument(path)}`}`,
     });
-  assertAbsentOrEmpty(output);
-  using staged = stageDirectory(context.disk, output);
-  const selection = { ...options, withNamespace: kind === undefined };
-  const result = await readObjects(path, selection, context, (objects) =>
-    writeManifests(objects, staged, options, context),
+  assertAbsentOrEmpty(options.output);
+  using staged = stageDirectory(context.disk, options.output);
+  const result = await readObjects(path, withoutNewer(options), context, (objects) =>
+    writeManifests({ objects, selection, staged, options }, context),
   );
   if (result.fileCount > 0) staged.commit();
   return result;
 }
 
-async function writeManifests(
-  objects: KubeObjects,
-  staged: StagedDirectory,
-  { output, applyReady: isApplyReady }: K8sExtractOptions,
-  { signal, notice }: Context,
-): Promise<K8sExtractResult> {
+interface Extraction {
+  objects: KubeObjects;
+  selection: Selection;
+  staged: StagedDirectory;
+  options: K8sExtractOptions;
+}
+
+type GoneKeys = ReadonlyMap<string, DeletedKey>;
+
+async function writeManifests(job: Extraction, context: Context): Promise<K8sExtractResult> {
+  const { objects, selection, staged, options } = job;
   const { state } = objects;
-  await state.assertDigest().catch((error: unknown) => {
-    if (!(error instanceof CorruptError)) throw error;
-    state.report(findingOf(error));
-  });
-  if (state.isPartial)
-    state.report({
-      code: 'recover.loss',
-      severity: 'lossy',
-      where: { file: state.path },
-      message: 'objects that the recovery has lost have no manifest',
-    });
-  const writer = new ManifestWriter(
-    objects,
-    staged,
-    isApplyReady ? await readVolumes(objects, new Pacer({ signal })) : undefined,
-  );
-  const repeated: string[] = [];
-  for await (const object of objects.chosen()) {
-    const countBefore = writer.fileCount;
-    writer.add(object);
-    if (writer.fileCount > countBefore && objects.wasDeletedAgain(object)) repeated.push(object.key);
+  const { output, missingFrom, applyReady: isApplyReady = false } = options;
+  selection.resolve(objects, await readCatalog(objects));
+  await objects.checkDigest();
+  if (state.isPartial) {
+    const message = 'objects that the recovery has lost have no manifest';
+    state.report({ code: 'recover.loss', severity: 'lossy', where: { file: state.path }, message });
   }
-  if (repeated.length > 0)
-    notice?.(
-      `${repeated[0]}${repeated.length > 1 ? ` and ${repeated.length - 1} more` : ''}: deleted more than once, so the last version is written; without --deleted, it is that of revision ${state.revision}`,
-    );
-  for (const object of objects.recreated) writer.leaveOut(object, 'it exists again');
-  for (const name of writer.taken)
-    notice?.(`another claim has the volume ${name} now, so the restored claim gets an empty one`);
-  const { fileCount, leftOut, unreadable, claimed, unknownFields } = writer;
-  const deletions = fileCount === 0 ? await objects.deletions() : null;
-  const isPartial = state.firstDamage() !== undefined || unreadable.size > 0;
+  const newer =
+    missingFrom === undefined
+      ? undefined
+      : await compareWithNewer(objects, { ...options, missingFrom }, context);
+  const gone = options.deleted ? await findDeletedKeys(state, objects.pacer) : newer?.keys;
+  const laterVolumes = newer?.volumes ?? (await readLaterVolumes(objects));
+  const writer = new ManifestWriter(objects, staged, {
+    isApplyReady,
+    gone,
+    laterVolumes,
+    notice: context.notice,
+  });
+  const selectedCount = await writeSelected(job, writer, gone, context);
+  await writer.addPrerequisites();
+  const referrers = await findReferrers(objects, writer.written, gone);
+  const { written, leftOut, unreadable, unknownFields, definitions, prerequisiteCount, keptVolumes } = writer;
+  const manifests = { output, fileCount: written.size, definitions, prerequisiteCount, keptVolumes };
+  const isPartial = state.firstDamage() !== undefined || newer?.isDamaged || unreadable.size > 0;
   return {
-    verdict: isPartial ? 'partial' : fileCount > 0 ? 'complete' : 'empty',
-    output,
-    revision: objects.state.revision,
-    fileCount,
+    verdict: isPartial ? 'partial' : written.size > 0 ? 'complete' : 'empty',
+    revision: state.revision,
+    ...manifests,
     leftOut: [...leftOut.values()],
     unreadable: [...unreadable.values()],
     unknownFields: [...unknownFields],
-    keptVolumes: claimed,
-    deletions,
+    referrers,
+    referrersCommand: referrers.length > 0 ? extractReferrers(job, referrers) : null,
+    deletions: selectedCount === 0 && !gone ? await findDeletions(objects, selection, options) : null,
+    next: isApplyReady ? planApplySteps(manifests).map(({ command }) => command) : [],
   };
 }
 
-interface Volumes {
-  /** Names of the volumes with the reclaim policy `Retain`. */
-  kept: Set<string>;
-  /** Names of the retained volumes that another claim has bound since. */
-  taken: Set<string>;
-  /** Volumes whose policy is unknown, by name. */
-  unreadable: Map<string, Unreadable>;
-}
-
-/** A volume can be retained, or given to another claim, after the revision. So its last version decides. */
-async function readVolumes(objects: KubeObjects, pacer: Pacer): Promise<Volumes> {
-  const { state, registryPrefix } = objects;
-  const root = `${registryRoot(registryPrefix)}persistentvolumes/`;
-  const later = new Map<string, JsonObject | undefined>();
-  const take: TakeRecord = (record, { value }) => {
-    const key = latin1(value, record.keyStart, record.keyEnd);
-    if (record.isTombstone || !key.startsWith(root)) return;
-    later.set(
-      key.slice(root.length),
-      decodeKubeValue(value.subarray(record.valueStart, record.valueEnd)).object,
-    );
-  };
-  await eachRecord(state.newestRows, { pacer, report: () => {} }, take, {
-    from: encodeRevision(state.revision + 1, 0),
-  });
-
-  const volumes: Volumes = { kept: new Set(), taken: new Set(), unreadable: new Map() };
-  const findClaim = (volume: JsonObject): string | undefined => {
-    const { namespace, name } = membersOf(membersOf(volume['spec'])['claimRef']);
-    return name === undefined ? undefined : JSON.stringify([namespace, name]);
-  };
-  for await (const stored of objects.ofKind('PersistentVolume')) {
-    const { name } = stored.place;
+/** Returns the number of selected objects. The labels of an unreadable object are unknown, so it counts as selected. */
+async function writeSelected(
+  { objects, selection }: Extraction,
+  writer: ManifestWriter,
+  gone: GoneKeys | undefined,
+  { notice }: Context,
+): Promise<number> {
+  const repeated: string[] = [];
+  let count = 0;
+  for (const stored of gone ? listGone(objects, gone) : objects.live()) {
+    if (objects.pacer.isDue()) await objects.pacer.yieldIfDue();
+    if (!selection.matchesKey(stored.place)) continue;
     const value = objects.decode(stored);
-    const last = later.get(name) ?? value.object;
-    if (!last) volumes.unreadable.set(name, whyUnreadable(stored, value));
-    else if (membersOf(last['spec'])['persistentVolumeReclaimPolicy'] === 'Retain') {
-      const isTaken =
-        value.object && findClaim(last) !== undefined && findClaim(last) !== findClaim(value.object);
-      if (isTaken) volumes.taken.add(name);
-      else volumes.kept.add(name);
-    }
+    if (value.object && !selection.matchesLabels(value.object)) continue;
+    count++;
+    writer.add(stored, value);
+    if (writer.written.has(stored.key) && gone?.get(stored.entry.key)?.isRepeated) repeated.push(stored.key);
   }
-  return volumes;
+  if (repeated.length > 0)
+    notice?.(
+      `${repeated[0]}${repeated.length > 1 ? ` and ${repeated.length - 1} more` : ''}: deleted more than once, so the last version is written; without --deleted, it is that of revision ${objects.state.revision}`,
+    );
+  return count;
 }
 
-function whyUnreadable({ key }: StoredObject, value: KubeValue): Unreadable {
-  const { encoding, provider, keyName, apiVersion, kind, problem } = value;
-  if (encoding === 'encrypted') {
-    const reason = provider === undefined ? 'encrypted' : `encrypted by ${provider}, key ${keyName}`;
-    return { key, kind: provider === 'kms' ? 'kms' : 'encrypted', reason };
+/** Yields the last intact version of each object that is gone. Versions from after the state come last. */
+function* listGone(objects: KubeObjects, gone: GoneKeys): Generator<StoredObject, void> {
+  for (const stored of objects.live()) {
+    const deleted = gone.get(stored.entry.key);
+    if (deleted && !deleted.later) yield stored;
   }
-  const isUnknownType = kind !== undefined && problem === undefined;
-  const reason = isUnknownType ? `unknown type ${apiVersion} ${kind}` : 'it does not decode';
-  return { key, kind: 'undecodable', reason };
+  for (const { later } of gone.values()) {
+    const stored = later && objects.locate(later.entry);
+    if (stored) yield { ...stored, bytes: later.bytes };
+  }
 }
 
-class ManifestWriter {
-  fileCount = 0;
-  readonly leftOut = new Map<string, LeftOut>();
-  readonly unreadable = new Map<string, Unreadable>();
-  readonly claimed: string[] = [];
-  readonly taken: string[] = [];
-  readonly unknownFields = new Set<string>();
-  readonly #objects: KubeObjects;
-  readonly #staged: StagedDirectory;
-  /** Set only if the manifests are prepared for `kubectl apply`. */
-  readonly #volumes: Volumes | undefined;
-
-  constructor(objects: KubeObjects, staged: StagedDirectory, volumes: Volumes | undefined) {
-    this.#objects = objects;
-    this.#staged = staged;
-    this.#volumes = volumes;
-  }
-
-  add(stored: StoredObject): void {
-    const { key, place } = stored;
-    const value = this.#objects.decode(stored);
-    const { object, unknownFields = [] } = value;
-    // For some objects, such as Events, the key alone shows that they are not needed.
-    const reason =
-      this.#volumes &&
-      reasonToLeaveOut(object ?? { metadata: { name: place.name } }, place, {
-        isDeleted: this.#objects.isOnlyDeleted,
-      });
-    if (reason !== undefined) return this.leaveOut(stored, reason);
-    if (!object) return void this.unreadable.set(key, whyUnreadable(stored, value));
-    this.#write(stored, object);
-    for (const field of unknownFields) this.unknownFields.add(field);
-    if (unknownFields.length > 0)
-      this.unreadable.set(key, {
-        key,
-        kind: 'unknown-fields',
-        reason: 'written without its unknown fields',
-      });
-  }
-
-  leaveOut({ key }: StoredObject, reason: string): void {
-    const { objectCount, firstKey } = this.leftOut.get(reason) ?? { objectCount: 0, firstKey: key };
-    this.leftOut.set(reason, { reason, objectCount: objectCount + 1, firstKey });
-  }
-
-  #write({ place, entry }: StoredObject, object: JsonObject): void {
-    let manifest = servedObject(object, entry);
-    if (this.#volumes) {
-      manifest = applyReady(servedDefinition(object), place, this.#volumes.kept);
-      this.#noteClaim(place, object, this.#volumes);
-    }
-    this.#staged.add(manifestName(place), Buffer.from(toYaml(manifest)));
-    this.fileCount++;
-  }
-
-  #noteClaim({ kind }: RegistryKey, { spec }: JsonObject, volumes: Volumes): void {
-    const name = kind === 'PersistentVolumeClaim' ? membersOf(spec)['volumeName'] : undefined;
-    if (typeof name !== 'string') return;
-    if (volumes.kept.has(name)) this.claimed.push(name);
-    if (volumes.taken.has(name)) this.taken.push(name);
-    // The claim has lost the name of a volume that may still hold its data.
-    const volume = volumes.unreadable.get(name);
-    if (volume) this.unreadable.set(volume.key, volume);
-  }
+function extractReferrers(
+  { objects: { state }, options }: Extraction,
+  referrers: readonly string[],
+): ShellText {
+  const words = [
+    sh`${argument(state.path)}${state.inputFlags}`,
+    argument(referrers.join(',')),
+    state.revision < state.newestRevision ? sh`--rev ${state.revision}` : [],
+    decodingFlags(options),
+    options.applyReady ? sh`--apply-ready` : [],
+  ];
+  return sh`etcdkit k8s extract ${words} -o ${argument(`${options.output.replace(/\/+$/, '')}-cluster`)}`;
 }

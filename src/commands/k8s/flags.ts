@@ -2,8 +2,19 @@
 import type { Flags } from '../../ui/flags.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
 
-export const KIND_OPERAND = {
+export const SELECTION_FLAGS = {
   kind: { kind: 'text', position: 1, text: 'Select these kinds' },
+  name: { kind: 'text', position: 2, text: 'Select the objects with this name' },
+  namespace: SHARED_FLAGS.namespace,
+  'all-namespaces': SHARED_FLAGS['all-namespaces'],
+  selector: SHARED_FLAGS.selector,
+} as const satisfies Flags;
+
+export const SELECTION_HELP =
+  'KIND is written as for kubectl: pods, po, deploy,svc, widgets.example.com, all, or with names secret/db,cm/app. Without -n, all namespaces are selected.';
+
+export const MISSING_FROM_FLAG = {
+  'missing-from': { kind: 'text', text: 'Select only the objects that this newer backup or member lacks' },
 } as const satisfies Flags;
 
 export const REVISION_FLAGS = { rev: SHARED_FLAGS.rev, until: SHARED_FLAGS.until } as const satisfies Flags;

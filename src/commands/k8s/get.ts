@@ -1,190 +1,199 @@
 /** `k8s get`: reads objects in the form in which the API server would serve them. */
-import { argument, sh } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
 import { ToolError } from '../../errors.ts';
-import type { KubeHead, KubeValue } from '../../format/kube/value.ts';
-import type { JsonObject } from '../../format/proto/json-ids.ts';
-import type { State } from '../../replay/state.ts';
+import { qualifiedName } from '../../format/kube/resources.ts';
+import type { KubeValue } from '../../format/kube/value.ts';
 import type { ItemOptions } from '../../ui/options.ts';
 import type { RevisionOptions } from '../kv/read.ts';
-import { splitObjectName } from './object-name.ts';
-import {
-  type Deletions,
-  type KindOptions,
-  type KubeObjects,
-  readObjects,
-  type StoredObject,
-} from './objects.ts';
+import { toLeaseId } from '../kv/stored-key.ts';
+import { type Deletions, findDeletions } from './absence.ts';
+import { OLDER_BACKUP_STEP } from './absent-print.ts';
+import { type Catalog, readCatalog } from './catalog.ts';
+import { type KubeObjects, readObjects, type StoredObject } from './objects.ts';
+import { Selection, type SelectionOptions } from './selection.ts';
 import { servedObject } from './served.ts';
 
-/** The options of `k8sGet`. */
-export interface K8sGetOptions extends KindOptions, RevisionOptions {
-  /** Name of the object. Together with `kind`, it must match exactly one. */
-  name?: string | undefined;
-  /** Label selector, such as `app=web,tier!=cache`. */
-  selector?: string | undefined;
-  /** Ignores `namespace`. */
-  allNamespaces?: boolean | undefined;
+/** The options of `k8sGet`. With `kind` and `name`, they must match exactly one object. */
+export interface K8sGetOptions extends SelectionOptions, RevisionOptions {
   /** Keeps `metadata.managedFields`, which kubectl also hides by default. */
   showManagedFields?: boolean | undefined;
 }
 
-/** A row of the command `k8s get` without a name or `--output`. The function yields whole objects instead. */
+/** A Kubernetes object with its storage metadata. */
 export interface K8sGetItem {
-  /** Null for a cluster-scoped object. */
+  /** The key in etcd. */
+  key: string;
+  /** Name of the kind for `kubectl`, such as `deployments.apps`. */
+  resource: string;
+  /** The stored API version, such as `apps/v1`. */
+  apiVersion: string | null;
+  /** The kind, such as `Pod`. It is unknown for an encrypted custom resource. */
+  kind: string | null;
+  /** Null for a cluster-wide object. */
   namespace: string | null;
   /** Name of the object. */
   name: string;
-  /** Kind of the object. For an encrypted custom resource, this is the name of the resource. */
-  kind: string;
-  /** The stored API version, such as `apps/v1`. */
-  apiVersion: string | null;
   /** The object's `creationTimestamp`. */
   createdAt: string | null;
-  /** Revision of the last change. */
+  /** Revision at which the key was created. */
+  createRevision: number;
+  /** Revision of its last change. */
   modRevision: number;
+  /** Number of writes since the key was created. */
+  version: number;
+  /** Id of the lease that the key is attached to. */
+  leaseId: string | null;
   /** Size of the stored value. */
   sizeBytes: number;
   /** Form of the stored value. */
   encoding: 'protobuf' | 'json' | 'encrypted' | 'text' | 'binary';
-  /** Provider that has encrypted the value, such as `aescbc`. */
-  provider: string | null;
-  /** Name of its key or plugin in the API server's configuration. */
-  keyName: string | null;
-}
-
-export interface FoundObject {
-  object: JsonObject;
+  /** The object as the API server serves it, or null if it is encrypted or does not decode. */
+  object: { [field: string]: unknown } | null;
   /** Fields omitted from `object` because this build does not know them. */
   unknownFields: readonly string[];
+  /** The reason why the value does not decode. */
+  problem: string | null;
+  /** The stored bytes in base64, if the value is malformed or of no known form. */
+  stored: string | null;
+  /** The raw protobuf fields of an unknown kind or a damaged object. */
+  rawFields: readonly unknown[];
+  /** The value, if it is plain text. */
+  text: string | null;
+  /** Provider that has encrypted the value, such as `aescbc`. */
+  provider: string | null;
+  /** Version of that provider. */
+  providerVersion: string | null;
+  /** Name of its key or plugin in the API server's configuration. */
+  keyName: string | null;
+  /** The plugin's key id, for `kms` v2. */
+  keyId: string | null;
 }
 
 export interface ObjectHooks {
-  /** Receives a row instead of each object, which is then not decoded. Returns false to stop. */
-  addRow?(row: K8sGetItem): boolean;
-  /** Receives the readable parts of a named object that is malformed or of an unknown type. */
-  addUndecoded?(found: FoundObject): void;
+  /** Called before the first item. */
+  begin(selection: Selection, catalog: Catalog): void;
 }
 
 export interface ObjectsSummary {
   revision: number;
-  /** Number of selected objects. */
-  objectCount: number;
-  /** The matching objects that were deleted. Set only if no row was found. */
+  /** Set if no object was selected. */
   deletions: Deletions | null;
 }
 
 /**
- * Passes on each selected object. An unreadable object is a finding. With a kind and a name, throws `kube.not-found`
- * unless exactly one object matches, and `kube.encrypted` if that is encrypted.
+ * Passes on each selected object. An unreadable object is also a finding. With a kind and a name, throws
+ * `kube.not-found` unless exactly one object matches.
  */
 export async function k8sGet(
   path: string,
-  options: K8sGetOptions & ItemOptions<FoundObject> & { printer?: ObjectHooks },
+  options: K8sGetOptions & ItemOptions<K8sGetItem> & { printer?: ObjectHooks },
   context: Context,
 ): Promise<ObjectsSummary> {
-  const { onItem, printer, showManagedFields } = options;
-  const namespace = options.allNamespaces ? undefined : options.namespace;
-  const selection = { ...options, ...splitObjectName(options), namespace };
-  const { kind, name } = selection;
-  return await readObjects(path, selection, context, async (objects) => {
-    const give = (stored: StoredObject): boolean | Promise<boolean> => {
-      if (printer?.addRow) return printer.addRow(describeRow(stored, objects.decodeHead(stored)));
-      const value = printer?.addUndecoded ? objects.decode(stored) : objects.decodeReadable(stored);
-      const unknownFields = value?.unknownFields ?? [];
-      const serving = { showManagedFields, modRevision: stored.entry.modRevision };
-      if (value?.object) return onItem({ object: servedObject(value.object, serving), unknownFields });
-      if (value) printer?.addUndecoded?.({ object: asStored(value), unknownFields });
-      return true;
-    };
-    const isNamed = kind !== undefined && name !== undefined;
-    let objectCount = 0;
-    for await (const stored of isNamed
-      ? [await findOnly(objects, { ...selection, kind, name })]
-      : objects.chosen()) {
-      objectCount++;
-      if (!(await give(stored))) break;
+  const selection = new Selection(options);
+  return await readObjects(path, options, context, async (objects) => {
+    const { revision } = objects.state;
+    const catalog = await readCatalog(objects);
+    selection.resolve(objects, catalog);
+    options.printer?.begin(selection, catalog);
+    let isEmpty = true;
+    const found = readSelected(objects, selection, options);
+    for await (const item of selection.single ? await takeOnly(found, selection.single) : found) {
+      isEmpty = false;
+      // The labels of an unreadable object are unknown.
+      if (selection.hasLabels && !item.object) continue;
+      if (!(await options.onItem(item))) break;
     }
-    const deletions = objectCount === 0 && printer?.addRow ? await objects.deletions() : null;
-    return { revision: objects.state.revision, objectCount, deletions };
+    const deletions = isEmpty ? await findDeletions(objects, selection, options) : null;
+    if (deletions && selection.single) throw notFound(selection, revision, deletions);
+    return { revision, deletions };
   });
 }
 
-function describeRow({ place, entry }: StoredObject, head: KubeHead): K8sGetItem {
+async function* readSelected(
+  objects: KubeObjects,
+  selection: Selection,
+  options: K8sGetOptions,
+): AsyncGenerator<K8sGetItem, void> {
+  for (const stored of objects.live()) {
+    if (objects.pacer.isDue()) await objects.pacer.yieldIfDue();
+    if (!selection.matchesKey(stored.place)) continue;
+    const value = objects.decode(stored);
+    if (!value.object) objects.reportUnreadable(stored.key, value);
+    if (!value.object || selection.matchesLabels(value.object)) yield describeObject(stored, value, options);
+  }
+}
+
+function describeObject(
+  { key, place, entry }: StoredObject,
+  value: KubeValue,
+  { showManagedFields }: K8sGetOptions,
+): K8sGetItem {
+  const { modRevision } = entry;
   return {
+    key,
+    resource: qualifiedName(place),
+    apiVersion: value.apiVersion ?? null,
+    kind: value.kind ?? place.kind ?? null,
     namespace: place.namespace ?? null,
     name: place.name,
-    kind: head.kind ?? place.kind ?? place.resource,
-    apiVersion: head.apiVersion ?? null,
-    createdAt: head.creationTimestamp ?? null,
-    modRevision: entry.modRevision,
+    createdAt: value.creationTimestamp ?? null,
+    createRevision: entry.createRevision,
+    modRevision,
+    version: entry.version,
+    leaseId: toLeaseId(entry.lease),
     sizeBytes: entry.valueSize,
-    encoding: head.encoding,
-    provider: head.provider ?? null,
-    keyName: head.keyName ?? null,
+    encoding: value.encoding,
+    object: value.object ? servedObject(value.object, { modRevision, showManagedFields }) : null,
+    unknownFields: value.unknownFields ?? [],
+    problem: value.problem ?? null,
+    stored: value.stored ?? null,
+    rawFields: value.fields ?? [],
+    text: value.text ?? null,
+    provider: value.provider ?? null,
+    providerVersion: value.providerVersion ?? null,
+    keyName: value.keyName ?? null,
+    keyId: value.keyId ?? null,
   };
 }
 
-type NamedSelection = K8sGetOptions & { kind: string; name: string };
+const MATCHES_SHOWN = 5;
 
-async function findOnly(objects: KubeObjects, selection: NamedSelection): Promise<StoredObject> {
-  const found: StoredObject[] = [];
-  for await (const object of objects.chosen()) found.push(object);
-  const [only] = found;
-  if (!only) throw notFound(objects.state, await objects.deletions(), selection);
-  if (found.length > 1) throw ambiguous(found, selection);
-  const value = objects.decode(only);
-  if (value.encoding === 'encrypted') throw encrypted(only, value);
-  return only;
-}
-
-function notFound(
-  { path, inputFlags, revision }: State,
-  deletions: Deletions | null,
-  { kind, name, namespace, selector }: NamedSelection,
-): ToolError {
-  const where =
-    (selector === undefined ? '' : ' with these labels') +
-    (namespace === undefined ? '' : ` in namespace ${namespace}`);
-  const message = `there is no ${kind} ${name}${where} at revision ${revision}`;
-  if (!deletions) return new ToolError('kube.not-found', message);
-  const { lastRevision, objectCount: count } = deletions;
-  if (count > 1)
-    return new ToolError('kube.not-found', `${message}: ${count} with that name were deleted`, {
-      hint: sh`etcdkit k8s deleted ${argument(path)}${inputFlags} ${argument(kind)} --verbose`,
-    });
-  const hint =
-    lastRevision === null
-      ? `its earlier versions were compacted; to rebuild them, add a WAL or an older backup to this command: ${sh`etcdkit recover ${argument(path)}${inputFlags} --until ${deletions.revision - 1} -o earlier.db`}`
-      : `--rev ${lastRevision} shows it as it was`;
-  return new ToolError('kube.not-found', `${message}: it was deleted at revision ${deletions.revision}`, {
-    hint,
-  });
-}
-
-function ambiguous(found: readonly StoredObject[], { kind, name }: NamedSelection): ToolError {
-  const places = found
-    .slice(0, 5)
-    .map(({ place }) => `${place.resource} in ${place.namespace ?? 'no namespace'}`);
-  if (found.length > places.length) places.push('…');
-  return new ToolError(
+/** Returns at most one item. Throws `kube.not-found` if there are more. */
+async function takeOnly(
+  items: AsyncIterable<K8sGetItem>,
+  { word, name }: NonNullable<Selection['single']>,
+): Promise<K8sGetItem[]> {
+  const places: string[] = [];
+  let last: K8sGetItem | undefined;
+  for await (last of items) places.push(`${last.resource} in ${last.namespace ?? 'no namespace'}`);
+  if (places.length <= 1) return last ? [last] : [];
+  const shown = places.length > MATCHES_SHOWN ? [...places.slice(0, MATCHES_SHOWN), '…'] : places;
+  throw new ToolError(
     'kube.not-found',
-    `${found.length} objects match ${kind} ${name}: ${places.join(', ')}`,
+    `${places.length} objects match ${word} ${name}: ${shown.join(', ')}`,
     {
       hint: 'select one with --namespace',
     },
   );
 }
 
-function encrypted({ key }: StoredObject, { provider = '', keyName = '' }: KubeValue): ToolError {
-  const withApiServer =
-    'run etcdkit serve --snapshot FILE --scratch and connect an API server that has the KMS plugin';
-  return new ToolError('kube.encrypted', `${key} is encrypted by ${provider}, key ${keyName}`, {
-    hint: provider === 'kms' ? withApiServer : 'pass --encryption-config with a file that has this key',
+function notFound(
+  { single, namespace, hasLabels }: Selection,
+  revision: number,
+  deletions: Deletions,
+): ToolError {
+  const { objectCount, lastRevision, compacted, next } = deletions;
+  const where =
+    (hasLabels ? ' with these labels' : '') + (namespace === undefined ? '' : ` in namespace ${namespace}`);
+  const message = `there is no ${single!.word} ${single!.name}${where} at revision ${revision}`;
+  const fate =
+    objectCount > 1
+      ? `${objectCount} with that name were deleted`
+      : `it was deleted at revision ${deletions.revision}`;
+  const step = compacted ? OLDER_BACKUP_STEP : 'to list the deletions';
+  const lastSeen = lastRevision === null ? undefined : `--rev ${lastRevision} shows it as it was`;
+  const hint = next[0] === undefined ? lastSeen : `${step}: ${next[0]}`;
+  return new ToolError('kube.not-found', objectCount === 0 ? message : `${message}: ${fate}`, {
+    ...(hint && { hint }),
   });
-}
-
-/** Returns the readable parts of a value that is malformed or of an unknown type. */
-function asStored({ apiVersion, kind, fields, text, problem, stored }: KubeValue): JsonObject {
-  return { apiVersion, kind, fields, text, problem, stored };
 }

@@ -17,7 +17,7 @@ const ORDER: ReadonlyArray<readonly string[]> = [
     'ingressclasses',
     'deviceclasses',
   ],
-  ['networkpolicies', 'limitranges', 'resourcequotas'],
+  ['networkpolicies', 'limitranges'],
   ['serviceaccounts', 'configmaps', 'secrets'],
   ['clusterroles', 'roles'],
   ['clusterrolebindings', 'rolebindings'],
@@ -25,7 +25,7 @@ const ORDER: ReadonlyArray<readonly string[]> = [
   ['persistentvolumeclaims'],
   ['services', 'endpoints'],
   [],
-  ['apiservices', 'mutatingwebhookconfigurations', 'validatingwebhookconfigurations'],
+  ['resourcequotas', 'apiservices', 'mutatingwebhookconfigurations', 'validatingwebhookconfigurations'],
 ];
 const OTHERS = ORDER.findIndex((resources) => resources.length === 0);
 

@@ -39,5 +39,12 @@ export async function readInput<T>(
 
 export function toStateOptions(options: InputOptions, { notice }: Context): StateOptions {
   const { rev, walDir, encryptionConfig, onFinding = throwDamage } = options;
-  return { revision: rev, until: readUntil(options, notice), walDir, encryptionConfig, report: onFinding };
+  return {
+    revision: rev,
+    until: readUntil(options, notice),
+    walDir,
+    encryptionConfig,
+    report: onFinding,
+    takesNewest: true,
+  };
 }

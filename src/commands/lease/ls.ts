@@ -40,7 +40,7 @@ export async function leaseLs(
   context: Context,
 ): Promise<void> {
   const { disk, signal } = context;
-  await readState(path, { walDir, report }, context, async ({ rows }) => {
+  await readState(path, { walDir, report, takesNewest: true }, context, async ({ rows }) => {
     const pacer = new Pacer({ signal });
     const ids = new LeaseIdSet();
     for (const { id } of readLeases(rows, report)) {

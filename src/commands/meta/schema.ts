@@ -25,7 +25,7 @@ export async function readSchema(
   { walDir, onFinding: report }: Filled<SchemaOptions, 'onFinding'>,
   context: Context,
 ): Promise<StoredSchema> {
-  return await readState(path, { walDir, report }, context, async (state) => {
+  return await readState(path, { walDir, report, takesNewest: true }, context, async (state) => {
     const rows = schemaRows(state.rows);
     const decoded = decodeSchema(rows, { file: state.databaseName, report: state.report });
     return { rows, state: decoded, isDamaged: state.firstDamage() !== undefined };

@@ -2,8 +2,7 @@
 import { sh } from '../../base/text/shell.ts';
 import { onDispose } from '../../base/closing.ts';
 import { UsageError } from '../../errors.ts';
-import { type CommandCall, defineCommand } from '../../ui/command.ts';
-import type { ExitStatus } from '../../ui/exit.ts';
+import { type CommandCall, defineCommand, type Ending } from '../../ui/command.ts';
 import { type Flags, flagText } from '../../ui/flags.ts';
 import { defineListing, type ItemPrinter, startCommand } from '../../ui/operation.ts';
 import { writeBuffered } from '../../ui/output.ts';
@@ -90,7 +89,7 @@ const CONTRADICTIONS: readonly (readonly [string, readonly string[]])[] = [
   ['stream-decoder', ['write-out']],
 ];
 
-async function run(call: DumpCall): Promise<ExitStatus | void> {
+async function run(call: DumpCall): Promise<Ending | void> {
   const format = chooseFormat(call);
   const { flags, given } = call;
   for (const [name, others] of CONTRADICTIONS) {

@@ -11,41 +11,49 @@ import { hintLines, wrapped } from './text.ts';
 const SHOWN_NOTES = 3;
 
 export class DamageReport {
-  readonly #shownCounts = new Map<ErrorCode, number>();
+  readonly #shownCounts = new Map<string, number>();
   readonly #hiddenCounts = new Map<ErrorCode, number>();
   #damageCount = 0;
   /** False if all that was skipped is sound, like an encrypted object. */
   #hasDamagedFile = false;
+  readonly #nameInput: (operand: string) => string;
+
+  /** `nameInput` returns the file that was read for an operand, such as the newest backup of a folder. */
+  constructor(nameInput = (operand: string): string => operand) {
+    this.#nameInput = nameInput;
+  }
 
   /** Prints a finding. Notes are printed too, but do not count as damage. */
   readonly sink: FindingSink = (finding) => {
     const { severity, code, message, where } = finding;
     if (countsAsDamage({ severity })) this.#damageCount++;
     this.#hasDamagedFile ||= severity !== 'note' && affectedBy(finding) !== 'call';
-    const isShown = (this.#shownCounts.get(code) ?? 0) < (severity === 'note' ? SHOWN_NOTES : 1);
-    const counts = isShown ? this.#shownCounts : this.#hiddenCounts;
-    counts.set(code, (counts.get(code) ?? 0) + 1);
-    if (!isShown) return;
+    // A note must not hide damage that has the same code.
+    const [group, shownMax] = severity === 'note' ? [`note ${code}`, SHOWN_NOTES] : [code, 1];
+    const shownCount = this.#shownCounts.get(group) ?? 0;
+    if (shownCount === shownMax)
+      return void this.#hiddenCounts.set(code, (this.#hiddenCounts.get(code) ?? 0) + 1);
+    this.#shownCounts.set(group, shownCount + 1);
     const label = severity === 'note' ? 'Note' : affectedBy({ code }) === 'call' ? 'Skipped' : 'Damage';
     writeError(wrapped('', `${label}: ${code}: ${message} [${describeWhere(where)}]`, 2));
   };
 
   /** Returns the sentence for an empty list. After damage, the list may not be empty in the file. */
   describeNone(noun: string, path: string): string {
-    return `${this.#damageCount === 0 ? 'found' : 'could read'} no ${noun} in ${path}`;
+    return `${this.#damageCount === 0 ? 'found' : 'could read'} no ${noun} in ${this.#nameInput(path)}`;
   }
 
   /**
-   * Prints the closing hint and returns the command's outcome. The hint suggests running the command `check` on `path`.
-   * If `check` is empty, no command is suggested.
+   * Prints the closing hint and returns the command's outcome. The hint suggests running the command `check` on the
+   * inputs. If `check` is empty, no command is suggested.
    */
-  finish(path: string, check: ShellText = sh`verify`): ExitStatus {
+  finish(paths: string | readonly string[], check: ShellText = sh`verify`): ExitStatus {
     for (const [code, count] of this.#hiddenCounts) writeError(`and ${withCommas(count)} more of ${code}\n`);
     if (this.#damageCount === 0) return 'good';
     const command =
       check === '' || !this.#hasDamagedFile
         ? ''
-        : `; to see all damage: ${sh`etcdkit ${check} ${argument(path)}`}`;
+        : `; to see all damage: ${sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}`}`;
     writeError(hintLines(`only the readable data was shown${command}`));
     return 'damage';
   }

@@ -6,6 +6,8 @@ const DIFF = 'diff backup.db@12 backup.db';
 
 const TESTS = flagEffectTests(diffCommand, {
   under: [DIFF, '--under txn', /afterc/],
+  namespace: [DIFF, '-n shop', /no Kubernetes objects/],
+  'registry-prefix': [`${DIFF} -n shop`, '--registry-prefix /other', /under \/other/],
   until: ['diff backup.db backup.db', '--until 12', /^- key3$/m],
   'encryption-config': [DIFF, '--encryption-config absent.yaml', /absent\.yaml/],
   'ignore-lease': 'commands/diff/diff.gate.test.ts',

@@ -8,6 +8,8 @@ import { kubernetesDatabase } from '../../support/kubernetes.ts';
 const TESTS = flagEffectTests(
   duCommand,
   {
+    under: ['du k8s.db', '--under /registry/pods/', /secrets/],
+    namespace: ['du k8s.db --by kind', '-n shop', / ClusterRole$|overhead/m],
     by: ['du backup.db', '--by kind', /no Kubernetes object/],
     depth: ['du k8s.db', '--depth 1', / \/registry\/$/m],
     'registry-prefix': ['du k8s.db --by kind', '--registry-prefix /other', / Pod$/m],

@@ -7,8 +7,8 @@ import { applyReady, reasonToLeaveOut } from '../../../src/commands/k8s/apply-re
 const place = (key: string): NonNullable<ReturnType<typeof parseRegistryKey>> =>
   parseRegistryKey(`/registry/${key}`)!;
 
-function ready(key: string, object: JsonObject, kept: readonly string[] = []): JsonObject {
-  return applyReady(object, place(key), new Set(kept));
+function ready(key: string, object: JsonObject, keepsVolume = false): JsonObject {
+  return applyReady(object, place(key), { keepsVolume });
 }
 
 test('strips status and server-set metadata', () => {
@@ -50,7 +50,7 @@ test('keeps volumeName only for retained volumes and binds volumes by claim name
   const claim = { spec: { volumeName: 'pv-1', storageClassName: 'fast' } };
   const key = 'persistentvolumeclaims/b/a';
   assert.deepEqual(ready(key, claim)['spec'], { storageClassName: 'fast' });
-  assert.deepEqual(ready(key, claim, ['pv-1'])['spec'], claim.spec);
+  assert.deepEqual(ready(key, claim, true)['spec'], claim.spec);
   const volume = { spec: { claimRef: { namespace: 'b', name: 'a', uid: '1', resourceVersion: '2' } } };
   assert.deepEqual(ready('persistentvolumes/pv-1', volume)['spec'], {
     claimRef: { namespace: 'b', name: 'a' },

@@ -9,6 +9,9 @@ const TESTS = flagEffectTests(
   k8sDeletedCommand,
   {
     kind: [`${LINE} --verbose`, 'secrets', /ci-run-17.*ConfigMap|PersistentVolume /],
+    name: [`${LINE} --verbose secrets`, 'web-tls', /db-credentials/],
+    selector: [LINE, '-l app=absent', /ci-run-17/],
+    'missing-from': [LINE, '--missing-from cluster.db', /ci-run-17/],
     since: [LINE, '--since 2026-12-01T00:00Z', /ci-run-17/],
     namespace: [LINE, '-n shop', /ci-run-17/],
     'all-namespaces': [`${LINE} -n shop`, '-A', /ci-run-17/],

@@ -3,9 +3,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { plainContext } from '../../../src/context.ts';
-import { k8sDeleted, type Incident } from '../../../src/commands/k8s/deleted.ts';
+import { k8sDeleted } from '../../../src/commands/k8s/deleted.ts';
 import { k8sExtract } from '../../../src/commands/k8s/extract.ts';
 import { k8sGet } from '../../../src/commands/k8s/get.ts';
+import type { Incident } from '../../../src/commands/k8s/incidents.ts';
 import {
   buildDatabase,
   compactedAt,
@@ -15,6 +16,8 @@ import {
   sealed,
   text,
 } from '../../store/database-builder.ts';
+import { runCommand } from '../../support/command.ts';
+import { type ObjectWrites, WIDGET, WIDGET_DEFINITION, writeKubeBackup } from '../../support/kubernetes.ts';
 import { runPrinted } from '../../support/printed-command.ts';
 import { scratch } from '../../support/scratch.ts';
 
@@ -66,9 +69,7 @@ test('names a revision for an empty listing only if it has deleted objects', asy
     const path = join(scratch(t), 'backup.db');
     writeFileSync(path, sealed(buildDatabase({ records })));
     const options = { kind: 'configmaps', namespace: 'shop', onFinding: () => assert.fail() };
-    const printer = { addRow: () => true };
-    return (await k8sGet(path, { ...options, printer, onItem: () => true }, plainContext())).deletions
-      ?.lastRevision;
+    return (await k8sGet(path, { ...options, onItem: () => true }, plainContext())).deletions?.lastRevision;
   };
   const created = [mapAt(2, 'a', 0), mapAt(3, 'b', 0)];
   const namespaceGone = (main: number): Pair => deletion(main, '/registry/namespaces/shop');
@@ -194,7 +195,7 @@ test('does not offer a volume whose disk was deleted with it', async (t) => {
   ]);
   const cwd = scratch(t);
   runPrinted(incident!.command!, cwd);
-  assert.match(readdirSync(join(cwd, 'cluster-3')).join(), /^[^,]*kept[^,]*$/);
+  assert.match(readdirSync(join(cwd, 'cluster-3', 'volumes')).join(), /^[^,]*kept[^,]*$/);
 });
 
 test('does not take the write that a compaction has left for the start of a deletion', async (t) => {
@@ -203,8 +204,8 @@ test('does not take the write that a compaction has left for the start of a dele
   const buckets = { meta: compactedAt({ scheduled: 9, finished: 9 }) };
   writeFileSync(path, sealed(buildDatabase({ records, buckets })));
   const options = { onFinding: () => assert.fail() };
-  const { earlier } = await k8sDeleted(path, options, plainContext());
-  assert.match(earlier!.next[0]!, / --until before-delete:\/registry\/namespaces\/shop /);
+  const { next } = await k8sDeleted(path, options, plainContext());
+  assert.deepEqual(next, [`etcdkit k8s deleted OLDER-BACKUP ${path}`]);
   const until = 'before-delete:/registry/namespaces/shop';
   await assert.rejects(
     k8sExtract(path, { ...options, until, output: `${path}.out`, applyReady: true }, plainContext()),
@@ -250,4 +251,88 @@ test('keeps the commands for a deleted namespace complete under a kind, and mark
   const { incidents } = await k8sDeleted(path, { kind: 'ns', onFinding() {} }, plainContext());
   assert.deepEqual(listNames(incidents), [['pw'], ['shop']]);
   assert.equal(incidents[0]!.objects[0]!.encrypted, true);
+});
+
+const WIDGETS: ObjectWrites = [
+  ['namespaces/a', ['Namespace']],
+  WIDGET_DEFINITION,
+  ['example.com/widgets/a/first', WIDGET],
+  ['example.com/widgets/b/second', WIDGET],
+];
+
+/** Runs the only command of a report, and returns the names of its manifests. */
+function extractOnly(t: TestContext, incidents: readonly Incident[]): string[] {
+  assert.equal(incidents.length, 1);
+  const cwd = scratch(t);
+  runPrinted(incidents[0]!.command!, cwd);
+  const files = readdirSync(cwd, { recursive: true, encoding: 'utf8' });
+  return files.flatMap((file) => /_([^_]+)\.yaml$/.exec(file)?.[1] ?? []).sort();
+}
+
+test('prints one command for a definition and its objects in all namespaces', async (t) => {
+  const [key, [kind, fields]] = WIDGET_DEFINITION;
+  const terminating = [key, [kind, { ...fields, metadata: { deletionTimestamp: timeAt(5) } }]] as const;
+  const removals = WIDGETS.slice(1).map(([removed]) => [removed, null] as const);
+  const directory = scratch(t);
+  const old = writeKubeBackup(join(directory, 'old.db'), WIDGETS);
+  const now = writeKubeBackup(join(directory, 'now.db'), [...WIDGETS, terminating, ...removals.toReversed()]);
+  for (const options of [{}, { kind: 'widgets' }]) {
+    for (const { incidents } of [
+      await k8sDeleted(now, options, plainContext()),
+      await k8sDeleted(old, { ...options, missingFrom: now }, plainContext()),
+    ])
+      assert.deepEqual(extractOnly(t, incidents), ['first', 'second', 'widgets.example.com']);
+  }
+});
+
+test('prints one command for the objects of a definition that was installed again', async (t) => {
+  const directory = scratch(t);
+  const old = writeKubeBackup(join(directory, 'old.db'), [
+    ...WIDGETS,
+    ['example.com/widgets/c/kept', WIDGET],
+  ]);
+  const missingFrom = writeKubeBackup(join(directory, 'now.db'), [
+    WIDGETS[0]!,
+    ['example.com/widgets/c/kept', WIDGET],
+    WIDGET_DEFINITION,
+  ]);
+  const { incidents } = await k8sDeleted(old, { missingFrom }, plainContext());
+  assert.deepEqual(extractOnly(t, incidents), ['first', 'second', 'widgets.example.com']);
+});
+
+test('takes a namespace that is terminating in the newer input for deleted', async (t) => {
+  const directory = scratch(t);
+  const writes: ObjectWrites = [
+    ['namespaces/a', ['Namespace']],
+    ['secrets/a/held', ['Secret']],
+  ];
+  const old = writeKubeBackup(join(directory, 'old.db'), writes);
+  const terminating = [
+    'namespaces/a',
+    ['Namespace', { metadata: { deletionTimestamp: timeAt(5) } }],
+  ] as const;
+  const missingFrom = writeKubeBackup(join(directory, 'now.db'), [...writes, terminating]);
+  const { incidents } = await k8sDeleted(old, { missingFrom }, plainContext());
+  assert.equal(incidents[0]!.objects[0]!.endRevision, null);
+  assert.deepEqual(extractOnly(t, incidents), ['a', 'held']);
+});
+
+test('exits with 3 from every command for an object that does not decode', async (t) => {
+  const directory = scratch(t);
+  const writes: ObjectWrites = [
+    ['namespaces/a', ['Namespace']],
+    ['secrets/a/b', '{"cut'],
+  ];
+  const old = writeKubeBackup(join(directory, 'old.db'), writes);
+  const now = writeKubeBackup(join(directory, 'now.db'), [...writes, ['secrets/a/b', null]]);
+  for (const words of [
+    ['get', old],
+    ['get', old, 'secrets'],
+    ['get', old, 'secret', 'b'],
+    ['get', old, 'secrets', '-l', 'app', '-o', 'yaml'],
+    ['extract', old, '-o', join(directory, 'out')],
+    ['deleted', now],
+    ['deleted', old, now],
+  ])
+    assert.equal((await runCommand(['k8s', ...words])).exitCode, 3, words.join(' '));
 });

@@ -9,6 +9,9 @@ const TESTS = flagEffectTests(
   k8sExtractCommand,
   {
     kind: [LINE, 'ns', /^file .*coredns/m],
+    name: [`${LINE} ns`, 'default', /^file .*kube-system/m],
+    'all-namespaces': [`${LINE} -n default`, '-A', /^file .*coredns/m],
+    'missing-from': [LINE, '--missing-from cluster.db', /^file .*coredns/m],
     output: ['k8s extract cluster.db ns', '-o out', /^file out$/m],
     namespace: [LINE, '-n default', /^file .*coredns/m],
     selector: [LINE, '-l app=absent', /^file .*coredns/m],

@@ -12,7 +12,13 @@ import {
 } from '../../../src/commands/k8s/extract.ts';
 import { encodeOrigin, ORIGIN_KEY } from '../../../src/store/schema/origin.ts';
 import { buildDatabase, MEMBER, metaRows, put } from '../../store/database-builder.ts';
-import { kubernetesDatabase } from '../../support/kubernetes.ts';
+import {
+  kubernetesDatabase,
+  type ObjectWrites,
+  WIDGET,
+  WIDGET_DEFINITION,
+  writeKubeBackup,
+} from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const folder = scratch({ after });
@@ -37,8 +43,11 @@ async function extract(path: string, options: Partial<K8sExtractOptions>): Promi
     },
     plainContext(),
   );
-  const names = existsSync(directory) ? readdirSync(directory) : [];
-  const files = names.map((name) => [name, parse(readFileSync(join(directory, name), 'utf8'))]);
+  const names = existsSync(directory) ? readdirSync(directory, { recursive: true, encoding: 'utf8' }) : [];
+  const files = names
+    .filter((name) => name.endsWith('.yaml'))
+    .sort()
+    .map((name) => [name, parse(readFileSync(join(directory, name), 'utf8'))]);
   return { ...report, files: Object.fromEntries(files), findings };
 }
 
@@ -56,7 +65,7 @@ test('extracts a namespace, including itself but not recreated objects', async (
   const { files, fileCount, leftOut } = await extract(kubernetesDatabase('k8s-small'), { namespace: 'shop' });
   assert.equal(Object.keys(files)[0], '00_namespaces_shop.yaml');
   assert.equal(Object.keys(files).length, fileCount);
-  assert.equal(fileCount + leftOut.reduce((sum, { objectCount }) => sum + objectCount, 0), 35);
+  assert.equal(fileCount + leftOut.reduce((sum, { objectCount }) => sum + objectCount, 0), 36);
   for (const [name, file] of Object.entries(files)) {
     const { metadata, status } = file as { metadata: object; status?: object };
     assert.equal(status, undefined, name);
@@ -85,11 +94,15 @@ test('keeps volumeName in the claim of a retained volume', async () => {
   });
   const { files, keptVolumes } = await extract(path, { namespace: 'a' });
   const specs = Object.values(files).map((file) => (file as { spec: object }).spec);
-  assert.deepEqual(specs, [{ storageClassName: 's', volumeName: 'kept' }, { storageClassName: 's' }]);
+  assert.deepEqual(specs, [
+    { storageClassName: 's', volumeName: 'kept' },
+    { storageClassName: 's' },
+    { persistentVolumeReclaimPolicy: 'Retain' },
+  ]);
   assert.deepEqual(keptVolumes, ['kept']);
 });
 
-test('lists every object that cannot be read, and reports malformed ones', async () => {
+test('lists every object that cannot be read', async () => {
   const path = writeObjects({
     'secrets/a/b': 'k8s:enc:secretbox:v1:key-1:xyz',
     'secrets/a/kms': 'k8s:enc:kms:v1:vault:xyz',
@@ -99,10 +112,10 @@ test('lists every object that cannot be read, and reports malformed ones', async
     'configmaps/a/b': 'k8s\0\n\x09abc',
     'configmaps/a/c': { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'c', namespace: 'a' } },
   });
-  const { files, leftOut, unreadable, findings } = await extract(path, {});
+  const { files, leftOut, unreadable, verdict } = await extract(path, {});
   assert.deepEqual(Object.keys(files), ['04_configmaps_a_c.yaml']);
   assert.deepEqual(
-    unreadable.map(({ key, kind, reason }) => [key, kind, reason]),
+    unreadable.map(({ key, kind, reason }) => [key, kind, reason.split(':')[0]]),
     [
       ['/registry/configmaps/a/b', 'undecodable', 'it does not decode'],
       ['/registry/configmaps/a/text', 'undecodable', 'it does not decode'],
@@ -115,10 +128,7 @@ test('lists every object that cannot be read, and reports malformed ones', async
     leftOut.map(({ firstKey }) => firstKey),
     ['/registry/events/a/unneeded'],
   );
-  assert.deepEqual(
-    findings.map(({ code, where }) => [code, where.field]),
-    [['proto.malformed', '/registry/configmaps/a/b']],
-  );
+  assert.equal(verdict, 'partial');
 });
 
 test('lists an unreadable volume only if an extracted claim refers to it', async () => {
@@ -168,5 +178,89 @@ test('reports a loss if the input comes from a partial recovery', async () => {
   assert.deepEqual(
     (await extract(path, {})).findings.map(({ code }) => code),
     ['recover.loss'],
+  );
+});
+
+const backupWith = (writes: ObjectWrites): string =>
+  writeKubeBackup(join(folder, `state-${++count}.db`), writes);
+
+test('puts a definition where kubectl apply does not read it, also if it is selected', async () => {
+  const path = backupWith([WIDGET_DEFINITION, ['example.com/widgets/a/w', WIDGET]]);
+  const definition = 'definitions/01_customresourcedefinitions_widgets.example.com.yaml';
+  const needed = await extract(path, { kind: 'wg', name: 'w' });
+  assert.deepEqual(Object.keys(needed.files), ['10_widgets.example.com_a_w.yaml', definition]);
+  assert.deepEqual(
+    needed.next.map((command) => /kubectl (?:create|wait|apply --server-side)/.exec(command)?.[0]),
+    ['kubectl create', 'kubectl wait', 'kubectl apply --server-side'],
+  );
+  const selected = await extract(path, { kind: 'crd' });
+  assert.deepEqual(Object.keys(selected.files), [definition]);
+  assert.doesNotMatch(selected.next.join(), /apply/);
+});
+
+test('names the cluster-wide objects that refer to the manifests', async () => {
+  const binding = (namespace: string, role: string) =>
+    [
+      'ClusterRoleBinding',
+      { subjects: [{ kind: 'ServiceAccount', namespace, name: 'op' }], roleRef: { name: role } },
+    ] as const;
+  const writes: ObjectWrites = [
+    ['serviceaccounts/a/op', ['ServiceAccount']],
+    ['services/specs/a/hook', ['Service']],
+    ['clusterroles/own', ['ClusterRole']],
+    [
+      'clusterroles/view',
+      ['ClusterRole', { metadata: { labels: { 'kubernetes.io/bootstrapping': 'rbac-defaults' } } }],
+    ],
+    ['clusterrolebindings/first', binding('a', 'own')],
+    ['clusterrolebindings/other', binding('b', 'own')],
+    ['clusterrolebindings/second', binding('a', 'view')],
+    [
+      'validatingwebhookconfigurations/hook',
+      [
+        'ValidatingWebhookConfiguration',
+        { webhooks: [{ clientConfig: { service: { namespace: 'a', name: 'hook' } } }] },
+      ],
+    ],
+  ];
+  const path = backupWith(writes);
+  const names = ({ referrers }: Extracted): string[] => referrers.map((referrer) => referrer.split('/')[1]!);
+  const all = await extract(path, { namespace: 'a' });
+  assert.deepEqual(names(all), ['first', 'own', 'second', 'hook']);
+  assert.equal((await extract(path, { kind: all.referrers.join() })).fileCount, 4);
+  assert.deepEqual(
+    names(await extract(path, { namespace: 'a', missingFrom: backupWith(writes.slice(2, -1)) })),
+    ['hook'],
+  );
+});
+
+test('writes only what a newer input lacks, with the namespace if that is gone too', async () => {
+  const kept: ObjectWrites = [
+    ['namespaces/a', ['Namespace']],
+    ['secrets/a/kept', ['Secret']],
+  ];
+  const path = backupWith([
+    ...kept,
+    ['secrets/a/lost', ['Secret']],
+    ['namespaces/b', ['Namespace']],
+    ['secrets/b/lost', ['Secret']],
+  ]);
+  const { files } = await extract(path, { kind: 'secrets', missingFrom: backupWith(kept) });
+  assert.deepEqual(Object.keys(files), [
+    '00_namespaces_b.yaml',
+    '04_secrets_a_lost.yaml',
+    '04_secrets_b_lost.yaml',
+  ]);
+});
+
+test('is partial if the newer input is damaged, because its keys can look missing', async () => {
+  const missingFrom = backupWith([['namespaces/a', ['Namespace']]]);
+  writeFileSync(
+    missingFrom,
+    Buffer.concat([readFileSync(missingFrom).subarray(0, -32), Buffer.alloc(32, 1)]),
+  );
+  assert.equal(
+    (await extract(backupWith([['secrets/a/b', ['Secret']]]), { missingFrom })).verdict,
+    'partial',
   );
 });

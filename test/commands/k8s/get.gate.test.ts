@@ -3,23 +3,27 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Finding } from '../../../src/errors.ts';
 import { plainContext } from '../../../src/context.ts';
-import { k8sDump, type K8sDumpItem, type K8sDumpOptions } from '../../../src/commands/k8s/dump.ts';
+import { k8sGet, type K8sGetItem, type K8sGetOptions } from '../../../src/commands/k8s/get.ts';
+import { servedObject } from '../../../src/commands/k8s/served.ts';
 import { unpacked } from '../../support/fixtures.ts';
 import { type ExpectedKey, expectedKeys, kubernetesDatabase } from '../../support/kubernetes.ts';
 
-const REGISTRY = { registryPrefix: '/registry' };
+const REGISTRY = { registryPrefix: '/registry', showManagedFields: true };
 
-async function dump(path: string, options: K8sDumpOptions = {}): Promise<K8sDumpItem[]> {
-  const found: K8sDumpItem[] = [];
+async function dump(path: string, options: K8sGetOptions = {}): Promise<K8sGetItem[]> {
+  const found: K8sGetItem[] = [];
   const findings: Finding[] = [];
   const onFinding = (finding: Finding): void => void findings.push(finding);
-  const onItem = (item: K8sDumpItem): boolean => found.push(item) > 0;
-  await k8sDump(path, { ...REGISTRY, ...options, onFinding, onItem }, plainContext());
-  assert.deepEqual(findings, []);
+  const onItem = (item: K8sGetItem): boolean => found.push(item) > 0;
+  await k8sGet(path, { ...REGISTRY, ...options, onFinding, onItem }, plainContext());
+  assert.deepEqual(
+    findings.map(({ code }) => code),
+    found.flatMap(({ encoding }) => (encoding === 'encrypted' ? 'kube.encrypted' : [])),
+  );
   return found;
 }
 
-function assertSame(found: readonly K8sDumpItem[], expected: readonly ExpectedKey[]): void {
+function assertSame(found: readonly K8sGetItem[], expected: readonly ExpectedKey[]): void {
   const rows = expected.filter(({ key }) => key.startsWith('/registry/'));
   assert.deepEqual(
     found.map(({ key }) => key),
@@ -40,7 +44,11 @@ function assertSame(found: readonly K8sDumpItem[], expected: readonly ExpectedKe
     );
     assert.deepEqual(
       [item.apiVersion, item.object && item.kind, item.object],
-      [row.apiVersion ?? null, row.kind ?? null, row.object ?? null],
+      [
+        row.apiVersion ?? null,
+        row.kind ?? null,
+        row.object ? servedObject(row.object, { ...row, showManagedFields: true }) : null,
+      ],
       item.key,
     );
   }

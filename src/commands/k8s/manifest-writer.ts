@@ -1,0 +1,138 @@
+/** Writes the manifests of objects and of their prerequisites, and keeps the account of what has none. */
+import type { StagedDirectory } from '../../base/fs/staging.ts';
+import type { Context } from '../../context.ts';
+import { servedDefinition } from '../../format/kube/definition.ts';
+import { textAt } from '../../format/kube/members.ts';
+import type { RegistryKey } from '../../format/kube/registry.ts';
+import { qualifiedName } from '../../format/kube/resources.ts';
+import type { KubeValue } from '../../format/kube/value.ts';
+import type { JsonObject } from '../../format/proto/json-ids.ts';
+import { toYaml } from '../../format/yaml.ts';
+import { applyReady, reasonToLeaveOut } from './apply-ready.ts';
+import { PREREQUISITE_FOLDERS } from './apply-steps.ts';
+import { DEFINITIONS_FOLDER } from './catalog.ts';
+import type { DeletedKey } from './deleted-keys.ts';
+import { manifestName } from './manifest-name.ts';
+import { VOLUMES_FOLDER } from './missing-keys.ts';
+import type { KubeObjects, StoredObject } from './objects.ts';
+import { servedObject } from './served.ts';
+import { explainUnreadable, type Unreadable } from './unreadable.ts';
+import { judgeVolume, type LaterVolumes } from './volumes.ts';
+
+/** The objects that were skipped for one reason. */
+export interface LeftOut {
+  /** The reason in words. */
+  reason: string;
+  /** Number of objects. */
+  objectCount: number;
+  /** Key of the first of them. */
+  firstKey: string;
+}
+
+interface WriterOptions {
+  isApplyReady: boolean;
+  /** The keys that are known to be deleted since, if only those are extracted. */
+  gone: ReadonlyMap<string, DeletedKey> | undefined;
+  laterVolumes: LaterVolumes;
+  notice: Context['notice'];
+}
+
+export class ManifestWriter {
+  /** The objects that have a manifest, by key. */
+  readonly written = new Map<string, RegistryKey>();
+  readonly leftOut = new Map<string, LeftOut>();
+  readonly unreadable = new Map<string, Unreadable>();
+  readonly unknownFields = new Set<string>();
+  readonly definitions: string[] = [];
+  readonly keptVolumes: string[] = [];
+  prerequisiteCount = 0;
+  readonly #objects: KubeObjects;
+  readonly #staged: StagedDirectory;
+  readonly #options: WriterOptions;
+  /** Paths of the objects that the manifests need. */
+  readonly #needed = new Set<string>();
+
+  constructor(objects: KubeObjects, staged: StagedDirectory, options: WriterOptions) {
+    this.#objects = objects;
+    this.#staged = staged;
+    this.#options = options;
+  }
+
+  /** Writes the manifest of a selected object, unless it should not be applied. */
+  add(stored: StoredObject, value: KubeValue): void {
+    const { key, place, entry } = stored;
+    const { gone, isApplyReady } = this.#options;
+    if (gone?.get(entry.key)?.existsAgain) return this.#leaveOut(key, 'it exists again');
+    // For some objects, such as Events, the key alone shows that they are not needed.
+    const known = value.object ?? { metadata: { name: place.name } };
+    const reason = isApplyReady
+      ? reasonToLeaveOut(known, place, { isDeleted: gone !== undefined })
+      : undefined;
+    if (reason === undefined) this.#write(stored, value);
+    else this.#leaveOut(key, reason);
+  }
+
+  /** Writes the definitions, the retained volumes and the deleted namespaces that the manifests need. */
+  async addPrerequisites(): Promise<void> {
+    for (const path of this.#needed) {
+      await this.#objects.pacer.yieldIfDue();
+      const stored = this.#objects.find(path);
+      if (stored && !this.written.has(stored.key)) this.#write(stored, this.#objects.decode(stored));
+      if (!stored && path.startsWith(DEFINITIONS_FOLDER))
+        this.#options.notice?.(
+          `the input has no definition of ${path.slice(DEFINITIONS_FOLDER.length)}; the cluster needs one`,
+        );
+    }
+  }
+
+  #leaveOut(key: string, reason: string): void {
+    const { objectCount, firstKey } = this.leftOut.get(reason) ?? { objectCount: 0, firstKey: key };
+    this.leftOut.set(reason, { reason, objectCount: objectCount + 1, firstKey });
+  }
+
+  #write({ key, place, entry }: StoredObject, value: KubeValue): void {
+    const { object, unknownFields = [] } = value;
+    if (!object) return void this.unreadable.set(key, explainUnreadable(key, value));
+    this.#notePrerequisites(place);
+    const keepsVolume = place.kind === 'PersistentVolumeClaim' && this.#claimVolume(object);
+    // A volume can have been retained after the revision. With its old policy, it would be deleted with its claim.
+    const isKept = place.kind === 'PersistentVolume' && this.keptVolumes.includes(place.name);
+    const manifest = this.#options.isApplyReady
+      ? applyReady(servedDefinition(object), place, { keepsVolume: keepsVolume || isKept })
+      : servedObject(object, entry);
+    const folder = PREREQUISITE_FOLDERS.get(place.kind);
+    this.#staged.add(`${folder ?? '.'}/${manifestName(place)}`, Buffer.from(toYaml(manifest)));
+    this.written.set(key, place);
+    if (folder !== undefined) this.prerequisiteCount++;
+    if (place.kind === 'CustomResourceDefinition') this.definitions.push(place.name);
+    for (const field of unknownFields) this.unknownFields.add(field);
+    if (unknownFields.length > 0)
+      this.unreadable.set(key, { key, kind: 'unknown-fields', reason: 'written without its unknown fields' });
+  }
+
+  #notePrerequisites(place: RegistryKey): void {
+    if (place.kind === undefined && place.group) this.#needed.add(DEFINITIONS_FOLDER + qualifiedName(place));
+    const namespace = `namespaces/${place.namespace}`;
+    const isNamespaceGone = this.#options.gone?.get(this.#objects.toKey(namespace))?.existsAgain === false;
+    if (place.namespace !== undefined && isNamespaceGone) this.#needed.add(namespace);
+  }
+
+  /** Returns whether the claim can have its volume back. */
+  #claimVolume(claim: JsonObject): boolean {
+    const name = textAt(claim, 'spec.volumeName');
+    const stored = this.#objects.find(VOLUMES_FOLDER + name);
+    if (!stored) return false;
+    const value = this.#objects.decode(stored);
+    // The claim loses the name of a volume that may still hold its data.
+    if (!value.object) this.unreadable.set(stored.key, explainUnreadable(stored.key, value));
+    const fate = value.object && judgeVolume(value.object, this.#options.laterVolumes.get(name));
+    if (fate === 'taken')
+      this.#options.notice?.(
+        `another claim has the volume ${name} now, so the restored claim gets an empty one`,
+      );
+    if (fate !== 'kept') return false;
+    this.keptVolumes.push(name);
+    this.#needed.add(VOLUMES_FOLDER + name);
+    return true;
+  }
+}

@@ -1,0 +1,33 @@
+/** Explains why a stored value has no object. */
+import type { KubeValue } from '../../format/kube/value.ts';
+
+/** An object that cannot be read in full. */
+export interface Unreadable {
+  /** The key in etcd. */
+  key: string;
+  /** With `unknown-fields`, the manifest was written without those fields. Otherwise there is no manifest. */
+  kind: 'encrypted' | 'kms' | 'undecodable' | 'unknown-fields';
+  /** The cause in words. */
+  reason: string;
+}
+
+/** Returns why a value has no object. */
+export function explainUnreadable(key: string, value: KubeValue): Unreadable {
+  const { encoding, provider, keyName, apiVersion, kind, problem } = value;
+  if (encoding === 'encrypted') {
+    const reason = provider === undefined ? 'encrypted' : `encrypted by ${provider}, key ${keyName}`;
+    return { key, kind: provider === 'kms' ? 'kms' : 'encrypted', reason };
+  }
+  const isUnknownType = kind !== undefined && problem === undefined;
+  const reason = isUnknownType
+    ? `unknown type ${apiVersion} ${kind}`
+    : `it does not decode${problem ? `: ${problem}` : ''}`;
+  return { key, kind: 'undecodable', reason };
+}
+
+export const UNREADABLE_HINTS: Readonly<Record<Unreadable['kind'], string>> = {
+  encrypted: 'pass --encryption-config with a file that has the key',
+  kms: 'only an API server with the KMS plugin can decrypt; connect one to etcdkit serve',
+  undecodable: '--rev selects an earlier version, and k8s get -w jsonl shows what is stored',
+  'unknown-fields': 'use a newer etcdkit, or add the missing fields to the manifests',
+};

@@ -1,0 +1,72 @@
+/** Tests the commands that read a folder of backups as its newest backup. */
+import assert from 'node:assert/strict';
+import { mkdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { buildDatabase, put } from '../store/database-builder.ts';
+import { type CommandResult, runCommand } from '../support/command.ts';
+import { scratch } from '../support/scratch.ts';
+
+const OLD = buildDatabase({ records: [put(2, 'old')] });
+const NEW = buildDatabase({ records: [put(2, 'old'), put(3, 'new')] });
+
+/** Writes the files into the folder `b`, oldest first. Returns a function that runs a command beside it. */
+function prepare(
+  t: TestContext,
+  files: Record<string, Uint8Array>,
+): (line: string) => Promise<CommandResult> {
+  const directory = scratch(t);
+  for (const [i, [name, bytes]] of Object.entries(files).entries()) {
+    const path = join(directory, 'b', name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, bytes);
+    utimesSync(path, 1e9 + i, 1e9 + i);
+  }
+  return (line) => runCommand(line.split(' '), { directory });
+}
+
+test('a command that shows keys reads the newest backup, and names it once', async (t) => {
+  const run = prepare(t, { 'z.db': OLD, 'a.db': NEW });
+  const lists = ['kv', 'lease', 'member', 'meta'].map((group) => `${group} ls b`);
+  for (const line of [...lists, 'du b', 'diff b@2 b', 'diff b/z.db b']) {
+    const [folder, file] = [await run(line), await run(line.replaceAll(/ b(?=@|$)/g, ' b/a.db'))];
+    assert.deepEqual([folder.exitCode, folder.stdout], [file.exitCode, file.stdout], line);
+    assert.equal(folder.stderr, `b: reading b/a.db, the newest of 2 backups\n${file.stderr}`, line);
+  }
+});
+
+test('other commands refuse the folder', async (t) => {
+  const run = prepare(t, { 'z.db': OLD, 'a.db': NEW });
+  for (const line of ['status b', 'restore b --dry-run', 'kv restore b old --endpoints 127.0.0.1:1 --json']) {
+    const { exitCode, stdout, stderr } = await run(line);
+    assert.notEqual(exitCode, 0);
+    assert.match(stdout + stderr, /is a directory with 2 backups|kind\.unknown/, line);
+  }
+});
+
+test('a bad newest backup fails as it does by name', async (t) => {
+  const cut = NEW.subarray(0, 2 * 4096 + 100);
+  for (const [name, bytes] of [
+    ['a.db', cut],
+    ['a.db', new Uint8Array()],
+    ['a.db.gz', gzipSync(cut)],
+  ] as const) {
+    const run = prepare(t, { 'z.db': OLD, [name]: bytes });
+    for (const command of ['kv ls', 'du', 'diff b/z.db']) {
+      const [folder, file] = [await run(`${command} b`), await run(`${command} b/${name}`)];
+      assert.equal(folder.exitCode, 3);
+      assert.equal(folder.stderr.replace(/^b: reading .*\n/, ''), file.stderr);
+      if (bytes.length === 0) assert.match(folder.stderr, /may not be a good backup/);
+    }
+  }
+});
+
+test('refuses a folder of gardener, and names the later deltas below its parent', async (t) => {
+  const run = prepare(t, {
+    'v2/Full-00000000-00000003-1700000000': NEW,
+    'v2/Incr-00000004-00000005-1700000060': OLD,
+  });
+  assert.match((await run('kv ls b/v2')).stderr, /is a folder of gardener/);
+  assert.match((await run('kv ls b')).stderr, /reading .*lacks the writes of 1 later delta/);
+});
