@@ -1,30 +1,20 @@
 // A real kube-apiserver keeps running through the restore of the runbook, and its watchers see no revision twice.
 import assert from 'node:assert/strict';
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { json } from 'node:stream/consumers';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { commandsIn } from '../support/pages.ts';
 import { scratch } from '../support/scratch.ts';
 import { until } from '../support/wait.ts';
-import { cacheFolder } from './cache.ts';
-import { skipReason, snapshotSave } from './etcd.ts';
+import { ControlPlane, skipWithoutKubernetes as skip, TOKEN } from './control-plane.ts';
+import { snapshotSave } from './etcd.ts';
 import { newHosts } from './runbook-hosts.ts';
-import { freePorts } from './server.ts';
 
-const PACKAGE = 'kubernetes-server=1.34';
-const TOKEN = 'test-token';
 const CONFIG_MAPS = '/api/v1/namespaces/default/configmaps';
-
-const prefix = join(cacheFolder(), PACKAGE.replace('=', '-'));
-const program = join(prefix, 'bin', 'kube-apiserver');
-const canInstall = existsSync(program) || spawnSync('micromamba', ['--version']).status === 0;
 
 interface KubeObject {
   metadata: { name: string; resourceVersion: string };
@@ -32,31 +22,8 @@ interface KubeObject {
 
 type Call = (path: string, body?: object) => Promise<IncomingMessage>;
 
-async function startApiServer(t: TestContext, endpoints: readonly string[]): Promise<Call> {
-  if (!existsSync(program))
-    execFileSync('micromamba', ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', PACKAGE]);
-  const cwd = scratch(t);
-  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  writeFileSync(join(cwd, 'key.pem'), privateKey.export({ type: 'sec1', format: 'pem' }));
-  writeFileSync(join(cwd, 'tokens.csv'), `${TOKEN},admin,1,system:masters\n`);
-  const [port] = await freePorts(1);
-  const flags = {
-    'etcd-servers': endpoints.join(','),
-    'bind-address': '127.0.0.1',
-    'advertise-address': '192.0.2.1',
-    'secure-port': port,
-    'cert-dir': 'certificates',
-    'token-auth-file': 'tokens.csv',
-    'service-account-issuer': 'https://test',
-    'service-account-key-file': 'key.pem',
-    'service-account-signing-key-file': 'key.pem',
-    'service-cluster-ip-range': '10.0.0.0/24',
-  };
-  const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  const child = spawn(program, args, { cwd, stdio: 'ignore' });
-  t.after(() => child.kill('SIGKILL'));
+function connect({ port }: ControlPlane): Call {
   return async (path, body) => {
-    assert.equal(child.exitCode, null, 'kube-apiserver has exited');
     const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' };
     const method = body ? 'POST' : 'GET';
     const call = request({ host: '127.0.0.1', port, path, method, headers, rejectUnauthorized: false });
@@ -95,17 +62,14 @@ class Informer {
   }
 }
 
-const skip = skipReason('3.6') || (!canInstall && 'needs micromamba');
-
 test('kube-apiserver and its watchers survive the restore of the runbook', { skip }, async (t) => {
   const hosts = await newHosts(scratch(t), ['a', 'b', 'c']);
   const first = hosts[0]!;
   t.after(() => Promise.all(hosts.map(async (host) => await host.server?.kill())));
   await Promise.all(hosts.map((host) => host.start()));
-  const call = await startApiServer(
-    t,
-    hosts.map(({ etcd }) => etcd.endpoint),
-  );
+  const endpoints = hosts.map(({ etcd }) => etcd.endpoint);
+  using plane = await ControlPlane.start(scratch(t), endpoints);
+  const call = connect(plane);
   const create = (name: string): Promise<void> =>
     until(async () => {
       const response = await call(CONFIG_MAPS, { metadata: { name } }).catch(() => undefined);

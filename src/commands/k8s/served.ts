@@ -16,7 +16,7 @@ export function servedObject(
 ): JsonObject {
   const { managedFields, ...metadata } = membersOf(object['metadata']);
   return {
-    ...withTypedTemplates(servedDefinition(object)),
+    ...withClaimPhase(withTypedTemplates(servedDefinition(object))),
     metadata: {
       ...metadata,
       ...(showManagedFields && managedFields !== undefined ? { managedFields } : {}),
@@ -32,4 +32,10 @@ function withTypedTemplates(object: JsonObject): JsonObject {
   const type = { apiVersion: 'v1', kind: 'PersistentVolumeClaim' };
   const volumeClaimTemplates = itemsOf(spec['volumeClaimTemplates']).map((claim) => ({ ...type, ...claim }));
   return { ...object, spec: { ...spec, volumeClaimTemplates } };
+}
+
+/** Adds the phase of a claim that was never bound, which is stored without one. */
+function withClaimPhase(object: JsonObject): JsonObject {
+  if (object['kind'] !== 'PersistentVolumeClaim') return object;
+  return { ...object, status: { phase: 'Pending', ...membersOf(object['status']) } };
 }
