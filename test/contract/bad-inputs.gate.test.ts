@@ -80,6 +80,9 @@ const FORMS: Record<string, (folder: string) => string | undefined> = {
   },
 };
 
+/** The servers print no JSON, and `member install` needs a host. */
+const EXEMPT = ['serve', 'k8s serve', 'member install'];
+
 const SAMPLE_INPUT = /\.(?:db|etcd|snap)$|^\/var\/lib\/etcd$/;
 
 /** Returns the first example that has an input and needs no server, with its paths below the working directory. */
@@ -94,7 +97,7 @@ function lineOf({ name, examples, flags }: Command): { argv: string[]; form: str
       .map((word) => (word === "''" ? '' : word));
     const isOutput = (at: number): boolean => outputFlags.includes(words[at - 1]!);
     const sample = words.find((word, at) => SAMPLE_INPUT.test(word) && !isOutput(at));
-    if (!sample || words.includes('--endpoints') || ['serve', 'member install'].includes(name)) continue;
+    if (!sample || words.includes('--endpoints') || EXEMPT.includes(name)) continue;
     const argv = words.map((word, at) =>
       isOutput(at) ? basename(word) : SAMPLE_INPUT.test(word) ? INPUT : word,
     );

@@ -67,8 +67,8 @@ test('every inspection command has a case', () => {
   const missing = COMMAND_NAMES.filter((name) => nouns.has(name.split(' ')[0]!));
   assert.deepEqual(
     missing.filter((name) => !isTested(name)),
-    // These need a server or a host. `test/oracle/kv-restore.test.ts` checks that the input of the first is unchanged.
-    ['kv restore', 'member replace', 'member stop', 'member start', 'member install'],
+    // These need a server, a host or a client. `test/oracle/kv-restore.test.ts` checks that the input of the first is unchanged.
+    ['kv restore', 'member replace', 'member stop', 'member start', 'member install', 'k8s serve'],
   );
 });
 
@@ -78,7 +78,7 @@ test('a long listing exits quietly when stdout is closed', () => {
   for (const line of [
     "kv get FILE '' --prefix",
     'kv events FILE -w jsonl',
-    'k8s get FILE -w jsonl',
+    'k8s get FILE all,crd,nodes -w jsonl',
     'db page FILE --all',
   ]) {
     const command = `"${process.execPath}" "${BIN}" ${line.replace('FILE', `"${file}"`)}`;

@@ -57,8 +57,8 @@ const EXEMPT = [
   'member stop',
   'member start',
   'member install',
-  'serve',
   'k8s serve',
+  'serve',
   'version',
   'completion',
 ];

@@ -25,6 +25,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
     'is covered by backup-kills.test.ts and commands/backup/backup.gate.test.ts; its names differ between worlds',
   ctl: 'writes only in `ctl snapshot save`, which is the case "save from a running server"',
   drill: 'writes a disposable directory with restore, which has cases',
+  'k8s serve': 'writes only a temporary kubeconfig',
   'member install': 'needs a host, and test/hosts kills it after each step',
   'member replace': 'needs a cluster, and test/hosts kills it after each step',
   'member start': ONLY_SERVICE,

@@ -50,7 +50,7 @@ describe('the CLI without node_modules', () => {
     [['snapshot', 'status', snap, '-w', 'json'], 0],
     [['snapshot', 'status', snap, '-w', 'table', '--compat', '3.5'], 0],
     [['hashkv', snap, '-w', 'fields'], 0],
-    [['k8s', 'dump', cluster], 0],
+    [['k8s', 'get', cluster, 'all', '-w', 'jsonl'], 0],
     [['snapshot', 'verify', snap, '--quick'], 0],
     [['snapshot', 'status', '/nonexistent/file'], 1],
     [['no-such-command'], 2],

@@ -11,7 +11,7 @@ import { goldenFiles, parseGolden } from '../support/golden.ts';
 const WIDTH = 100;
 /** Commands whose standard output is stored data, or has the format of another tool. */
 const PRINTS_DATA =
-  /^(?:db\/|k8s\/(?:dump|encryption|get|kinds|ls)|kv\/(?:events|get|history)|snap\/|wal\/(?:dump|explain))/;
+  /^(?:db\/|k8s\/(?:encryption|get|incident)|kv\/(?:events|get|history)|snap\/|wal\/(?:dump|explain))/;
 const COMMAND = /^ +(?:etcd|etcdkit|etcdctl|kubectl|sed|mv) /;
 /** JSON, `fields`, `table`, metrics, a line of the log, and a row that ends in a key. */
 const DATA = /^(?:[[{"+|]|,"|etcdkit_|<time>\t)| {2}\/registry\/\S+$/;

@@ -29,7 +29,7 @@ test('decrypts for k8s, kv history and diff, and never prints a key', async (t) 
   const get = ['k8s', 'get', database, 'secret', 'vault-token'];
   const commands = [
     get,
-    ['k8s', 'dump', database, 'secrets'],
+    ['k8s', 'get', database, 'secrets', '-w', 'jsonl'],
     ['kv', 'history', database, KEY, '--diff'],
     ['diff', `${database}@200`, database, '--values', '--under', KEY],
   ];

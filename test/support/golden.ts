@@ -109,7 +109,7 @@ if (require('node:worker_threads').isMainThread && process.argv[1]?.startsWith(_
 `;
 
 /** Matches a script with a background job, or in which etcdkit passes its own descriptors to another program. */
-const NEEDS_PROCESSES = /(?<![&>])&(?![&\d-])|-command\b|--stream-decoder/;
+const NEEDS_PROCESSES = /(?<![&>])&(?![&\d-])|-command\b|--stream-decoder|k8s serve/;
 /** Matches a command that unpacks a fixture. Copying the result is much faster. */
 const UNPACKING = /\btar -?xzf ((?:datadir|kubernetes|tail|wal)\/\S+\.tar\.gz)(?= *(?:&&|;|$))/gm;
 

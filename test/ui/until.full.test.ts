@@ -60,7 +60,6 @@ const READERS = [
   ['kv', 'ls', BACKUP],
   ['kv', 'history', BACKUP, NAMESPACE],
   ['k8s', 'get', BACKUP],
-  ['k8s', 'kinds', BACKUP],
   ['k8s', 'get', BACKUP, 'pods/db-0', '-n', 'shop'],
 ];
 

@@ -59,8 +59,10 @@ export class Selection {
 
   /** The kind and the name, if the selection names one object. */
   get single(): { word: string; name: string } | undefined {
-    const [{ word = '', name = undefined } = {}, ...others] = this.#terms;
-    return name === undefined || others.length > 0 ? undefined : { word, name };
+    const [first, ...others] = this.#terms;
+    return first?.name === undefined || others.length > 0
+      ? undefined
+      : { word: first.word, name: first.name };
   }
 
   /** Whether the kinds stand for more than one resource. */
