@@ -157,6 +157,30 @@ async function settledUse(server: EtcdServer): Promise<number> {
   }
 }
 
+/** Creates the backup of a single member that was written as Kubernetes writes. */
+export async function makeKubernetesBackup(
+  targetPath: string,
+  { sizeBytes = 900e6, seed = 1 }: Pick<BenchDatabaseOptions, 'sizeBytes' | 'seed'>,
+): Promise<void> {
+  const scratch = mkdtempSync(join(dirname(targetPath), 'bench-making-'));
+  try {
+    const server = await startEtcd('3.6', {
+      dataDir: join(scratch, 'data'),
+      unsafeNoFsync: true,
+      args: [QUOTA],
+    });
+    try {
+      const objectCount = Math.round(sizeBytes / FILE_BYTES_PER_OBJECT);
+      await writeAsKubernetes(server.endpoint, { objectCount, seed });
+      await snapshotSave(server, targetPath);
+    } finally {
+      await server.stop();
+    }
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
 /** Creates `a.etcd`, `b.etcd` and `c.etcd` in a folder: the stopped members of a cluster that was written as Kubernetes writes. */
 export async function makeBenchMembers(
   folder: string,

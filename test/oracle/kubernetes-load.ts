@@ -3,8 +3,9 @@ import { createHash } from 'node:crypto';
 import { Client } from '../../src/client/client.ts';
 import { COMPARE_TARGET } from '../../src/format/proto/rpcpb.ts';
 import { Random } from '../support/mutate.ts';
+import { type ObjectIdentity, Templates } from './kubernetes-templates.ts';
 
-/** The kinds of objects, with the smallest and the largest size of a value in bytes. */
+/** The kinds of objects, with the smallest and the largest size of a value in bytes. A larger template keeps its size. */
 const KINDS = [
   ['pods', 5000, 10_000],
   ['configmaps', 300, 6300],
@@ -33,16 +34,25 @@ const STEADY: Mix = { renewals: 0.45, updates: 0.4, deletions: 0.075 };
 /** Number of steady writes, and of writes between two compactions, for each object. */
 const [STEADY_WRITES_PER_OBJECT, WRITES_PER_COMPACTION_AND_OBJECT] = [0.55, 0.2];
 
-interface StoredObject {
+interface StoredKey {
   key: Buffer;
-  sizeBytes: number;
   isEvent?: boolean;
   /** 0 before the first write. */
   modRevision: number;
 }
 
+interface StoredObject extends StoredKey, ObjectIdentity {
+  sizeBytes: number;
+}
+
+function newObject(identity: ObjectIdentity, sizeBytes: number): StoredObject {
+  const { resource, namespace, name } = identity;
+  const key = Buffer.from(`/registry/${resource}/${namespace}/${name}`);
+  return { ...identity, key, sizeBytes, isEvent: resource === 'events', modRevision: 0 };
+}
+
 interface Write {
-  object: StoredObject;
+  object: StoredKey;
   /** Undefined for a deletion. */
   value: Buffer | undefined;
 }
@@ -52,24 +62,23 @@ class Workload {
   readonly objects: StoredObject[] = [];
   readonly #nodeLeases: StoredObject[];
   readonly #random: Random;
-  readonly #bytes: Buffer;
+  readonly #templates = new Templates();
+  readonly #filler: string;
   #createdCount = 0;
 
   constructor(seed: number) {
     this.#random = new Random(seed);
-    this.#bytes = createHash('shake256', { outputLength: 1 << 22 })
+    this.#filler = createHash('shake256', { outputLength: 3 << 20 })
       .update(`${seed}`)
-      .digest();
-    this.#nodeLeases = Array.from({ length: NODE_COUNT }, (_, i) => ({
-      key: Buffer.from(`/registry/leases/kube-node-lease/node-${i}`),
-      sizeBytes: NODE_LEASE_BYTES,
-      modRevision: 0,
-    }));
+      .digest('base64');
+    this.#nodeLeases = Array.from({ length: NODE_COUNT }, (_, i) =>
+      newObject({ resource: 'leases', namespace: 'kube-node-lease', name: `node-${i}` }, NODE_LEASE_BYTES),
+    );
   }
 
   /** Returns writes of different keys, which can run concurrently. */
   nextBatch(mix: Mix): Write[] {
-    const batch = new Map<StoredObject, Write>();
+    const batch = new Map<StoredKey, Write>();
     while (batch.size < WRITES_AT_ONCE) {
       const write = this.#next(mix);
       batch.set(write.object, write);
@@ -89,21 +98,18 @@ class Workload {
   }
 
   #create(): StoredObject {
-    const [kind, sizeMin, sizeMax] = KINDS[this.#createdCount++ % KINDS.length]!;
-    const name = (Math.imul(this.#createdCount, 0x9e3779b1) >>> 0).toString(16);
-    const object = {
-      key: Buffer.from(`/registry/${kind}/namespace-${this.#random.below(NAMESPACE_COUNT)}/workload-${name}`),
-      sizeBytes: sizeMin + this.#random.below(sizeMax - sizeMin),
-      isEvent: kind === 'events',
-      modRevision: 0,
-    };
+    const [resource, sizeMin, sizeMax] = KINDS[this.#createdCount++ % KINDS.length]!;
+    const name = `workload-${(Math.imul(this.#createdCount, 0x9e3779b1) >>> 0).toString(16)}`;
+    const namespace = `namespace-${this.#random.below(NAMESPACE_COUNT)}`;
+    const object = newObject({ resource, namespace, name }, sizeMin + this.#random.below(sizeMax - sizeMin));
     this.objects.push(object);
     return object;
   }
 
   #put(object: StoredObject): Write {
-    const start = this.#random.below(this.#bytes.length - object.sizeBytes);
-    return { object, value: this.#bytes.subarray(start, start + object.sizeBytes) };
+    const start = this.#random.below(this.#filler.length - object.sizeBytes);
+    const filler = this.#filler.slice(start, start + object.sizeBytes);
+    return { object, value: this.#templates.encode(object, filler) };
   }
 }
 
@@ -132,7 +138,7 @@ export async function writeAsKubernetes(
   const client = new Client({ endpoints: [endpoint] });
   const workload = new Workload(seed);
   const batchesPerCompaction = Math.ceil((objectCount * WRITES_PER_COMPACTION_AND_OBJECT) / WRITES_AT_ONCE);
-  const mark: StoredObject = { key: Buffer.from('compact_rev_key'), sizeBytes: 0, modRevision: 0 };
+  const mark: StoredKey = { key: Buffer.from('compact_rev_key'), modRevision: 0 };
   let [batchCount, lease] = [0, 0n];
   const writeBatch = async (mix: Mix): Promise<void> => {
     if (batchCount++ % BATCHES_PER_LEASE === 0)
