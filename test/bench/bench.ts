@@ -4,6 +4,7 @@
  *   npm run bench -- [--table core|others|growth] [--only NAME] [--size MB]
  *                    [--shape compacted|live|many|many-compacted] [--file BACKUP] [--runs N] [--cold]
  *   npm run bench -- --table member [--only NAME] [--size MB | --members FOLDER] [--baseline CHECKOUT] [--runs N] [--cold]
+ *   npm run bench -- --table kubectl [--size MB | --file BACKUP] [--runs N] [--cold]
  *
  * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
  * `--baseline` takes another built checkout of etcdkit, which is measured beside this one and gives the floor.
@@ -19,6 +20,7 @@ import { freeMemberPorts } from '../oracle/server.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
 import { type Job, jobs } from './jobs.ts';
+import { kubectlTable, kubernetesBackup } from './kubectl-table.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
 import { memberTable } from './member-table.ts';
 import { kubernetesMembers, unappliedDirectory } from './recovery-inputs.ts';
@@ -151,9 +153,25 @@ async function runOnMembers(): Promise<void> {
   }
 }
 
-const isMember = values.table === 'member';
-if (!isMember && !Object.hasOwn(TABLES, values.table))
-  throw new TypeError(`there is no table ${values.table}`);
-for (const name of isMember ? (['shape', 'file'] as const) : (['members', 'baseline'] as const))
-  if (values[name] !== undefined) throw new TypeError(`the table ${values.table} does not take --${name}`);
-await (isMember ? runOnMembers() : runOnBackups(values.table as keyof typeof TABLES));
+async function runKubectl(): Promise<void> {
+  const backup = resolve(values.file ?? (await kubernetesBackup(Number(values.size ?? 900))));
+  const runs = Number(values.runs ?? 3);
+  say(titleOf(backup, runs));
+  say(await kubectlTable(backup, { runs, setCache }));
+}
+
+function rejectOptions(...names: Array<keyof typeof values>): void {
+  for (const name of names)
+    if (values[name]) throw new TypeError(`the table ${values.table} does not take --${name}`);
+}
+
+if (values.table === 'member') {
+  rejectOptions('shape', 'file');
+  await runOnMembers();
+} else if (values.table === 'kubectl') {
+  rejectOptions('shape', 'only', 'members', 'baseline');
+  await runKubectl();
+} else if (Object.hasOwn(TABLES, values.table)) {
+  rejectOptions('members', 'baseline');
+  await runOnBackups(values.table as keyof typeof TABLES);
+} else throw new TypeError(`there is no table ${values.table}`);
