@@ -46,6 +46,9 @@ ${defineKind('Gadget', ['size'])}
 ${createResource('Robot', 'plant')}
 ${createResource('Robot', 'pay')}
 ${createResource('Gadget', 'shop')}
+kubectl create serviceaccount ci -n shop
+kubectl create secret generic ci-token -n shop --type kubernetes.io/service-account-token --dry-run=client -o yaml |
+  kubectl annotate --local -f - -o yaml kubernetes.io/service-account.name=ci | kubectl create -f -
 helm create chart
 head -c 225000 /dev/urandom | base64 -w0 > dashboards.txt
 kubectl create configmap dashboards --from-file dashboards.txt --dry-run=client -o yaml > chart/templates/dashboards.yaml
@@ -97,7 +100,7 @@ describe('the way back from an older backup', { skip }, () => {
   test('brings back a namespace with a release of 300 kB, and keeps a newer definition', async () => {
     const show = `helm get values release -n shop
       kubectl get cm dashboards -n shop -o 'jsonpath={.data}'
-      kubectl get deploy,svc,gadgets -n shop -o name`;
+      kubectl get deploy,svc,gadgets,secrets -n shop -o name`;
     const shown = await run(show);
     assert.ok(shown.length > 300_000);
     await run(`kubectl delete namespace shop\n${defineKind('Gadget', ['size', 'color'])}`);

@@ -86,7 +86,7 @@ function listRows({ wholeNamespace, objects }: Incident, isVerbose: boolean): Re
 export function compactionLines({ compactRevision, oldestAt, next }: K8sDeletedResult): string {
   if (next.length === 0) return '';
   const time = oldestAt === null ? '' : `, about ${secondText(oldestAt)}`;
-  const text = `The history is compacted up to revision ${compactRevision}${time}. Read what was deleted before that from an older backup, or a folder of them`;
+  const text = `The history is compacted up to revision ${compactRevision}${time}. Read what was deleted before that from an older backup`;
   return (
     stepLines(text, next[0]) +
     stepLines('For an object that is in no backup, see "etcdkit runbook deleted-namespace"')

@@ -39,6 +39,10 @@ const FLAGS = {
 
 const STATUSES = { complete: 'good', partial: 'damage', empty: 'failed' } as const;
 
+/** Server-side apply rejects a duplicate variable or port, and a field that a newer definition has dropped. */
+const REFUSED_FILE_ADVICE = 'If a file is rejected as invalid, use kubectl create --validate=warn -f on it';
+const HELM_ADVICE = 'kubectl then owns the fields, so give the next upgrade of Helm 4 --server-side=false';
+
 export const k8sExtractCommand = defineOperation({
   name: 'k8s extract',
   summary: 'Write Kubernetes objects as manifests, one file each',
@@ -97,6 +101,8 @@ function extractText(result: K8sExtractResult, { flags }: CommandCall<typeof FLA
   text += referrers.map((referrer, at) => dataLine(at === 0 ? 'related' : '', referrer)).join('');
   const steps = flags['apply-ready'] ? planApplySteps(result) : [];
   text += steps.map(({ purpose, command }) => stepLines(purpose, command)).join('');
+  if (steps.length > 0 && fileCount > result.prerequisiteCount) text += stepLines(REFUSED_FILE_ADVICE);
+  if (steps.length > 0 && result.helmObjectCount > 0) text += stepLines(HELM_ADVICE);
   if (steps.length > 0 && !isOnlyDeleted && missingFrom === undefined)
     text += stepLines(
       `That also sets objects that still exist back to this state, or reports a conflict. To leave them alone, extract with ${flagText('missing-from')} and a current backup`,

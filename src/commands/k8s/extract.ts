@@ -51,6 +51,8 @@ export interface K8sExtractResult {
   definitions: readonly string[];
   /** Number of manifests in the folders `definitions` and `volumes`. They must be created, and never applied. */
   prerequisiteCount: number;
+  /** Number of manifests of objects that Helm manages. */
+  helmObjectCount: number;
   /** Retained volumes that the extracted claims refer to. */
   keptVolumes: readonly string[];
   /** Cluster-wide objects that refer to the manifests but have none, such as `clusterroles.rbac.authorization.k8s.io/a`. */
@@ -125,6 +127,7 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
     verdict: isPartial ? 'partial' : written.size > 0 ? 'complete' : 'empty',
     revision: state.revision,
     ...manifests,
+    helmObjectCount: writer.helmObjectCount,
     leftOut: [...leftOut.values()],
     unreadable: [...unreadable.values()],
     unknownFields: [...unknownFields],

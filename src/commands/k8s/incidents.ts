@@ -113,8 +113,8 @@ export function planIncidents(found: readonly DeletedObject[], source: CommandSo
       ];
       return sh`etcdkit k8s extract ${words} -o ${argument(nameDirectory(group, `${at}${suffix}`))}`;
     };
-    // Only the command for a container that is gone, or going, takes all of it. Any other leaves the live objects alone.
-    const filter = isWhole && !first.existsAgain ? [] : (source.missingFrom ?? sh`--deleted`);
+    // A container that is going still has objects without a tombstone. Any other command leaves the live objects alone.
+    const filter = source.missingFrom ?? (isWhole && !first.existsAgain ? [] : sh`--deleted`);
     const hasEarlier = recreated.length > 0 && !source.missingFrom;
     return {
       ...group,

@@ -17,8 +17,9 @@ const ORDER: ReadonlyArray<readonly string[]> = [
     'ingressclasses',
     'deviceclasses',
   ],
-  ['networkpolicies', 'limitranges'],
-  ['serviceaccounts', 'configmaps', 'secrets'],
+  // A controller deletes the Secret with a token if its account is absent.
+  ['networkpolicies', 'limitranges', 'serviceaccounts'],
+  ['configmaps', 'secrets'],
   ['clusterroles', 'roles'],
   ['clusterrolebindings', 'rolebindings'],
   ['persistentvolumes'],

@@ -5,6 +5,7 @@ import { servedDefinition } from '../../format/kube/definition.ts';
 import { textAt } from '../../format/kube/members.ts';
 import type { RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
+import { parseSelector } from '../../format/kube/selector.ts';
 import type { KubeValue } from '../../format/kube/value.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { toYaml } from '../../format/yaml.ts';
@@ -13,7 +14,7 @@ import { PREREQUISITE_FOLDERS } from './apply-steps.ts';
 import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
 import { manifestName } from './manifest-name.ts';
-import { VOLUMES_FOLDER } from './missing-keys.ts';
+import { NAMESPACES_FOLDER, VOLUMES_FOLDER } from './missing-keys.ts';
 import type { KubeObjects, StoredObject } from './objects.ts';
 import { servedObject } from './served.ts';
 import { explainUnreadable, type Unreadable } from './unreadable.ts';
@@ -29,6 +30,8 @@ export interface LeftOut {
   firstKey: string;
 }
 
+const VOLUME_LOSSES = { taken: 'has another claim now', deleted: 'is deleted with its claim' };
+
 interface WriterOptions {
   isApplyReady: boolean;
   /** The keys that are known to be deleted since, if only those are extracted. */
@@ -36,6 +39,8 @@ interface WriterOptions {
   laterVolumes: LaterVolumes;
   notice: Context['notice'];
 }
+
+const isManagedByHelm = parseSelector('app.kubernetes.io/managed-by=Helm');
 
 export class ManifestWriter {
   /** The objects that have a manifest, by key. */
@@ -46,6 +51,7 @@ export class ManifestWriter {
   readonly definitions: string[] = [];
   readonly keptVolumes: string[] = [];
   prerequisiteCount = 0;
+  helmObjectCount = 0;
   readonly #objects: KubeObjects;
   readonly #staged: StagedDirectory;
   readonly #options: WriterOptions;
@@ -104,6 +110,7 @@ export class ManifestWriter {
     this.#staged.add(`${folder ?? '.'}/${manifestName(place)}`, Buffer.from(toYaml(manifest)));
     this.written.set(key, place);
     if (folder !== undefined) this.prerequisiteCount++;
+    if (isManagedByHelm(object)) this.helmObjectCount++;
     if (place.kind === 'CustomResourceDefinition') this.definitions.push(place.name);
     for (const field of unknownFields) this.unknownFields.add(field);
     if (unknownFields.length > 0)
@@ -112,7 +119,7 @@ export class ManifestWriter {
 
   #notePrerequisites(place: RegistryKey): void {
     if (place.kind === undefined && place.group) this.#needed.add(DEFINITIONS_FOLDER + qualifiedName(place));
-    const namespace = `namespaces/${place.namespace}`;
+    const namespace = NAMESPACES_FOLDER + place.namespace;
     const isNamespaceGone = this.#options.gone?.get(this.#objects.toKey(namespace))?.existsAgain === false;
     if (place.namespace !== undefined && isNamespaceGone) this.#needed.add(namespace);
   }
@@ -126,9 +133,9 @@ export class ManifestWriter {
     // The claim loses the name of a volume that may still hold its data.
     if (!value.object) this.unreadable.set(stored.key, explainUnreadable(stored.key, value));
     const fate = value.object && judgeVolume(value.object, this.#options.laterVolumes.get(name));
-    if (fate === 'taken')
+    if (this.#options.isApplyReady && fate && fate !== 'kept')
       this.#options.notice?.(
-        `another claim has the volume ${name} now, so the restored claim gets an empty one`,
+        `the claim ${textAt(claim, 'metadata.name')} gets an empty volume, because ${name} ${VOLUME_LOSSES[fate]}`,
       );
     if (fate !== 'kept') return false;
     this.keptVolumes.push(name);

@@ -1,10 +1,13 @@
 /** Compares two inputs: finds the objects that the older one has and the newer one lacks. */
 import type { Context } from '../../context.ts';
+import { qualifiedName } from '../../format/kube/resources.ts';
 import type { JsonObject } from '../../format/proto/json-ids.ts';
 import { deleteRequestTime } from '../../replay/deletion.ts';
+import { DEFINITIONS_FOLDER } from './catalog.ts';
 import type { DeletedKey } from './deleted-keys.ts';
 import { type KubeObjects, type KubeOptions, readObjects, type StoredObject } from './objects.ts';
 
+export const NAMESPACES_FOLDER = 'namespaces/';
 export const VOLUMES_FOLDER = 'persistentvolumes/';
 
 /** The option of the functions that compare with a newer input. */
@@ -34,7 +37,10 @@ export function withoutNewer<Options extends MissingOptions>(options: Options): 
   return options.missingFrom === undefined ? options : { ...options, walDir: undefined };
 }
 
-/** Opens the newer input, and compares the keys. A container also counts if it is terminating, or was created again. */
+/**
+ * Opens the newer input, and compares the keys. A terminating container counts as missing, and so do its objects. One
+ * that was created again is marked.
+ */
 export async function compareWithNewer(
   older: KubeObjects,
   {
@@ -55,6 +61,7 @@ export async function compareWithNewer(
       );
     await newer.checkDigest();
     const keys: Comparison['keys'] = new Map();
+    const terminating = listTerminating(newer);
     const candidates = newer.live();
     let candidate = candidates.next().value;
     for (const stored of older.live()) {
@@ -62,7 +69,8 @@ export async function compareWithNewer(
       const wanted = older.path(stored);
       while (candidate && newer.path(candidate) < wanted) candidate = candidates.next().value;
       const twin = candidate && newer.path(candidate) === wanted ? candidate : undefined;
-      const isTerminating = twin !== undefined && hasBegunToTerminate(newer, twin);
+      const isTerminating =
+        twin !== undefined && listContainers(older, stored).some((path) => terminating.has(path));
       const existsAgain = twin !== undefined && !isTerminating && isRecreatedContainer(stored, twin);
       if (!twin || isTerminating || existsAgain) keys.set(stored.entry.key, { existsAgain, isTerminating });
     }
@@ -74,8 +82,23 @@ export async function compareWithNewer(
   });
 }
 
-function hasBegunToTerminate(objects: KubeObjects, stored: StoredObject): boolean {
-  return isContainer(stored.place) && deleteRequestTime(objects.decode(stored).object) !== undefined;
+/** Returns the paths of the containers whose deletion has begun. */
+function listTerminating(objects: KubeObjects): Set<string> {
+  const paths = new Set<string>();
+  for (const folder of [NAMESPACES_FOLDER, DEFINITIONS_FOLDER])
+    for (const stored of objects.live(folder))
+      if (deleteRequestTime(objects.decode(stored).object) !== undefined) paths.add(objects.path(stored));
+  return paths;
+}
+
+/** Returns the paths whose deletion would remove an object: its own, its namespace and its definition. */
+function listContainers(objects: KubeObjects, stored: StoredObject): string[] {
+  const { place } = stored;
+  return [
+    objects.path(stored),
+    NAMESPACES_FOLDER + (place.namespace ?? ''),
+    DEFINITIONS_FOLDER + qualifiedName(place),
+  ];
 }
 
 function isRecreatedContainer(old: StoredObject, now: StoredObject): boolean {

@@ -42,6 +42,9 @@ export async function serveObjects(
       kubeconfig: listener.kubeconfig,
     };
     const [checked, served] = await Promise.allSettled([objects.checkDigest(), options.onItem(endpoint)]);
+    // k9s does not show warnings.
+    if (api.firstWarning)
+      context.notice?.(`Warning: not every object was served in full: ${api.firstWarning}`);
     for (const outcome of [served, checked]) if (outcome.status === 'rejected') throw outcome.reason;
   });
 }

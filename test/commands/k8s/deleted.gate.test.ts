@@ -317,6 +317,25 @@ test('takes a namespace that is terminating in the newer input for deleted', asy
   assert.deepEqual(extractOnly(t, incidents), ['a', 'held']);
 });
 
+test('gives a claim of a deleted namespace the volume that only the newer input retains', async (t) => {
+  const directory = scratch(t);
+  const volume = (persistentVolumeReclaimPolicy: string): ObjectWrites[number] => [
+    'persistentvolumes/disk',
+    [
+      'PersistentVolume',
+      { spec: { persistentVolumeReclaimPolicy, claimRef: { namespace: 'a', name: 'data' } } },
+    ],
+  ];
+  const old = writeKubeBackup(join(directory, 'old.db'), [
+    ['namespaces/a', ['Namespace']],
+    ['persistentvolumeclaims/a/data', ['PersistentVolumeClaim', { spec: { volumeName: 'disk' } }]],
+    volume('Delete'),
+  ]);
+  const missingFrom = writeKubeBackup(join(directory, 'now.db'), [volume('Retain')]);
+  const { incidents } = await k8sDeleted(old, { missingFrom }, plainContext());
+  assert.deepEqual(extractOnly(t, incidents), ['a', 'data', 'disk']);
+});
+
 test('exits with 3 from every command for an object that does not decode', async (t) => {
   const directory = scratch(t);
   const writes: ObjectWrites = [

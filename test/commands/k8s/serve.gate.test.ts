@@ -143,7 +143,8 @@ test('warns of each object that it cannot show, whatever the selector', async (t
     ['secrets/a/locked', 'k8s:enc:aescbc:v1:key1:xyz'],
     ['secrets/a/plain', ['Secret']],
   ]);
-  const { call } = await startApi(t, path);
+  const notices: string[] = [];
+  const { call, server } = await startApi(t, path, { onNotice: (text) => void notices.push(text) });
   const { warning } = await call('/api/v1/secrets?labelSelector=owner%3Dhelm');
   assert.match(
     warning,
@@ -151,6 +152,8 @@ test('warns of each object that it cannot show, whatever the selector', async (t
   );
   assert.equal((await call('/api/v1/namespaces/a/secrets/locked')).code, 500);
   assert.match((await call('/apis/example.com/v1/gadgets')).warning, /gadgets\/a\/locked/);
+  await server.stop();
+  assert.match(notices.join(), /not every object was served in full: cannot show .*secrets\/a\/cut/);
 });
 
 test('warns of a backup whose SHA-256 does not match, and throws that at the end', async (t) => {

@@ -23,6 +23,8 @@ const OBJECT_PATH =
   /^(\/api\/v1|\/apis\/[^/]+\/[^/]+)(?:\/namespaces\/([^/]+)(?=\/(?!status$)))?\/([^/]+)(?:\/([^/]+)(?:\/(.+))?)?$/;
 
 export class KubeApi {
+  /** The first warning about an object that a client has received. */
+  firstWarning: string | undefined;
   readonly #objects: KubeObjects;
   readonly #documents: ReadonlyMap<string, JsonInput>;
   /** By the path of their URL. */
@@ -50,6 +52,7 @@ export class KubeApi {
     });
     state.settle();
     const warnings = [...(response.warnings ?? [])];
+    this.firstWarning ??= warnings[0];
     const damage = state.firstDamage();
     if (damage)
       warnings.push(`${state.path} is damaged, so objects may be missing or wrong: ${damage.message}`);
