@@ -173,6 +173,7 @@ test('leaves out only the commands that need a host or a server, or read no inpu
       'member stop',
       'member start',
       'member install',
+      'k8s serve',
       'serve',
       'version',
       'completion',

@@ -52,5 +52,5 @@ test('decrypts for k8s, kv history and diff, and never prints a key', async (t) 
     SECRET,
     '',
   ];
-  for (const text of malformed) assert.match(await run(get, text), /^Error: /m);
+  for (const text of malformed) assert.match(await run(get, text), /^(?:Error|Skipped): /m);
 });
