@@ -12,7 +12,7 @@ import { BoltFile } from '../format/bolt/file.ts';
 import type { Database } from '../store/database.ts';
 import { type CopiedRows, NO_TARGET, type PageObserver, type RewriteTarget } from '../store/rewrite.ts';
 import type { CheckedHistory } from './history-worker.ts';
-import { HistoryCheck } from './history.ts';
+import { HistoryCheck, type CheckedRecords } from './history.ts';
 
 /** Rewrites `bolt` into `target`, and passes the leaves of bucket `key` to `history`. */
 export type ObservedRewrite = <Written>(
@@ -25,13 +25,13 @@ const UNOBSERVED: PageObserver = { leaf() {}, lost() {} };
 
 /**
  * Runs `rewrite` and checks the history of `database`, whose `bolt` must not have been walked yet. Throws the first
- * damage in the order of the walk. Calls `onZeroSuspects` if a live Kubernetes value has suspicious zeros.
+ * damage in the order of the walk. `onChecked` receives the summary of the check.
  */
 export async function rewriteCheckingHistory<Written>(
   { bolt, path, source }: Database,
   target: RewriteTarget<Written>,
   rewrite: ObservedRewrite,
-  onZeroSuspects?: () => void,
+  onChecked?: (summary: CheckedRecords) => void,
 ): Promise<Written & CopiedRows> {
   const onMainThread = async <Result>(
     file: BoltFile,
@@ -39,7 +39,7 @@ export async function rewriteCheckingHistory<Written>(
   ): Promise<Result & CopiedRows> => {
     const history = new HistoryCheck(file);
     const written = await rewrite(file, history, output);
-    if (!history.zeroSuspects.isEmpty) onZeroSuspects?.();
+    onChecked?.(history.summary);
     return written;
   };
   if (!isWorthWorker(source.size)) return onMainThread(bolt, target);
@@ -50,7 +50,7 @@ export async function rewriteCheckingHistory<Written>(
   const confirm = async (): Promise<void> => {
     const checked = await start().result.catch(() => undefined);
     if (checked?.fingerprint !== source.fingerprint) await onMainThread(new BoltFile(source), NO_TARGET);
-    else if (checked.hasZeroSuspects) onZeroSuspects?.();
+    else onChecked?.(checked);
   };
   // The SHA-256 of a backup gets a core first, because it can take longer than everything else.
   void nextTurn()

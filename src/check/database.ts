@@ -11,6 +11,7 @@ import { checkFreelist } from '../format/bolt/freelist.ts';
 import { ELEMENT_BUCKET } from '../format/bolt/layout.ts';
 import type { Page } from '../format/bolt/page.ts';
 import { CLAIM } from '../format/bolt/reachable-pages.ts';
+import type { Keyring } from '../format/kube/encryption.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import { truncatedFile } from '../input/file-cause.ts';
 import type { Database } from '../store/database.ts';
@@ -66,6 +67,8 @@ export interface DatabaseWalkOptions {
   skipsRecords?: boolean;
   /** Receives every bucket and leaf, so that a written file needs no second pass for its hash. */
   rowHash?: RowHash | undefined;
+  /** The keys with which the history check decrypts the objects of Kubernetes. */
+  keyring?: Keyring | undefined;
 }
 
 /** Returns a sink that routes each finding to its layer. Pass it to `BoltFile` as `report`. */
@@ -83,10 +86,10 @@ export async function walkDatabase(
   bolt: BoltFile,
   sinks: DatabaseSinks,
   pacer: Pacer,
-  { skipsRecords = false, rowHash, follower }: DatabaseWalkOptions = {},
+  { skipsRecords = false, rowHash, follower, keyring }: DatabaseWalkOptions = {},
 ): Promise<DatabaseWalk> {
   const marks = readMarksLeniently(bolt, sinks);
-  const history = sinks.history ? new HistoryCheck(bolt, marks) : undefined;
+  const history = sinks.history ? new HistoryCheck(bolt, marks, { keyring }) : undefined;
   const leases = new LeaseIdSet();
   const incomplete: DatabaseWalk['incomplete'] = new Set();
   const walk: DatabaseWalk = {

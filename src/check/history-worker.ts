@@ -2,12 +2,11 @@
 import { openFile } from '../base/fs/source.ts';
 import { serveJob } from '../base/work/worker-job.ts';
 import { BoltFile } from '../format/bolt/file.ts';
-import { HistoryCheck } from './history.ts';
+import { HistoryCheck, type CheckedRecords } from './history.ts';
 
-export interface CheckedHistory {
+export interface CheckedHistory extends CheckedRecords {
   /** Identifies the file that was checked. */
   fingerprint: string;
-  hasZeroSuspects: boolean;
 }
 
 serveJob((path: string): CheckedHistory => {
@@ -17,5 +16,5 @@ serveJob((path: string): CheckedHistory => {
   const history = new HistoryCheck(bolt);
   const leaves = bucket && bolt.leaves(bucket);
   for (let leaf = leaves?.next(); leaf; leaf = leaves?.next()) history.leaf(leaf);
-  return { fingerprint: source.fingerprint, hasZeroSuspects: !history.zeroSuspects.isEmpty };
+  return { fingerprint: source.fingerprint, ...history.summary };
 });

@@ -11,9 +11,11 @@ import type { ErrorCode, Severity } from '../errors.ts';
 import type { BoltFile } from '../format/bolt/file.ts';
 import { ELEMENT_SIZE } from '../format/bolt/layout.ts';
 import type { Page } from '../format/bolt/page.ts';
+import type { Keyring } from '../format/kube/encryption.ts';
 import { KeyTable, RECORD_START } from '../store/mvcc/key-table.ts';
 import { type CompactionMarks, compactRevisionOf, readMarks } from '../store/mvcc/marks.ts';
 import { RecordView } from '../store/mvcc/record.ts';
+import { KubeTally, type KubeTraces } from './kube-tally.ts';
 import { ZeroSuspects } from './zeroed-values.ts';
 
 const LIVE = 1;
@@ -48,6 +50,19 @@ export interface LeaseIds {
   has(low: number, high: number): boolean;
 }
 
+export interface CheckedRecords {
+  /** Whether a live Kubernetes value has suspicious zeros. */
+  hasZeroSuspects: boolean;
+  kubernetes: KubeTraces;
+}
+
+interface HistoryOptions {
+  /** Needed for `liveRecords`. It costs a read for each deletion. */
+  findsCollisions?: boolean;
+  /** The keys with which to decrypt the objects of Kubernetes. */
+  keyring?: Keyring | undefined;
+}
+
 export class HistoryCheck {
   recordCount = 0;
   tombstoneCount = 0;
@@ -68,6 +83,7 @@ export class HistoryCheck {
 
   /** The live Kubernetes values with suspicious zeros. */
   readonly zeroSuspects = new ZeroSuspects();
+  readonly kubernetes: KubeTally;
 
   readonly #bolt: BoltFile;
   readonly #compactRevision: number;
@@ -81,8 +97,12 @@ export class HistoryCheck {
 
   readonly #keys = new KeyTable(RECORD_WORDS);
 
-  /** {@link liveRecords} needs `findsCollisions`, which costs a read for each deletion. */
-  constructor(bolt: BoltFile, marks: CompactionMarks = readMarks(bolt), { findsCollisions = false } = {}) {
+  constructor(
+    bolt: BoltFile,
+    marks: CompactionMarks = readMarks(bolt),
+    { findsCollisions = false, keyring }: HistoryOptions = {},
+  ) {
+    this.kubernetes = new KubeTally(keyring);
     this.#findsCollisions = findsCollisions;
     this.#bolt = bolt;
     this.#compactRevision = compactRevisionOf(marks);
@@ -196,6 +216,7 @@ export class HistoryCheck {
     // Any other record continues the versions of its key, or contradicts them, and a contradiction compares the keys too.
     const mayCollide = record.isTombstone || record.main <= this.#compactRevision;
     if (this.#findsCollisions && mayCollide) this.#isSurely(page);
+    if (this.#word(STATE) === LIVE) this.kubernetes.remove(this.#word(POSITION));
     if (record.isTombstone) this.#checkTombstone(page, at);
     else this.#checkPut(page, at);
     this.zeroSuspects.add(record, page.bytes);
@@ -261,6 +282,7 @@ export class HistoryCheck {
     floats[(from >>> 1) + MOD] = main;
     words[from + POSITION] = this.recordCount - 1;
     words[from + SUB] = record.sub;
+    this.kubernetes.add(this.recordCount - 1, record, page.bytes);
   }
 
   #followsDroppedPut(): boolean {
@@ -311,6 +333,11 @@ export class HistoryCheck {
 
   #userKey(page: Page): string {
     return `key ${showBytes(page.bytes.subarray(this.#record.keyStart, this.#record.keyEnd))}`;
+  }
+
+  /** The results besides findings. A worker can send them. */
+  get summary(): CheckedRecords {
+    return { hasZeroSuspects: !this.zeroSuspects.isEmpty, kubernetes: this.kubernetes.traces };
   }
 
   /** Returns one byte per record: 1 for the newest record of a live key. Returns undefined if two keys may share a hash. */

@@ -5,6 +5,7 @@ import type { WalEnd } from '../format/wal/reader.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { InputKind } from '../datadir/paths.ts';
 import type { Origin } from '../store/schema/origin.ts';
+import type { KubeNeeds } from './kube-needs.ts';
 import type { Version } from '../store/versions.ts';
 import type { Advice } from './advice.ts';
 
@@ -80,6 +81,8 @@ export interface Facts {
   logCommit?: number;
   logEnd?: WalEnd['verdict'];
   raftSnapshots?: number;
+  /** Set if the database holds Kubernetes objects, and its records are intact. */
+  kubernetes?: KubeNeeds;
 }
 
 export interface ReportedAlarm {

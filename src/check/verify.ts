@@ -36,6 +36,7 @@ import {
   UNREAD_MARKS,
   walkDatabase,
 } from './database.ts';
+import { describeUnusableKeys, OLD_KEYS_HINT, readKubeNeeds } from './kube-needs.ts';
 import { countsAsDamage } from './outcome.ts';
 import { type Facts, Findings, type Layer, LAYERS, type VerifyReport } from './report.ts';
 import { alarmNote, checkSchema } from './schema.ts';
@@ -43,12 +44,16 @@ import type { StartOutcome } from './start.ts';
 import { accountOthers, accountUnread } from './unread-files.ts';
 import { changed, buildVerifyReport, TRIES, unreadable, versionFacts } from './verdict.ts';
 
-export interface CheckOptions extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower'> {
+export interface CheckOptions
+  extends RecogniseOptions, Pick<DatabaseWalkOptions, 'rowHash' | 'follower' | 'keyring'> {
   /** Layers to check; all of them by default. */
   layers?: readonly Layer[] | undefined;
   /** Whether to check only the file layer and the meta pages. */
   isQuick?: boolean | undefined;
-  /** Whether a CORRUPT alarm and a zeroed object are damage. Otherwise they are notes, so that such data can be rescued. */
+  /**
+   * Whether a CORRUPT alarm, a zeroed object and a key that `keyring` lacks fail the check. Otherwise they are notes, so
+   * that such data can be rescued.
+   */
   isStrict?: boolean | undefined;
   /** Whether the input is known to be a backup. It is then damaged if it has no SHA-256. */
   needsDigest?: boolean;
@@ -178,6 +183,7 @@ class Pass {
       if ((await this.#checkWal(database, state, pacer)) === CHANGED || hasChanged(database)) return CHANGED;
     }
     await this.#reportZeroedValues(database, pacer);
+    await this.#readKubeNeeds(database, pacer);
     if (hasChanged(database)) return CHANGED;
     const alarms = this.#start.alarms ?? state?.alarms ?? [];
     this.#reportAlarms(alarms);
@@ -220,6 +226,24 @@ class Pass {
         where: { file: source.name, bucket: 'key', key },
         message: `key ${showBytes(fromLatin1(key))} at revision ${main} is partly overwritten with zeros, so Kubernetes cannot read it`,
         hint: 'take this object from another member or an older backup, or delete it',
+      });
+  }
+
+  async #readKubeNeeds({ source }: Database, pacer: Pacer): Promise<void> {
+    if (!this.#isTreeIntact || !this.#history) return;
+    const { keyring, isStrict } = this.#options;
+    const needs = await readKubeNeeds(this.#history.kubernetes.traces, new BoltView(source), {
+      pacer,
+      keyring,
+    });
+    if (needs) this.#facts.kubernetes = needs;
+    for (const message of describeUnusableKeys(needs?.encryptionKeys ?? [], 'the encryption configuration'))
+      this.#sink('history')?.({
+        code: 'kube.encrypted',
+        severity: isStrict ? 'lossy' : 'note',
+        where: { file: source.name },
+        message,
+        hint: OLD_KEYS_HINT,
       });
   }
 
@@ -273,7 +297,7 @@ class Pass {
     const isWalked = (['pages', 'history', 'schema', 'WAL'] as const).some((layer) =>
       this.#layers.has(layer),
     );
-    const { level, rowHash, follower } = this.#options;
+    const { level, rowHash, follower, keyring } = this.#options;
     if (!isWalked) {
       const bytes = level?.sizeBytes ?? database.contentSize;
       this.#bytes.push({ what: level ? 'LevelDB' : 'pages', bytes, status: 'skipped' });
@@ -282,7 +306,7 @@ class Pass {
     checkMetas(bolt.source, bolt.metas, sinks.pages);
     if (!this.#input.memberDir && sinks.schema && !bolt.isRootLost && !this.#hasPageDamage())
       assertEtcdBuckets(bolt);
-    const walk = await walkDatabase(bolt, sinks, pacer, { rowHash, follower });
+    const walk = await walkDatabase(bolt, sinks, pacer, { rowHash, follower, keyring });
     follower?.end?.(
       this.#findings
         .layers()

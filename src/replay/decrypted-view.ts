@@ -1,11 +1,7 @@
 /** A view in which the values that a Kubernetes API server has encrypted are plaintext. */
-import { readFileSync } from 'node:fs';
-import { ioError } from '../base/fs/io-error.ts';
+import { KEYRING_HINT, readKeyring } from '../check/keyring-file.ts';
 import { type FindingSink, UsageError } from '../errors.ts';
-import { Keyring } from '../format/kube/encryption.ts';
 import { decodeKubeHead } from '../format/kube/value.ts';
-import type { JsonValue } from '../format/proto/json-ids.ts';
-import { parseYaml } from '../format/yaml.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { encodeKeyValue } from '../store/mvcc/key-value.ts';
 import { RecordView } from '../store/mvcc/record.ts';
@@ -13,6 +9,10 @@ import { RecordView } from '../store/mvcc/record.ts';
 /** Reads the configuration at `path`. A value that a key of its name cannot decrypt is left as it is, with a note. */
 export function decryptedView(rows: BackendView, path: string, report: FindingSink): BackendView {
   const keyring = readKeyring(path);
+  if (keyring.size === 0)
+    throw new UsageError('usage', `${path} has no key for aescbc, aesgcm or secretbox`, {
+      hint: KEYRING_HINT,
+    });
   const record = new RecordView();
   /** Returns the record with its value decrypted, or undefined if it stays as it is. */
   const decrypt = (bytes: Uint8Array): Uint8Array | undefined => {
@@ -42,24 +42,4 @@ export function decryptedView(rows: BackendView, path: string, report: FindingSi
       }
     },
   };
-}
-
-function readKeyring(path: string): Keyring {
-  let text: string;
-  try {
-    text = readFileSync(path, 'utf8');
-  } catch (error) {
-    throw ioError(error, { operation: 'open', path });
-  }
-  const hint = "pass the file of the API server's --encryption-provider-config";
-  let keyring: Keyring;
-  try {
-    keyring = new Keyring(parseYaml(text, { logLevel: 'error', schema: 'failsafe' }) as JsonValue);
-  } catch {
-    // The parser's error is dropped, because it quotes the file.
-    throw new UsageError('usage', `${path} is neither YAML nor JSON`, { hint });
-  }
-  if (keyring.size === 0)
-    throw new UsageError('usage', `${path} has no key for aescbc, aesgcm or secretbox`, { hint });
-  return keyring;
 }

@@ -7,7 +7,7 @@ import { type EffectiveWal, type WalEntry } from '../datadir/effective-wal.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import { indexOf } from '../store/schema/rows.ts';
 import { findDeletion } from './deletion.ts';
-import { bracketTime, type DatedRevision } from './kube-clock.ts';
+import { bracketTime, type DatedRevision } from '../check/kube-clock.ts';
 import { canFollow, findAnchors, type Anchor } from './rebuild/anchors.ts';
 import { ALL_REVISIONS } from './ranges.ts';
 import { rebuildRecords } from './rebuild/records.ts';

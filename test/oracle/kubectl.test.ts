@@ -5,20 +5,13 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { parse as parseYaml } from 'yaml';
 import { k8sServe, type K8sServer } from '../../src/index.ts';
+import { FIXTURE_CONFIG } from '../support/encryption.ts';
 import { kubernetesDatabase } from '../support/kubernetes.ts';
 import { commandsIn } from '../support/pages.ts';
 import { scratch } from '../support/scratch.ts';
 import { ORACLE_FOLDER } from './cache.ts';
 import { ControlPlane, skipWithoutKubernetes as skip } from './control-plane.ts';
 import { etcdutl, type EtcdServer, snapshotSave, startAlone, succeeded } from './etcd.ts';
-
-const FIXTURE_KEY = Buffer.from('fixture-only-32-byte-aescbc-key!').toString('base64');
-const ENCRYPTION_CONFIG = `apiVersion: apiserver.config.k8s.io/v1
-kind: EncryptionConfiguration
-resources:
-- resources: [secrets]
-  providers: [{aescbc: {keys: [{name: key1, secret: ${FIXTURE_KEY}}]}}, {identity: {}}]
-`;
 
 const DAILY_KINDS = [
   ...['pods', 'deployments', 'replicasets', 'statefulsets', 'daemonsets', 'jobs', 'cronjobs'],
@@ -52,7 +45,7 @@ describe('k8s serve beside kube-apiserver', { skip }, () => {
   before(async () => {
     const dataDir = join(home, 'etcd');
     const encryptionConfig = join(home, 'keys.yaml');
-    writeFileSync(encryptionConfig, ENCRYPTION_CONFIG);
+    writeFileSync(encryptionConfig, FIXTURE_CONFIG);
     await succeeded(
       etcdutl('3.6', ['snapshot', 'restore', kubernetesDatabase('k8s-small'), '--data-dir', dataDir]),
     );

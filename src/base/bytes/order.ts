@@ -115,3 +115,9 @@ export function partitionPoint<T>(items: ArrayLike<T>, isBefore: (item: T) => bo
   }
   return low;
 }
+
+/** Returns whether `bytes` has `part` at an offset. For a short part, it is faster than a comparison of subarrays. */
+export function hasBytesAt(bytes: Uint8Array, offset: number, part: Uint8Array): boolean {
+  for (let at = part.length - 1; at >= 0; at--) if (bytes[offset + at] !== part[at]) return false;
+  return true;
+}

@@ -9,6 +9,10 @@ const FLAGS = {
   output: { ...SHARED_FLAGS.output, text: 'Keep the restored data directory at this new path' },
   'start-timeout': { kind: 'duration', default: '10m', text: 'Wait this long for the server to answer' },
   exclude: SHARED_FLAGS.exclude,
+  'encryption-config': {
+    ...SHARED_FLAGS['encryption-config'],
+    text: 'Fail unless this file of the API server decrypts every live object',
+  },
   until: SHARED_FLAGS.until,
   'target-version': SHARED_FLAGS['target-version'],
   'keep-tail': SHARED_FLAGS['keep-tail'],

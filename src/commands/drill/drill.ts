@@ -8,8 +8,13 @@ import { onDispose } from '../../base/closing.ts';
 import { removeTree } from '../../base/fs/staging.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { ownCommand } from '../../base/work/program.ts';
+import { readKeyring } from '../../check/keyring-file.ts';
+import { describeUnusableKeys, type KubeNeeds, OLD_KEYS_HINT } from '../../check/kube-needs.ts';
+import { countsAsDamage } from '../../check/outcome.ts';
+import { verify } from '../../check/verify.ts';
 import { withClient } from '../../client/with-client.ts';
-import { ToolError, UsageError } from '../../errors.ts';
+import { CorruptError, ToolError, UsageError } from '../../errors.ts';
+import type { Keyring } from '../../format/kube/encryption.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import {
   type ListedBackup,
@@ -52,6 +57,8 @@ export interface DrillOptions
   output?: string | undefined;
   /** Milliseconds to wait for the server to answer, or 0 for no limit. Defaults to ten minutes. */
   startTimeout?: number | undefined;
+  /** The API server's EncryptionConfiguration file. The drill fails unless it decrypts every live object. */
+  encryptionConfig?: string | undefined;
   /** Globs of the files to skip in a folder of backups. */
   exclude?: readonly string[] | undefined;
 }
@@ -72,6 +79,8 @@ export interface DrillResult {
   keysSha256: string;
   /** Names of the alarms that are active in the restored cluster, such as `NOSPACE`. */
   alarms: string[];
+  /** The keys and the CA that Kubernetes needs in order to use the data. Null for other data. */
+  kubernetes: KubeNeeds | null;
   /** Whether `acceptLoss` was needed, or the input is itself a partial recovery. */
   lossy: boolean;
   /** How the input was derived, and what it lacks. */
@@ -94,6 +103,11 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   if (etcd === '')
     throw new UsageError('usage', '--etcd must not be empty', { hint: 'pass the path of an etcd program' });
   const until = readUntil(options, context.notice);
+  const { encryptionConfig } = options;
+  const keys =
+    encryptionConfig === undefined
+      ? undefined
+      : { keyring: readKeyring(encryptionConfig), label: encryptionConfig };
   const { signal } = context;
   context.expectPhases?.(2);
   if (output !== undefined) {
@@ -112,6 +126,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
   const database = memberDatabasePath(join(dataDir, 'member'));
+  const kubernetes = keys ? await decryptObjects(database, keys, context) : restored.kubernetes;
   const stored = await hashStoredKeys(database, context);
 
   const flags = {
@@ -168,6 +183,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     keyCount: served.keyCount,
     keysSha256: served.hash,
     alarms: [...new Set(served.alarms.map(({ alarm }) => alarmName(alarm)))],
+    kubernetes,
     lossy: verdict === 'partial' || origin?.lossy === true,
     notes: [recoveryNote, ...(origin?.changes ?? []), digestNote].filter((note) => note !== undefined),
     output: output ?? null,
@@ -176,6 +192,22 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     startMs,
     readMs,
   };
+}
+
+/** Throws `kube.encrypted` unless an API server with these keys could read every live object. */
+async function decryptObjects(
+  database: string,
+  { keyring, label }: { keyring: Keyring; label: string },
+  { signal }: Context,
+): Promise<KubeNeeds | null> {
+  const report = await verify(database, { layers: ['history'], keyring, signal });
+  const damage = report.findings.find(countsAsDamage);
+  if (damage) throw new CorruptError(damage.code, damage.message);
+  const { kubernetes = null } = report.facts;
+  const problems = describeUnusableKeys(kubernetes?.encryptionKeys ?? [], label);
+  if (problems.length > 0)
+    throw new ToolError('kube.encrypted', problems.join('; '), { hint: OLD_KEYS_HINT });
+  return kubernetes;
 }
 
 async function timed<T>(run: () => Promise<T>): Promise<[result: T, tookMs: number]> {

@@ -1,6 +1,7 @@
 /** The text of `drill`. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
+import { describeKeys } from '../../check/kube-needs.ts';
 import { labeledLine } from '../../ui/print/text.ts';
 import type { DrillResult } from './drill.ts';
 
@@ -12,6 +13,7 @@ export function drillText(result: DrillResult): string {
     ...(result.lossy ? ['data is lost or uncertain'] : []),
     ...alarms.map((alarm) => `alarm ${alarm} is active`),
   ];
+  const keys = result.kubernetes?.encryptionKeys ?? [];
   const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
   return [
     `${escapeControls(path)}: COMES UP${limits.length > 0 ? `, but ${limits.join(', and ')}` : ''}\n`,
@@ -20,6 +22,7 @@ export function drillText(result: DrillResult): string {
       'read',
       `${plural(keyCount, 'key')} at revision ${revision}; hash ${keysSha256.slice(0, 16)} matches`,
     ),
+    keys.length > 0 ? labeledLine('needs', describeKeys(keys)) : '',
     ...notes.map((note) => labeledLine('origin', note)),
     labeledLine('recovery', `${seconds(result.recoveryMs)} (${times})`),
     output === null ? '' : labeledLine('kept', `${output}, with authentication off`),

@@ -3,7 +3,7 @@ import { partitionPoint } from '../../base/bytes/order.ts';
 import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
 import type { Context } from '../../context.ts';
 import { UsageError } from '../../errors.ts';
-import type { DatedRevision } from '../../replay/kube-clock.ts';
+import type { DatedRevision } from '../../check/kube-clock.ts';
 import { parseSince } from '../../replay/until-text.ts';
 import { flagText } from '../../ui/flags.ts';
 import { deletedCommand } from './absence.ts';

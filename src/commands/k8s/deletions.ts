@@ -8,7 +8,7 @@ import type { RegistryKey } from '../../format/kube/registry.ts';
 import { qualifiedName } from '../../format/kube/resources.ts';
 import { decodeKubeValue, type KubeValue } from '../../format/kube/value.ts';
 import { deleteRequestTime } from '../../replay/deletion.ts';
-import { type DatedRevision, isLeaseKey, KubeClock, lastChangeTime } from '../../replay/kube-clock.ts';
+import { type DatedRevision, isLeaseKey, KubeClock, lastChangeTime } from '../../check/kube-clock.ts';
 import { eachRecord } from '../../store/mvcc/records.ts';
 import { reasonToLeaveOut } from './apply-ready.ts';
 import type { DeletedObject } from './incidents.ts';

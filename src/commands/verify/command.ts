@@ -35,6 +35,10 @@ const FLAGS = {
     text: 'Check only these layers, separated by commas (default: all)',
   },
   'wal-dir': SHARED_FLAGS['wal-dir'],
+  'encryption-config': {
+    ...SHARED_FLAGS['encryption-config'],
+    text: 'Fail unless this file of the API server decrypts every live object',
+  },
   'max-size': {
     kind: 'integer',
     min: 1,

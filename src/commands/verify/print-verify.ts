@@ -1,5 +1,6 @@
 /** Formats one input of `verify`: the verdict, the input, the damage and the next step. */
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
+import { describeKeys } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import type { Layer } from '../../check/report.ts';
 import { describeCode, type ErrorCode } from '../../errors.ts';
@@ -8,6 +9,7 @@ import { flagText } from '../../ui/flags.ts';
 import { findingLines, groupFindings } from '../../ui/print/findings.ts';
 import { headLine, hintStepLines, labeledLine, memberText, stepLines } from '../../ui/print/text.ts';
 import type { VerifiedCluster, VerifiedInput, VerifiedLayer } from './result.ts';
+import { timeText } from './states.ts';
 import type { OriginJson } from '../../store/schema/origin.ts';
 
 /** The damage gets the lines that the rest of the report leaves, but its first finding is always shown. */
@@ -23,6 +25,7 @@ export function verifyText(input: VerifiedInput, { isVerbose }: { isVerbose: boo
   const head = [
     headLine(path, input.verdictText),
     isRead ? summaryLine(input) : '',
+    kubernetesLine(input),
     origin ? originLine(origin, { isVerbose }) : '',
     cluster && (isVerbose || !isPlainMatch(input)) ? labeledLine('cluster', describeCluster(cluster)) : '',
   ].join('');
@@ -66,6 +69,17 @@ function summaryLine({ kind, facts, contentBytes, findings }: VerifiedInput): st
   const isCut = findings.some(({ code }) => code === 'backup.size');
   const label = kind === 'log directory' ? 'WAL' : !isFile ? 'member' : isCut ? 'file' : kind;
   return labeledLine(label, parts.filter(Boolean).join(', '));
+}
+
+/** The damage names the keys that are unusable. */
+function kubernetesLine({ kubernetes, damageCount }: VerifiedInput): string {
+  if (!kubernetes || damageCount > 0) return '';
+  const { lastWriteAt, encryptionKeys } = kubernetes;
+  const parts = [
+    ...(lastWriteAt === null ? [] : [`last write ~${timeText(lastWriteAt)}`]),
+    ...(encryptionKeys.length === 0 ? [] : [`needs ${describeKeys(encryptionKeys)}`]),
+  ];
+  return parts.length === 0 ? '' : labeledLine('k8s', parts.join('; '));
 }
 
 /** Returns whether the comparison with the cluster is as expected, so that it needs no line of its own. */

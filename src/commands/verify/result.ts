@@ -2,6 +2,7 @@
 import { type OriginJson, originJson } from '../../store/schema/origin.ts';
 import type { ShellText } from '../../base/text/shell.ts';
 import { type Advice, adviceParts } from '../../check/advice.ts';
+import type { KubeNeeds } from '../../check/kube-needs.ts';
 import type { Layer, Verdict, VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict } from '../../check/verdict-text.ts';
 import type { InputKind } from '../../datadir/paths.ts';
@@ -85,6 +86,8 @@ export interface VerifiedInput {
   starts: VerifiedStart[];
   /** The source of a backup that etcdkit has derived from another input. */
   origin: OriginJson | null;
+  /** The keys and the CA that Kubernetes needs in order to use the data. Null for other data, and after damage. */
+  kubernetes: KubeNeeds | null;
   /** The comparison with a running cluster. */
   cluster: VerifiedCluster | null;
   /** The advice. */
@@ -256,6 +259,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
       obstacle,
     })),
     origin: originJson(origin),
+    kubernetes: report.facts.kubernetes ?? null,
     cluster: cluster
       ? {
           endpoint: cluster.endpoint,

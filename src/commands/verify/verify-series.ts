@@ -45,6 +45,8 @@ export interface VerifyOptions extends RunOptions, ConnectionOptions {
   layers?: readonly string[] | undefined;
   /** WAL directory, if it is outside the data directory. Defaults to that of this host's etcd, if it uses the input. */
   walDir?: string | undefined;
+  /** The API server's EncryptionConfiguration file. An input is `unchecked` unless it decrypts every live object. */
+  encryptionConfig?: string | undefined;
   /** Maximum size of an unpacked archive in bytes. Defaults to 256 GiB. */
   maxSize?: number | undefined;
   /** Maximum compression ratio of an archive beyond its first GiB. Defaults to 250. */
@@ -131,14 +133,24 @@ function readLayer(name: string): Layer {
 
 /** Returns the check of one input. Loads the client only if there is a server to compare with. */
 async function loadVerifier(
-  options: ConnectionOptions,
+  options: VerifyOptions,
   { environment }: Context,
 ): Promise<typeof verifySnapshot> {
+  const keyring = await loadKeyring(options);
   // ETCDCTL_ENDPOINTS alone does not ask for the comparison, so that a check stays offline by default.
   const server = options.endpoints?.length ? readConnection(options, environment) : undefined;
-  if (!server) return verifySnapshot;
+  if (!server) return (path, checks, context) => verifySnapshot(path, { ...checks, keyring }, context);
   const { verifyAgainstCluster } = await import('./cluster-match.ts');
-  return (path, checks, context) => verifyAgainstCluster(path, { ...checks, server }, context);
+  return (path, checks, context) => verifyAgainstCluster(path, { ...checks, keyring, server }, context);
+}
+
+/** Throws `usage` if the check would not read the objects. */
+async function loadKeyring(options: VerifyOptions): Promise<VerifySnapshotOptions['keyring']> {
+  if (options.encryptionConfig === undefined) return undefined;
+  const { isQuick, layers } = readChecks(options);
+  if (isQuick || layers?.includes('history') === false)
+    throw new UsageError('usage', `${flagText('encryption-config')} needs the layer history`);
+  return (await import('../../check/keyring-file.ts')).readKeyring(options.encryptionConfig);
 }
 
 /** Returns the `wal-dir` of this host's etcd, if that etcd uses the data directory and it has no WAL of its own. */

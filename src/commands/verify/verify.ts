@@ -23,7 +23,7 @@ import {
 
 export interface VerifySnapshotOptions
   extends
-    Pick<CheckOptions, 'follower' | 'isStrict'>,
+    Pick<CheckOptions, 'follower' | 'isStrict' | 'keyring'>,
     Omit<InputOptions, 'skipsLevelCopy' | 'appliesWalToFile' | 'isInPlace'> {
   layers?: readonly Layer[] | undefined;
   isQuick?: boolean | undefined;
@@ -102,6 +102,7 @@ async function check(
     progress: progress?.(`verifying ${name}`),
     onFinding,
     follower: options.follower,
+    keyring: options.keyring,
     isStrict: options.isStrict ?? true,
     checkFacts: await loadFactCheck(input, options),
   });

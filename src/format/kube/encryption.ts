@@ -5,8 +5,11 @@
 import { createDecipheriv } from 'node:crypto';
 import { xsalsa20poly1305 } from '@noble/ciphers/salsa.js';
 import { latin1 } from '../../base/bytes/order.ts';
-import type { JsonValue } from '../proto/json-ids.ts';
-import { itemsOf, membersOf } from './members.ts';
+import type { JsonObject, JsonValue } from '../proto/json-ids.ts';
+import { decodeEncryptedPrefix, isEncrypted } from './encrypted-prefix.ts';
+import { itemsAt, itemsOf, membersOf, textAt, textsAt } from './members.ts';
+import { knownPrefixOf, parseRegistryKey } from './registry.ts';
+import { qualifiedName } from './resources.ts';
 
 const BLOCK_SIZE = 16;
 const GCM_NONCE_SIZE = 12;
@@ -45,39 +48,116 @@ interface NamedKey {
   decrypt(data: Uint8Array, storageKey: Uint8Array): Uint8Array;
 }
 
+/** One item of `resources` in the configuration. */
+interface Rule {
+  /** Names such as `secrets`, `widgets.example.com`, `*.apps` or `*.*`. */
+  resources: string[];
+  keys: NamedKey[];
+  kmsNames: string[];
+  acceptsPlain: boolean;
+}
+
+/** The relation of an object to a configuration. `NeededKey` explains the values. */
+export type KeyStatus = 'decrypted' | 'missing' | 'wrong' | 'unchecked';
+
+const ANY_RESOURCE = '*.*';
+
 /** The keys of an EncryptionConfiguration. The secrets are held in closures, so that no report can include them. */
 export class Keyring {
-  readonly #keys: NamedKey[] = [];
+  readonly #rules: Rule[];
+  readonly #keys: NamedKey[];
 
-  /** Takes the keys of all resources from a parsed configuration. Other providers, such as `kms`, are ignored. */
   constructor(configuration: JsonValue) {
-    const providers = itemsOf(membersOf(configuration)['resources']).flatMap((resource) =>
-      itemsOf(resource['providers']),
-    );
-    for (const [provider, decrypt] of Object.entries(PROVIDERS)) {
-      for (const { name, secret } of providers.flatMap((one) => itemsOf(membersOf(one[provider])['keys']))) {
-        if (typeof name !== 'string' || typeof secret !== 'string') continue;
-        const bytes = Buffer.from(secret, 'base64');
-        const prefix = Buffer.from(`k8s:enc:${provider}:v1:${name}:`);
-        this.#keys.push({ prefix, decrypt: (data, storageKey) => decrypt(bytes, data, storageKey) });
-      }
-    }
+    this.#rules = itemsAt(configuration, 'resources').map(decodeRule);
+    this.#keys = this.#rules.flatMap(({ keys }) => keys);
   }
 
+  /** Whether it lists no resources. */
+  get isEmpty(): boolean {
+    return this.#rules.length === 0;
+  }
+
+  /** Number of keys, without those of a KMS. */
   get size(): number {
     return this.#keys.length;
   }
 
-  /** Returns the plaintext. Returns `no key` if no key has the value's name, and `wrong key` if none of them fits. */
+  /**
+   * Returns the plaintext, with a key of any resource. Returns `no key` if no key has the value's name, and `wrong key`
+   * if none of them fits.
+   */
   decrypt(value: Uint8Array, storageKey: Uint8Array): Uint8Array | 'no key' | 'wrong key' {
-    const named = this.#keys.filter(({ prefix }) => prefix.equals(value.subarray(0, prefix.length)));
-    for (const key of named) {
-      try {
-        return key.decrypt(value.subarray(key.prefix.length), storageKey);
-      } catch {
-        // Different resources can use different keys with one name, so the next key is tried.
-      }
-    }
-    return named.length === 0 ? 'no key' : 'wrong key';
+    return decryptWithAny(this.#keys, value, storageKey);
   }
+
+  /** Returns whether a key of this name, or a KMS, is listed for any resource. */
+  has(provider: string, name: string): boolean {
+    if (provider === 'kms') return this.#rules.some(({ kmsNames }) => kmsNames.includes(name));
+    return this.#keys.some(({ prefix }) => prefix.equals(encodePrefix(provider, name)));
+  }
+
+  /** Reads a value as the API server does, with only the providers of its resource. Returns undefined if it needs none. */
+  check(value: Uint8Array, storageKey: Uint8Array): KeyStatus | undefined {
+    const own = this.#findRules(latin1(storageKey));
+    if (!isEncrypted(value))
+      return own?.length && !own.some((rule) => rule.acceptsPlain) ? 'missing' : undefined;
+    const rules = own ?? this.#rules;
+    const { provider, keyName = '' } = decodeEncryptedPrefix(value) ?? {};
+    if (provider === 'kms')
+      return rules.some(({ kmsNames }) => kmsNames.includes(keyName)) ? 'unchecked' : 'missing';
+    const result = decryptWithAny(
+      rules.flatMap(({ keys }) => keys),
+      value,
+      storageKey,
+    );
+    if (typeof result !== 'string') return 'decrypted';
+    return result === 'no key' ? 'missing' : 'wrong';
+  }
+
+  /** Returns the rules with the most specific name for the resource of a key, or undefined if that is unknown. */
+  #findRules(key: string): Rule[] | undefined {
+    const place = knownPrefixOf(key) === undefined ? undefined : parseRegistryKey(key);
+    if (place?.group === undefined) return undefined;
+    const byName = [qualifiedName(place), `*.${place.group}`, ANY_RESOURCE].map((name) =>
+      this.#rules.filter(({ resources }) => resources.includes(name)),
+    );
+    return byName.find((rules) => rules.length > 0) ?? [];
+  }
+}
+
+const encodePrefix = (provider: string, name: string): Buffer =>
+  Buffer.from(`k8s:enc:${provider}:v1:${name}:`);
+
+function decodeRule(rule: JsonObject): Rule {
+  const providers = itemsOf(rule['providers']);
+  const keys: NamedKey[] = [];
+  for (const [provider, decrypt] of Object.entries(PROVIDERS))
+    for (const { name, secret } of providers.flatMap((item) => itemsOf(membersOf(item[provider])['keys']))) {
+      if (typeof name !== 'string' || typeof secret !== 'string') continue;
+      const bytes = Buffer.from(secret, 'base64');
+      const prefix = encodePrefix(provider, name);
+      keys.push({ prefix, decrypt: (data, storageKey) => decrypt(bytes, data, storageKey) });
+    }
+  return {
+    resources: rule['resources'] === undefined ? [ANY_RESOURCE] : textsAt(rule, 'resources'),
+    keys,
+    kmsNames: providers.filter((item) => 'kms' in item).map((item) => textAt(item, 'kms.name')),
+    acceptsPlain: providers.some((item) => 'identity' in item),
+  };
+}
+
+function decryptWithAny(
+  keys: readonly NamedKey[],
+  value: Uint8Array,
+  storageKey: Uint8Array,
+): ReturnType<Keyring['decrypt']> {
+  const named = keys.filter(({ prefix }) => prefix.equals(value.subarray(0, prefix.length)));
+  for (const key of named) {
+    try {
+      return key.decrypt(value.subarray(key.prefix.length), storageKey);
+    } catch {
+      // Different resources can use different keys with one name, so the next key is tried.
+    }
+  }
+  return named.length === 0 ? 'no key' : 'wrong key';
 }

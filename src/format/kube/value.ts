@@ -7,6 +7,7 @@ import { CorruptError } from '../../errors.ts';
 import { bytes, embed, text } from '../proto/field.ts';
 import { type JsonObject, parseJson } from '../proto/json-ids.ts';
 import { message } from '../proto/message.ts';
+import { decodeEncryptedPrefix, isEncrypted } from './encrypted-prefix.ts';
 import { membersOf } from './members.ts';
 import { decodeKubeObject, emptyObject } from './object.ts';
 import { isText, type RawField, readRawFields } from './raw-fields.ts';
@@ -51,10 +52,6 @@ export interface KubeValue extends KubeHead {
 }
 
 const PROTOBUF_MAGIC = 'k8s\0';
-const ENCRYPTED_MAGIC = 'k8s:enc:';
-/** Matches provider, version and key name. */
-const ENCRYPTED_PREFIX = /^k8s:enc:([^:]*):([^:]*):([^:]*):/;
-const ENCRYPTED_PREFIX_MAX = 1024;
 const OPENING_BRACE = 0x7b;
 
 /** apimachinery `runtime.Unknown`. */
@@ -94,9 +91,9 @@ interface Depth {
 }
 
 function decode(value: Uint8Array, { isWhole }: Depth): KubeValue {
-  const start = latin1(value, 0, Math.min(value.length, ENCRYPTED_MAGIC.length));
-  if (start.startsWith(PROTOBUF_MAGIC)) return decodeProtobuf(value.subarray(PROTOBUF_MAGIC.length), isWhole);
-  if (start === ENCRYPTED_MAGIC) return describeEncrypted(value);
+  const start = latin1(value, 0, Math.min(value.length, PROTOBUF_MAGIC.length));
+  if (start === PROTOBUF_MAGIC) return decodeProtobuf(value.subarray(PROTOBUF_MAGIC.length), isWhole);
+  if (isEncrypted(value)) return describeEncrypted(value);
   const object = value[0] === OPENING_BRACE ? parseObject(value) : undefined;
   if (object) return { encoding: 'json', ...headOf(object), ...(isWhole ? { object } : {}) };
   if (!isText(value)) return { encoding: 'binary' };
@@ -122,12 +119,12 @@ function headOf({ apiVersion, kind, metadata }: JsonObject): Omit<KubeHead, 'enc
 }
 
 function describeEncrypted(value: Uint8Array): KubeHead {
-  const prefix = ENCRYPTED_PREFIX.exec(latin1(value, 0, Math.min(value.length, ENCRYPTED_PREFIX_MAX)));
+  const prefix = decodeEncryptedPrefix(value);
   if (!prefix) return { encoding: 'encrypted' };
-  const [whole, provider = '', providerVersion = '', keyName = ''] = prefix;
+  const { provider, providerVersion, keyName, sizeBytes } = prefix;
   const head: KubeHead = { encoding: 'encrypted', provider, providerVersion, keyName };
   if (provider !== 'kms' || providerVersion !== 'v2') return head;
-  const { value: object } = attempt(() => KMS_OBJECT.decode(value.subarray(whole.length)));
+  const { value: object } = attempt(() => KMS_OBJECT.decode(value.subarray(sizeBytes)));
   return object?.keyId ? { ...head, keyId: object.keyId } : head;
 }
 

@@ -12,6 +12,7 @@ const TESTS = flagEffectTests(
     output: [FAILING, '-o data', /data exists/],
     'start-timeout': ['drill backup.db', '--start-timeout 1ms', /did not answer/],
     exclude: ['drill backups --etcd absent', '--exclude a.db', /a\.db is skipped/],
+    'encryption-config': 'commands/drill/drill.gate.test.ts',
     until: [FAILING, '--until 999', /is in the future/],
     'target-version': ['drill backup.db', '--to 3.5', /as etcd 3\.5/],
     'keep-tail': [FAILING, '--keep-tail', /--keep-tail requires a data directory/],

@@ -15,6 +15,9 @@ import { changeValue, writeBackup } from '../../support/backup-series.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { writeFiles } from '../../support/layouts.ts';
 import { setVariables } from '../../support/s3-stub.ts';
+import { runCommand } from '../../support/command.ts';
+import { aescbc, encryptionConfig, FIXTURE_CONFIG, IDENTITY_PROVIDER } from '../../support/encryption.ts';
+import { kubernetesDatabase } from '../../support/kubernetes.ts';
 import { scratch } from '../../support/scratch.ts';
 import { unchanged } from '../../support/unchanged.ts';
 
@@ -111,4 +114,16 @@ test('rejects a missing program, a damaged backup and an existing directory', as
   const cut = writeFiles(scratch(t), { 'etcd-snapshot-a-1772442000': readFileSync(BACKUP).subarray(0, -32) });
   await assert.rejects(library.drill(cut), { name: 'CorruptError' });
   await assert.rejects(drill(BACKUP, { output: scratch(t) }, context), { code: 'restore.target-exists' });
+});
+
+test('comes up with an encryption configuration only if that decrypts every object', async (t) => {
+  const config = join(scratch(t), 'keys.json');
+  const run = (text: string) => {
+    writeFileSync(config, text);
+    return runCommand(['drill', kubernetesDatabase('k8s-small'), '--encryption-config', config]);
+  };
+  assert.match((await run(FIXTURE_CONFIG)).stdout, /COMES UP[^]*key key1 for 1 object \(decrypted\)/);
+  const { exitCode, stderr } = await run(encryptionConfig({ secrets: [aescbc('key1'), IDENTITY_PROVIDER] }));
+  assert.match(stderr, /key key1 in \S+ does not decrypt 1 object/);
+  assert.equal(exitCode, 1);
 });

@@ -18,6 +18,7 @@ const TESTS = flagEffectTests(
     quick: ['verify backup.db', '--quick', /only partly checked/],
     layers: ['verify backup.db', '--layers pages', /checked +pages;/],
     'wal-dir': ['verify data', '--wal-dir absent', /^exit 0/],
+    'encryption-config': ['verify backup.db --quick', '--encryption-config keys', /needs the layer history/],
     'max-size': ['verify backup.gz', '--max-size 1000', /^exit 0/],
     'max-ratio': 'commands/verify/command.test.ts',
     'max-entries': ['verify data.tar.gz', '--max-entries 1', /^exit 0/],

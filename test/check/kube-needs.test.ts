@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { verify } from '../../src/index.ts';
+import { makeSelfSigned } from '../../src/server/tls/self-signed.ts';
+import {
+  aescbc,
+  encryptedWith,
+  encryptionConfig,
+  IDENTITY_PROVIDER,
+  PLAIN_SECRET,
+  secretNamed,
+  writeValues,
+} from '../support/encryption.ts';
+import { fixture } from '../support/fixtures.ts';
+import { kubernetesDatabase } from '../support/kubernetes.ts';
+import { scratch } from '../support/scratch.ts';
+
+/** Returns the verdict, and then each needed key. */
+async function check(
+  t: TestContext,
+  writes: Parameters<typeof writeValues>[1],
+  rules?: Record<string, object[]>,
+) {
+  const folder = scratch(t);
+  const config = join(folder, 'keys.json');
+  writeFileSync(config, encryptionConfig(rules ?? {}));
+  const { verdict, inputs } = await verify(writeValues(join(folder, 'backup.db'), writes), {
+    encryptionConfig: rules && config,
+  });
+  const keys = inputs[0]!.kubernetes?.encryptionKeys ?? [];
+  return [verdict, ...keys.map((key) => `${key.provider}:${key.name} ${key.objectCount} ${key.status}`)];
+}
+
+test('counts only the live objects of each key', async (t) => {
+  const keys = await check(t, [
+    ['secrets/a/rotated', encryptedWith('old')],
+    ['secrets/a/deleted', encryptedWith('old')],
+    ['secrets/a/kept', encryptedWith('second')],
+    ['secrets/a/rotated', encryptedWith('new')],
+    ['secrets/a/deleted', null],
+    ['secrets/a/deleted', encryptedWith('new')],
+  ]);
+  assert.deepEqual(keys, ['good', 'aescbc:new 2 unchecked', 'aescbc:second 1 unchecked']);
+});
+
+const ENCRYPTED = encryptedWith('a');
+const KMS = 'k8s:enc:kms:v2:vault:data';
+
+const CASES: Array<
+  [title: string, value: Buffer | string, rules: Record<string, object[]>, expected: string[]]
+> = [
+  ['a later key', ENCRYPTED, { secrets: [aescbc('b'), aescbc('a')] }, ['good', 'aescbc:a 1 decrypted']],
+  ['a key for all resources', ENCRYPTED, { '*.*': [aescbc('a')] }, ['good', 'aescbc:a 1 decrypted']],
+  ['a key for the core group', ENCRYPTED, { '*.': [aescbc('a')] }, ['good', 'aescbc:a 1 decrypted']],
+  ['another key', ENCRYPTED, { secrets: [aescbc('b')] }, ['unchecked', 'aescbc:a 1 missing']],
+  [
+    'another secret',
+    ENCRYPTED,
+    { secrets: [aescbc('a', secretNamed('b'))] },
+    ['unchecked', 'aescbc:a 1 wrong'],
+  ],
+  [
+    'a key for another resource',
+    ENCRYPTED,
+    { configmaps: [aescbc('a')] },
+    ['unchecked', 'aescbc:a 1 missing'],
+  ],
+  [
+    'a key that a more specific rule hides',
+    ENCRYPTED,
+    { secrets: [aescbc('b')], '*.*': [aescbc('a')] },
+    ['unchecked', 'aescbc:a 1 missing'],
+  ],
+  ['a plain object with identity', PLAIN_SECRET, { secrets: [aescbc('a'), IDENTITY_PROVIDER] }, ['good']],
+  [
+    'a plain object without identity',
+    PLAIN_SECRET,
+    { secrets: [aescbc('a')] },
+    ['unchecked', 'identity: 1 missing'],
+  ],
+  ['a listed KMS', KMS, { secrets: [{ kms: { name: 'vault' } }] }, ['good', 'kms:vault 1 unchecked']],
+  ['another KMS', KMS, { secrets: [{ kms: { name: 'other' } }] }, ['unchecked', 'kms:vault 1 missing']],
+];
+
+for (const [title, value, rules, expected] of CASES)
+  test(`judges ${title} as the API server does`, async (t) => {
+    assert.deepEqual(await check(t, [['secrets/a/b', value]], rules), expected);
+  });
+
+test('gives the fingerprint of the CA that the cluster has last published', async (t) => {
+  const key = 'configmaps/kube-system/kube-root-ca.crt';
+  const makeCa = async (): Promise<string> =>
+    (await makeSelfSigned({ urls: ['https://127.0.0.1:1'], validityYears: 1 })).cert;
+  const [old, current] = [await makeCa(), await makeCa()];
+  const publish = (pem: string): [string, string] => [key, JSON.stringify({ data: { 'ca.crt': pem } })];
+  const { inputs } = await verify(
+    writeValues(join(scratch(t), 'backup.db'), [publish(old), publish(current)]),
+  );
+  const expected = new X509Certificate(current).fingerprint256.replaceAll(':', '').toLowerCase();
+  assert.deepEqual(inputs[0]!.kubernetes!.caFingerprints, [expected]);
+});
+
+test('estimates the last write of a real cluster, and says nothing of other data', async () => {
+  const { inputs } = await verify([kubernetesDatabase('k8s-small'), fixture('snap/snap-3.6.db')]);
+  assert.match(inputs[0]!.kubernetes!.lastWriteAt!, /^2026-03-02T09:0/);
+  assert.equal(inputs[1]!.kubernetes, null);
+});
