@@ -33,6 +33,11 @@ spec:
                 - --cacert=/pki/ca.crt
                 - --cert=/pki/healthcheck-client.crt
                 - --key=/pki/healthcheck-client.key
+                # A new host also needs the CAs and the API server's encryption file. To store them, mount each
+                # at its path on the node, and add these flags. Then run verify where the secret key is kept.
+                # - --include=/etc/kubernetes/pki
+                # - --include=ENCRYPTION-FILE
+                # - --encrypt-to=AGE-PUBLIC-KEY
                 - --write-out=prometheus
                 - --output=/metrics/etcdkit-job.prom
               # Only root can read the client key. The container has no capabilities.

@@ -23,16 +23,15 @@ export const NAME_START = 'etcd-';
 /** The end of the name of a backup that has not passed its checks. */
 export const FAILED_SUFFIX = /\.(?:damaged|unchecked)$/;
 const NAME =
-  /^etcd-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([0-9a-f]{16})-r(\d+)-k(\d+)-[0-9a-f]{8}\.db\.gz(?:\.age)?$/;
+  /^etcd-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)-([0-9a-f]{16})-r(\d+)-k(\d+)-[0-9a-f]{8}\.(?:db\.gz|db\.gz\.age|tar\.gz\.age)$/;
 
 /** Returns a new name. Its random part keeps the names of two jobs apart. */
 export function formatBackupName(
   { timeMs, clusterId, revision, keyCount }: BackupName,
-  isEncrypted: boolean,
+  suffix: '.db.gz' | '.db.gz.age' | '.tar.gz.age',
 ): string {
   const time = new Date(timeMs).toISOString().replaceAll(/[-:]/g, '');
   const cluster = clusterId.toString(16).padStart(16, '0');
-  const suffix = isEncrypted ? '.db.gz.age' : '.db.gz';
   return `${NAME_START}${time}-${cluster}-r${revision}-k${keyCount}-${randomBytes(4).toString('hex')}${suffix}`;
 }
 

@@ -31,6 +31,7 @@ import { assertSound } from './damage.ts';
 import { childPath } from './folder-entry.ts';
 import type { Folder } from './folder.ts';
 import { assertNotDelta, assertNotGardenerFolder, describeLaterDeltas } from './gardener.ts';
+import type { IncludedFiles } from './included-files.ts';
 import type { LevelCheck } from './level.ts';
 import { locate, type Location } from './location.ts';
 import type { Manifest } from './manifest.ts';
@@ -242,6 +243,8 @@ export class OpenedInput implements Disposable {
   readonly archivePath: string | undefined;
   /** The manifest, if the input is a bundle. */
   readonly manifest: Manifest | undefined;
+  /** The intact files that `backup --include` has stored in it. */
+  readonly includedFiles: IncludedFiles;
   /** A sentence on the deltas of gardener that continue this backup. */
   laterDeltas: string | undefined;
   /** The WAL directory from the options, resolved within the archive if it lies there. */
@@ -265,7 +268,8 @@ export class OpenedInput implements Disposable {
     this.context = context;
     this.isUnpacked = path !== name;
     this.archivePath = scratch?.archivePath;
-    this.manifest = scratch?.manifest;
+    this.manifest = scratch?.bundle?.manifest;
+    this.includedFiles = scratch?.bundle?.included ?? new Map();
     this.walDir = walDir !== undefined && this.isUnpacked ? this.#unpacked(walDir) : walDir;
     this.databaseCopy = copy?.file;
     this.level = copy?.check;

@@ -85,7 +85,7 @@ const LAYOUTS: readonly BackupLayout[] = [
     folder: { matches: (name, names) => name === 'v1' || names.some((child) => GARDENER_NAME.test(child)) },
   },
   { writer: 'Talos', backup: /\d{4}-\d\d-\d\dT[^/]+\.snap(?:\.zst)?(?:\.age)?$/ },
-  { writer: 'etcdkit', backup: /-r\d+-k\d+-[0-9a-f]{8}\.db(?:\.gz)?(?:\.age)?$/ },
+  { writer: 'etcdkit', backup: /-r\d+-k\d+-[0-9a-f]{8}\.(?:db|tar)(?:\.gz)?(?:\.age)?$/ },
 ];
 
 const CHECKSUM_NAME = /\.(?:md5|sha\d*)(?:sum)?$|\.(?:asc|sig)$|^(?:md5|sha\d+)sums$/i;

@@ -1,9 +1,11 @@
 /** Compares the unpacked parts of a bundle with its manifest. */
+import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { openFile, readAt } from '../base/fs/source.ts';
 import { startSha256 } from '../base/hash/sha256.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { findingOf, type FindingSink, ToolError, UnsupportedError } from '../errors.ts';
+import type { IncludedFiles } from './included-files.ts';
 import { decodeManifest, type Manifest, MANIFEST_NAME, MANIFEST_SIZE_MAX } from './manifest.ts';
 
 export const REFETCH_HINT = 'fetch the bundle again from its source';
@@ -18,24 +20,32 @@ interface UnpackedParts {
   isWanted: (name: string) => boolean;
   /** Size of each wanted part in bytes, by name. */
   sizes: ReadonlyMap<string, number>;
+  /** The parts that are in memory. */
+  included: IncludedFiles;
   /** Whether the archive was read without an error. */
   isWhole: boolean;
   /** Whether the selected database lies below `directory`. */
   isAroundInput: boolean;
 }
 
+/** A valid manifest, and the included files that match it. */
+export interface Bundle {
+  manifest: Manifest;
+  included: IncludedFiles;
+}
+
 /**
- * Reports an invalid manifest, and missing, extra and modified parts among the requested ones. Returns the manifest,
- * or undefined if there is no valid one.
+ * Reports an invalid manifest, and missing, extra and modified parts among the requested ones. Returns undefined if
+ * there is no valid manifest.
  */
 export async function checkBundle(
   parts: UnpackedParts,
   sink: FindingSink,
   signal: AbortSignal | undefined,
-): Promise<Manifest | undefined> {
+): Promise<Bundle | undefined> {
   const manifest = readManifest(parts, sink);
   if (!manifest) return undefined;
-  await checkParts(manifest, parts, sink, signal);
+  const intactNames = await checkParts(manifest, parts, sink, signal);
   // A bundle omits old files, which may have held the only evidence of this damage.
   for (const { code, message } of manifest.damage) {
     sink({
@@ -45,7 +55,7 @@ export async function checkBundle(
       message: `the input was damaged when it was bundled: ${code}: ${message}`,
     });
   }
-  return manifest;
+  return { manifest, included: new Map([...parts.included].filter(([name]) => intactNames.has(name))) };
 }
 
 /**
@@ -85,12 +95,13 @@ function isForeign(bytes: Uint8Array, isAroundInput: boolean): boolean {
   return isJsonLike ? !/"madeWith": "etcdkit /.test(text) : !isAroundInput && !text.includes('"madeWith"');
 }
 
+/** Returns the names of the parts that match. */
 async function checkParts(
   manifest: Manifest,
-  { origin, directory, isWanted, sizes, isWhole }: UnpackedParts,
+  { origin, directory, isWanted, sizes, included, isWhole }: UnpackedParts,
   sink: FindingSink,
   signal: AbortSignal | undefined,
-): Promise<void> {
+): Promise<Set<string>> {
   const found = (name: string, problem: string): void =>
     sink({
       code: 'bundle.part',
@@ -99,21 +110,27 @@ async function checkParts(
       message: `${name} ${problem}`,
       hint: REFETCH_HINT,
     });
-  const unlisted = new Set(sizes.keys());
+  const unlisted = new Set([...sizes.keys(), ...included.keys()]);
+  const intactNames = new Set<string>();
   for (const { name, sizeBytes, sha256 } of manifest.parts) {
-    if (!isWanted(name)) continue;
+    const bytes = included.get(name);
+    if (!bytes && !isWanted(name)) continue;
     unlisted.delete(name);
-    const size = sizes.get(name);
+    const size = bytes?.length ?? sizes.get(name);
     // A read error explains a missing or short part, and has been reported.
     if (size !== sizeBytes && !isWhole) continue;
     if (size === undefined) found(name, 'is in the manifest, but missing from the archive');
     else if (size !== sizeBytes) found(name, `has ${size} bytes, but the manifest says ${sizeBytes}`);
     else {
       new Pacer({ signal }).check();
-      const digest = await startSha256({ path: join(directory, name), length: size }).result;
+      const digest = bytes
+        ? createHash('sha256').update(bytes).digest()
+        : await startSha256({ path: join(directory, name), length: size }).result;
       const actual = Buffer.from(digest).toString('hex');
-      if (actual !== sha256) found(name, `is not what was bundled: its SHA-256 is ${actual}, not ${sha256}`);
+      if (actual === sha256) intactNames.add(name);
+      else found(name, `is not what was bundled: its SHA-256 is ${actual}, not ${sha256}`);
     }
   }
   for (const name of unlisted) found(name, 'is not in the manifest');
+  return intactNames;
 }

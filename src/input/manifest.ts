@@ -4,12 +4,14 @@
  */
 import { createHash } from 'node:crypto';
 import { CorruptError, ToolError, UnsupportedError } from '../errors.ts';
+import { INCLUDED_DIRECTORY, normalName, problemOfName } from '../format/archive/entry-name.ts';
 import { formatId, parseId } from '../format/ids.ts';
 import { type JsonObject, type JsonValue, parseJson } from '../format/proto/json-ids.ts';
 import { isObject } from '../format/proto/member-json.ts';
 import type { WalRange } from '../datadir/needed-files.ts';
 
 export const MANIFEST_NAME = 'manifest.json';
+export const BACKUP_PART_NAME = 'snapshot.db';
 /** Maximum size of a manifest in bytes. Each part adds about 300 bytes, and a WAL has one part per 64 MB. */
 export const MANIFEST_SIZE_MAX = 4 << 20;
 const FORMAT = 1;
@@ -52,27 +54,27 @@ export interface BundleHash {
 export interface Manifest {
   kind: BundleKind;
   /** Schema version, such as `3.6`. Servers before 3.6 do not store it. */
-  storageVersion: string | undefined;
+  storageVersion?: string | undefined;
   /** Cluster version as stored, such as `3.6.0`. */
-  clusterVersion: string | undefined;
-  clusterId: bigint | undefined;
-  memberId: bigint | undefined;
-  memberName: string | undefined;
+  clusterVersion?: string | undefined;
+  clusterId?: bigint | undefined;
+  memberId?: bigint | undefined;
+  memberName?: string | undefined;
   /** Revision of the last record in the database. The WAL may hold later ones. */
-  revision: number | undefined;
+  revision?: number | undefined;
   /** Revision of the last compaction, or −1 if the database was never compacted. */
-  compactRevision: number | undefined;
+  compactRevision?: number | undefined;
   /** The last entry that the database has applied. */
-  consistentIndex: number | undefined;
-  hashKv: BundleHash | undefined;
+  consistentIndex?: number | undefined;
+  hashKv?: BundleHash | undefined;
   /** Range of the WAL entries. Undefined if there is no WAL or it has no entries. */
-  log: WalRange | undefined;
+  log?: WalRange | undefined;
   /** Time at which the state was written, in ISO 8601. */
   takenAt: string;
   /** Program and version, such as `etcdkit 0.1.0`. */
   madeWith: string;
   /** Creation time of the bundle, if it was requested. */
-  madeAt: string | undefined;
+  madeAt?: string | undefined;
   /** Damage that was found in the input. Empty if there was none. */
   damage: BundleDamage[];
   /** All files except the manifest, in archive order. */
@@ -105,9 +107,17 @@ const id: Read<bigint> = (value, field) =>
 const line = textMatching(/^[^\n]{1,4096}$/, 'a line of text');
 const time = textMatching(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/, 'a time as 2026-01-31T23:59:59.000Z');
 
-/** The only part names that a bundle may have. All are safe to use as paths. */
+/** The names of etcd's files in a bundle. */
 const PART_NAME =
   /^(?:snapshot\.db|member\/snap\/(?:db|[0-9a-f]{16}-[0-9a-f]{16}\.snap|[0-9a-f]{16}\.snap\.db)|member\/wal\/[0-9a-f]{16}-[0-9a-f]{16}\.wal(?:\.broken)?)$/;
+
+/** Accepts only names that are safe to use as paths. */
+const partName: Read<string> = (value, field) => {
+  const name = typeof value === 'string' ? value : '';
+  const isIncluded =
+    name.startsWith(`${INCLUDED_DIRECTORY}/`) && name === normalName(name) && !problemOfName(name);
+  return isIncluded || PART_NAME.test(name) ? name : fail(field, 'is not a valid part name');
+};
 
 type FieldsOf<T> = { [K in keyof T]-?: Read<Exclude<T[K], undefined>> };
 
@@ -169,7 +179,7 @@ const MANIFEST = record<Manifest>(
     parts: list(
       record<BundlePart>(
         {
-          name: textMatching(PART_NAME, 'a valid part name'),
+          name: partName,
           sizeBytes: count,
           sha256: textMatching(/^[0-9a-f]{64}$/, 'a SHA-256 in hex'),
           cut: record<BundleCut>({ sizeBytes: count, reason: line }),

@@ -1,14 +1,17 @@
 /** Unpacks the wanted parts of an archive and records them in `Contents`. */
 import { basename } from 'node:path/posix';
 import { Pacer } from '../base/work/pacer.ts';
+import { isIncludedFile } from '../format/archive/entry-name.ts';
 import type { Part } from '../format/archive/reader.ts';
 import type { Contents } from './contents.ts';
 import type { Context } from '../context.ts';
 import { HEAD_SIZE } from './file-type.ts';
+import { IncludedFileReader } from './included-files.ts';
 import { MANIFEST_NAME } from './manifest.ts';
 import { PartFiles } from './part-files.ts';
 
 export class PartWriter {
+  readonly included = new IncludedFileReader();
   readonly #files: PartFiles;
   readonly #contents: Contents;
   readonly #pacer: Pacer;
@@ -59,6 +62,7 @@ export class PartWriter {
 
   /** Unpacks a part. Throws its read errors and `io.` errors; the bytes read until then remain on disk. */
   async add(part: Part): Promise<void> {
+    if (isIncludedFile(part.name)) return await this.included.add(part);
     // A manifest may be needed for any selection, and is never selected itself.
     const isManifest = basename(part.name) === MANIFEST_NAME;
     if (!isManifest && !this.#contents.isWanted(part.name)) return;

@@ -10,7 +10,7 @@ import { type Context, withDisplayNames } from '../context.ts';
 import { type Folder, readFolder } from './folder.ts';
 import { assertNotGardenerFolder } from './gardener.ts';
 import type { LevelCopy } from './level.ts';
-import type { Manifest } from './manifest.ts';
+import type { Bundle } from './manifest-check.ts';
 import type { DisplayNames } from '../base/text/display-names.ts';
 import { ScratchDirectory } from './scratch-directory.ts';
 
@@ -38,8 +38,8 @@ export class Scratch implements Disposable {
   copy: (LevelCopy & { directory: string; file: string }) | undefined;
   /** The outermost archive, unless the input is a stream. */
   archivePath: string | undefined;
-  /** The manifest of the innermost archive. */
-  manifest: Manifest | undefined;
+  /** Set if the innermost archive is a bundle. */
+  bundle: Bundle | undefined;
   readonly #directory: ScratchDirectory;
 
   /** Throws `io.` errors. */
@@ -97,7 +97,7 @@ export class Scratch implements Disposable {
       if (place !== directory) this.names.add(directory, address);
       address = unpacked.address;
       this.path = place;
-      this.manifest = unpacked.manifest;
+      this.bundle = unpacked.bundle;
       const verb = archive.isRemote ? 'downloaded' : 'unpacked';
       this.context.notice?.(`${label}: ${verb} to a temporary file, ${humanizeBytes(sizeBytes)}`, 'routine');
       archive = splitArchivePath(join(place, rest));

@@ -30,8 +30,8 @@ import { childPath } from './folder-entry.ts';
 import { readFolder } from './folder.ts';
 import { assertFreeSpace, sizeAtLeast } from './free-space.ts';
 import { isNamedAsBackup, mayBeKubespray, parseGardenerName } from './layouts.ts';
-import { checkBundle } from './manifest-check.ts';
-import { type Manifest, MANIFEST_NAME } from './manifest.ts';
+import { type Bundle, checkBundle } from './manifest-check.ts';
+import { MANIFEST_NAME } from './manifest.ts';
 import { PartWriter } from './part-writer.ts';
 
 /** Maximum number of databases listed in an error. */
@@ -56,7 +56,7 @@ interface UnpackedFiles {
   rest: string;
   sizeBytes: number;
   damage: Finding[];
-  manifest: Manifest | undefined;
+  bundle: Bundle | undefined;
 }
 
 /**
@@ -135,7 +135,7 @@ async function unpackSelection(
     if (await mayHoldDatabase(join(directory, name), { limits, usage, disk, signal, identities }))
       contents.addDatabase(name);
   const unpacked = { packed, contents, writer, isWhole: failures.size === 0 };
-  const manifest = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
+  const bundle = await checkSelection(unpacked, (finding) => damage.push(finding), signal);
   const isOnlyChoice = writer.count === 0 && inner !== '';
   const unsupported = damage.find(
     ({ code, affects }) => code === 'bundle.entry' && (affects === 'format' || isOnlyChoice),
@@ -168,7 +168,7 @@ async function unpackSelection(
     rest,
     sizeBytes: writer.sizeBytes,
     damage,
-    manifest,
+    bundle,
   };
 }
 
@@ -217,22 +217,26 @@ async function checkSelection(
   { packed, contents, writer, isWhole }: Selection,
   sink: FindingSink,
   signal: AbortSignal | undefined,
-): Promise<Manifest | undefined> {
+): Promise<Bundle | undefined> {
   // Unpacking stops at a second database, so the parts are incomplete.
   if (contents.isAmbiguous) return undefined;
   const [selected] = contents.choices;
   const prefixes = writer.manifests.map((name) => name.slice(0, -MANIFEST_NAME.length));
   const isAround = (prefix: string): boolean => selected === undefined || `${selected}/`.startsWith(prefix);
   const around = prefixes.filter(isAround).sort((a, b) => b.length - a.length);
-  const check = (prefix: string): Promise<Manifest | undefined> => {
-    const below = [...writer.sizes].filter(
-      ([name]) => name.startsWith(prefix) && basename(name) !== MANIFEST_NAME,
-    );
+  const check = (prefix: string): Promise<Bundle | undefined> => {
+    const below = <T>(all: ReadonlyMap<string, T>): Map<string, T> =>
+      new Map(
+        [...all]
+          .filter(([name]) => name.startsWith(prefix) && !writer.manifests.includes(name))
+          .map(([name, value]) => [name.slice(prefix.length), value]),
+      );
     const parts = {
       origin: packed.path,
       directory: join(packed.directory, prefix),
       isWanted: (name: string) => contents.isWanted(prefix + name),
-      sizes: new Map(below.map(([name, size]) => [name.slice(prefix.length), size])),
+      sizes: below(writer.sizes),
+      included: below(writer.included.files),
       isWhole,
       isAroundInput: isAround(prefix),
     };
@@ -241,10 +245,10 @@ async function checkSelection(
   // A bundle that has lost its database is not among the choices.
   for (const prefix of prefixes)
     if (!isAround(prefix) && contents.isWanted(prefix + MANIFEST_NAME)) await check(prefix);
-  let manifest: Manifest | undefined;
-  for (const prefix of around) manifest ??= await check(prefix);
-  contents.isBareDatabase = manifest?.kind === 'database';
-  return manifest;
+  let bundle: Bundle | undefined;
+  for (const prefix of around) bundle ??= await check(prefix);
+  contents.isBareDatabase = bundle?.manifest.kind === 'database';
+  return bundle;
 }
 
 /** Returns the only candidate. Throws if there are none or several. */

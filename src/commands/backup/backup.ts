@@ -13,6 +13,7 @@ import { ScratchFile } from '../../base/fs/scratch-file.ts';
 import { MORE_ROOM_HINT } from '../../base/fs/temporary-directory.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
+import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { assertAccessible, countsAsDamage } from '../../check/outcome.ts';
 import { leavesUnchecked } from '../../check/report.ts';
 import { verify } from '../../check/verify.ts';
@@ -21,6 +22,7 @@ import { CorruptError, type Finding, RefusedError, ToolError, UsageError } from 
 import { startEncryption } from '../../format/archive/age.ts';
 import { exceedsRatio } from '../../format/archive/archive.ts';
 import { formatId } from '../../format/ids.ts';
+import { Root } from '../../host/root.ts';
 import { type BackupName, describeFall, formatBackupName, parseBackupName } from '../../input/backup-name.ts';
 import type { Context } from '../../context.ts';
 import { childPath } from '../../input/folder-entry.ts';
@@ -36,11 +38,12 @@ import {
   type HealthyMember,
   withMember,
 } from '../../client/member-choice.ts';
+import { listMissingPaths, readIncludedFiles } from './included.ts';
 import { packBackup } from './packing.ts';
 import { planRetention } from './retention.ts';
 import { type ConnectionOptions, readConnectionOrHost } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import type { HostOptions } from '../../ui/host-flags.ts';
+import { type HostOptions, readHostOptions } from '../../ui/host-flags.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { streamBackup } from '../save/fetch.ts';
 
@@ -53,6 +56,8 @@ export interface BackupOptions extends RunOptions, ConnectionOptions, HostOption
   keep?: number | undefined;
   /** Public keys of age, `age1…`. Each of their secret keys can decrypt the backup. */
   encryptTo?: readonly string[] | undefined;
+  /** Files and folders to store with the backup, such as `/etc/kubernetes/pki`. It needs `encryptTo`. */
+  include?: readonly string[] | undefined;
   /** Receives the error whose code is in `failure` of the result. */
   onFailure?: ((error: ToolError) => void) | undefined;
 }
@@ -71,6 +76,12 @@ export interface BackupResult {
   keyCount: number;
   /** Size of the stored file. */
   sizeBytes: number;
+  /** The keys and the CA that Kubernetes needs in order to use the backup. Null for other data. */
+  kubernetes: KubeNeeds | null;
+  /** Number of files that are stored with it. */
+  includedCount: number;
+  /** Paths on this kubeadm host that a new host would need, and that are not stored with it. */
+  missingPaths: string[];
   /** Paths of the backups that were removed. */
   prunedPaths: string[];
   /** Number of this cluster's good backups that remain, including the new one. */
@@ -89,6 +100,7 @@ interface Fetched extends BackupName {
   sizeBytes: number;
   /** The first finding of the check, if it is not a note. */
   damage: Finding | undefined;
+  kubernetes: KubeNeeds | undefined;
 }
 
 /**
@@ -109,11 +121,10 @@ export async function backup(
         hint: 'pass the client URLs of the members, or set ETCDCTL_ENDPOINTS',
       },
     );
-  const { encryptTo = [] } = options;
-  // An unset variable in the shell must not turn the encryption off.
-  if (encryptTo.includes('')) throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
-  if (options.keep !== undefined && !(Number.isInteger(options.keep) && options.keep >= 1))
-    throw new UsageError('usage', 'the number of backups to keep must be at least 1');
+  assertValid(options);
+  const { encryptTo = [], include = [] } = options;
+  const root = new Root(readHostOptions(options, context.environment).root);
+  const included = readIncludedFiles(include, root);
   const began = performance.now();
   context.expectPhases?.(isS3Url(folder) ? 4 : 3);
   const encryption = encryptTo.length > 0 ? await startEncryption(encryptTo) : undefined;
@@ -131,10 +142,11 @@ export async function backup(
   const { endpoint, clusterId, revision, keyCount, damage } = fetched;
   const packed = new ScratchFile(context.disk);
   using __ = onDispose(() => packed.discard());
-  const createCheck = await packBackup(fetched.path, { packed, encryption }, context);
+  const createCheck = await packBackup(fetched, { packed, encryption, included }, context);
   const isUnchecked = damage !== undefined && leavesUnchecked(damage);
   const suffix = damage ? (isUnchecked ? '.unchecked' : '.damaged') : '';
-  const name = formatBackupName(fetched, encryption !== undefined) + suffix;
+  const encrypted = included.size > 0 ? '.tar.gz.age' : '.db.gz.age';
+  const name = formatBackupName(fetched, encryption ? encrypted : '.db.gz') + suffix;
   const path = childPath(folder, name);
   await destination.store(name, packed, createCheck(path));
 
@@ -175,12 +187,28 @@ export async function backup(
     revision,
     keyCount,
     sizeBytes: packed.size,
+    kubernetes: fetched.kubernetes ?? null,
+    includedCount: included.size,
+    missingPaths: listMissingPaths(root, fetched.kubernetes, included),
     prunedPaths: pruning.removed.map((removed) => childPath(folder, removed)),
     keptCount: good.filter((stored) => !pruning.removed.includes(stored.name)).length,
     warnings,
     failure: failure?.code ?? null,
     tookMs: Math.round(performance.now() - began),
   };
+}
+
+function assertValid({ encryptTo = [], include = [], keep = 1 }: BackupOptions): void {
+  // An unset variable in the shell must not turn the encryption off.
+  if (encryptTo.includes('')) throw new UsageError('usage', `${flagText('encrypt-to')} is empty`);
+  if (include.length > 0 && encryptTo.length === 0)
+    throw new UsageError(
+      'usage',
+      `${flagText('include')} needs ${flagText('encrypt-to')}, because such files are the master keys of the cluster`,
+      { hint: 'create a key with age-keygen, and keep its secret part away from this host' },
+    );
+  if (!(Number.isInteger(keep) && keep >= 1))
+    throw new UsageError('usage', 'the number of backups to keep must be at least 1');
 }
 
 const isOfOtherCluster = (name: string, clusterId: bigint): boolean =>
@@ -238,13 +266,13 @@ async function fetchFrom(
   const report = await verify(path, { isStrict: true, signal, progress: progress?.('verifying') });
   assertAccessible(report);
   const damage = report.findings.find(countsAsDamage);
-  const { revision = member.revision, keys: keyCount = 0 } = report.facts;
+  const { revision = member.revision, keys: keyCount = 0, kubernetes } = report.facts;
   // A gRPC proxy can send each request of one connection to another member.
   if (!damage && revision < member.revision && member.revision > EMPTY_STORE_REVISION) {
     const message = `${endpoint} sent revision ${revision}, but its cluster has reached ${member.revision}`;
     throw new ToolError('backup.unhealthy', message);
   }
-  return { path, endpoint, timeMs, clusterId, revision, keyCount, sizeBytes, damage };
+  return { path, endpoint, timeMs, clusterId, revision, keyCount, sizeBytes, damage, kubernetes };
 }
 
 /** Removes files until one removal fails. */

@@ -17,6 +17,11 @@ const FLAGS = {
     keepsEmpty: true,
     text: 'Encrypt to this public key of age, age1…; may be repeated',
   },
+  include: {
+    kind: 'list',
+    isVerbatim: true,
+    text: 'Store this file or folder too, such as /etc/kubernetes/pki; may be repeated',
+  },
   ...HOST_FLAGS,
   ...CONNECTION_FLAGS,
   endpoints: {
@@ -35,6 +40,7 @@ export const backupCommand = defineOperation({
     'Takes a backup from the healthy endpoint with the highest revision, verifies and compresses it in TMPDIR, stores it atomically under a dated name, and reads it back.',
     'Only then does --keep remove older backups: only files that this command has named, and only those of this cluster.',
     'If the revision has fallen, or the key count by more than half, that run exits with 3, and the backups on both sides stay until you delete them. Two jobs at once are safe.',
+    'With --include, the result is a bundle, which needs --encrypt-to. Every command reads it as a backup, and restore --all-members unpacks the files below its output.',
   ],
   operands: { usage: '<destination>', min: 1, max: 1, isNotInput: true, upstream: 'own' },
   flags: FLAGS,
@@ -42,6 +48,7 @@ export const backupCommand = defineOperation({
     ['backup /var/backups/etcd --keep 14', 'keep the last 14 backups of the etcd of this host'],
     ['backup /var/backups/etcd --endpoints 10.0.0.1:2379,10.0.0.2:2379', 'use a healthy member'],
     ['backup s3://backups/etcd/ --keep 14 --encrypt-to "$PUBLIC_KEY"', 'encrypt, and store in a bucket'],
+    ['backup /var/backups/etcd --include /etc/kubernetes/pki --encrypt-to "$PUBLIC_KEY"', 'keep the CAs too'],
     ['backup /var/backups/etcd -w prometheus -o etcdkit-job.prom', 'write metrics for the node exporter'],
   ],
   callbacks: ['onFailure'],

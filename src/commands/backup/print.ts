@@ -1,21 +1,37 @@
 /** The text and the metrics of `backup`. */
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
+import { option, sh } from '../../base/text/shell.ts';
+import { describeKeys } from '../../check/kube-needs.ts';
 import type { Gauge } from '../../ui/print/metrics.ts';
-import { labeledLine } from '../../ui/print/text.ts';
+import { labeledLine, stepLines } from '../../ui/print/text.ts';
 import type { BackupResult } from './backup.ts';
 
 export function backupText(result: BackupResult): string {
   const { output, endpoint, revision, keyCount, sizeBytes, prunedPaths, keptCount, tookMs } = result;
   const content = `revision ${revision}, ${plural(keyCount, 'key')}, ${humanizeBytes(sizeBytes)}`;
+  const keys = result.kubernetes?.encryptionKeys ?? [];
   return [
     `stored ${escapeControls(output)}\n`,
     labeledLine('backup', `${content}, verified and read back`),
     labeledLine('from', `${endpoint}, cluster ${result.clusterId}`),
+    result.includedCount > 0 ? labeledLine('included', plural(result.includedCount, 'file')) : '',
+    keys.length > 0 ? labeledLine('needs', describeKeys(keys)) : '',
     ...prunedPaths.map((path) => labeledLine('removed', path)),
     labeledLine('kept', `${plural(keptCount, 'backup')} of this cluster`),
     labeledLine('took', `${(tookMs / 1000).toFixed(1)}s`),
+    missingPathsLines(result),
   ].join('');
+}
+
+function missingPathsLines({ missingPaths, output }: BackupResult): string {
+  if (missingPaths.length === 0) return '';
+  const flags = missingPaths.map((path) => option('include', path));
+  if (!output.endsWith('.age')) flags.push(option('encrypt-to', 'AGE-PUBLIC-KEY'));
+  return stepLines(
+    'On a new host, the cluster also needs its CAs and keys. To store them too, add',
+    sh`${flags}`,
+  );
 }
 
 /** `result` is undefined if no good backup was stored. */

@@ -18,6 +18,7 @@ import { listSegments } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import {
+  BACKUP_PART_NAME,
   type BundleCut,
   type BundleDamage,
   type BundleHash,
@@ -140,7 +141,7 @@ async function chooseFiles(
   { consistentIndex, acceptLoss }: { consistentIndex: number | undefined; acceptLoss: boolean },
   pacer: Pacer,
 ): Promise<{ files: ChosenFile[]; log: WalSummary | undefined }> {
-  const first = { name: kind === 'backup' ? 'snapshot.db' : 'member/snap/db', path: database };
+  const first = { name: kind === 'backup' ? BACKUP_PART_NAME : 'member/snap/db', path: database };
   if (memberDir === undefined || walDir === undefined) return { files: [first], log: undefined };
   const snapDir = join(memberDir, 'snap');
   const { segments } = existsSync(walDir) ? listSegments(walDir) : { segments: [] };

@@ -37,6 +37,11 @@ export function normalName(name: string): string {
     .join('/');
 }
 
+/** The folder of a bundle that holds the files of `backup --include`. */
+export const INCLUDED_DIRECTORY = 'included-files';
+
+export const isIncludedFile = (name: string): boolean => `/${name}`.includes(`/${INCLUDED_DIRECTORY}/`);
+
 /** Returns the name of a compressed file without its `.gz`. */
 export function nameWithin(name: string): string {
   return name.replace(/(?<=[^/])\.gz$/i, '');

@@ -1,7 +1,7 @@
 /** Decompresses archive entries that are themselves gzip files. Only one level is decompressed. */
 import type { Archive } from './archive.ts';
 import { ChunkReader } from './chunk-reader.ts';
-import { nameWithin } from './entry-name.ts';
+import { isIncludedFile, nameWithin } from './entry-name.ts';
 import { gunzipMembers } from './gunzip.ts';
 import { decodeGzipHeader } from './gzip-header.ts';
 import type { Part } from './part.ts';
@@ -15,8 +15,8 @@ export async function partWithin(
   part: Part,
   { input, archive }: { input: ChunkReader; archive: Archive },
 ): Promise<Part> {
-  // etcd opens the files of a member as they are.
-  if (MEMBER_FILE.test(part.name)) return part;
+  // The files of a member or a host are used as they are.
+  if (MEMBER_FILE.test(part.name) || isIncludedFile(part.name)) return part;
   let start: Uint8Array;
   try {
     start = await input.peek(Math.min(part.sizeBytes ?? START_SIZE, START_SIZE));

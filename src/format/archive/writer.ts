@@ -41,7 +41,7 @@ export async function writeArchive(
   format: ArchiveFormat,
   write: Write,
 ): Promise<void> {
-  const bytes = format === 'db.gz' ? files[0]!.chunks() : tarOf(files);
+  const bytes = format === 'db.gz' ? files[0]!.chunks() : tarChunks(files);
   const drain = async (source: AsyncIterable<Uint8Array>): Promise<void> => {
     for await (const chunk of source) await write(chunk);
   };
@@ -54,7 +54,8 @@ export function gzipChunks(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uin
   return startPipeline(chunks, createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_SIZE }), () => {});
 }
 
-async function* tarOf(files: readonly ArchiveFile[]): AsyncGenerator<Uint8Array, void> {
+/** Yields the files as tar. */
+export async function* tarChunks(files: readonly ArchiveFile[]): AsyncGenerator<Uint8Array, void> {
   const tar = pack();
   let failure: unknown;
   const added = addEntries(tar, files).catch((error: unknown) => {

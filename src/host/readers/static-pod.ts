@@ -336,18 +336,34 @@ export function freePathFor(root: Root, name: string): string {
   }
 }
 
+/** The flags of an API server. */
+interface ApiServerPod {
+  flag: (name: string) => string | undefined;
+  /** Returns the value of a flag as a path on this machine. */
+  path: (name: string) => string | undefined;
+}
+
+/** Returns undefined if this host has no API server. With `acceptsParked`, one that a `member` command has stopped counts. */
+export function readApiServerPod(root: Root, { acceptsParked = false } = {}): ApiServerPod | undefined {
+  const read = (directory: string): string | undefined => root.read(`${directory}/kube-apiserver.yaml`);
+  const text = read(manifestDirectoryOf(root)) ?? (acceptsParked ? read(PARKING_DIRECTORY) : undefined);
+  const program = readPodProgram(text ?? '', 'kube-apiserver', root);
+  if (typeof program === 'string') return undefined;
+  const { args } = program.launch;
+  const words = args.map((word, at) => (word.includes('=') ? word : `${word}=${args[at + 1] ?? ''}`));
+  const flag = (name: string): string | undefined =>
+    words.findLast((word) => word.startsWith(`--${name}=`))?.slice(name.length + 3);
+  return { flag, path: (name) => (flag(name) ? localPathIn(program.view, flag(name)!) : undefined) };
+}
+
 /** Returns the URL of this host's API server and how it reaches etcd, or undefined if there is none. */
 export function apiServerOf(
   root: Root,
 ): { url: string; servers: string[]; clients: ClientFiles[] } | undefined {
-  const text = root.read(`${manifestDirectoryOf(root)}/kube-apiserver.yaml`);
-  const program = readPodProgram(text ?? '', 'kube-apiserver', root);
-  if (typeof program === 'string') return undefined;
-  const flag = (name: string): string | undefined =>
-    program.launch.args.findLast((word) => word.startsWith(`--${name}=`))?.slice(name.length + 3);
-  const [caFile, certFile, keyFile] = ['cafile', 'certfile', 'keyfile']
-    .map((name) => flag(`etcd-${name}`))
-    .map((path) => path && localPathIn(program.view, path));
+  const pod = readApiServerPod(root);
+  if (!pod) return undefined;
+  const { flag, path } = pod;
+  const [caFile, certFile, keyFile] = ['cafile', 'certfile', 'keyfile'].map((name) => path(`etcd-${name}`));
   const servers = flag('etcd-servers')?.split(',') ?? [];
   const address = flag('advertise-address') ?? hostname();
   return {

@@ -31,7 +31,7 @@ function run(
 }
 
 const nameOf = (clusterId: bigint, timeMs = 0): string =>
-  formatBackupName({ clusterId, timeMs, revision: 2, keyCount: 1 }, false);
+  formatBackupName({ clusterId, timeMs, revision: 2, keyCount: 1 }, '.db.gz');
 
 test('keeps the newest backups of the cluster, and every file that it did not name', async (t) => {
   const source = await startBackupSource(t);
@@ -92,20 +92,20 @@ test('warns of a stored backup with a later time', async (t) => {
 });
 
 test('doubts the newest backup only if an older one is of another history', () => {
-  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, false);
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, '.db.gz');
   assert.match(doubtAboutNewest(path, [{ path: nameOf(7n) }, { path }])!, /^the revision fell/);
   assert.equal(doubtAboutNewest(path, [{ path: nameOf(8n, 9001) }, { path }]), undefined);
 });
 
 test('doubts the newest backup after a wipe, although the cluster has grown since', () => {
   const paths = [41, 4, 54].map((revision, at) => ({
-    path: formatBackupName({ clusterId: 7n, timeMs: at * 9000, revision, keyCount: 1 }, false),
+    path: formatBackupName({ clusterId: 7n, timeMs: at * 9000, revision, keyCount: 1 }, '.db.gz'),
   }));
   assert.match(doubtAboutNewest(paths[2]!.path, paths)!, /-r41-.* may have more data/);
 });
 
 test('doubts the newest backup if its cluster has replaced one with a higher revision', () => {
-  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, false);
+  const path = formatBackupName({ clusterId: 7n, timeMs: 9000, revision: 1, keyCount: 1 }, '.db.gz');
   const paths = [nameOf(8n), path].map((one) => ({ path: one }));
   assert.match(doubtAboutNewest(path, paths)!, /^the cluster id changed/);
   assert.equal(doubtAboutNewest(path, [...paths, { path: nameOf(8n, 9001) }]), undefined);

@@ -10,6 +10,7 @@ const TESTS = flagEffectTests(
     ...hostEffects('backup backups'),
     keep: 'commands/backup/backup.gate.test.ts',
     'encrypt-to': ['backup backups --endpoints 127.0.0.1:0', '--encrypt-to wrong', /not a public key/],
+    include: 'commands/backup/included.gate.test.ts',
     output: ['backup backups -w prometheus', '-o job.prom', /^file job\.prom$/m],
   },
   { prepare: plantDisk },

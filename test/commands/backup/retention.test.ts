@@ -7,7 +7,7 @@ import { planRetention } from '../../../src/commands/backup/retention.ts';
 function namesOf(series: string): string[] {
   return series.split(' ').map((word, timeMs) => {
     const [revision = 0, keyCount = 0] = word.match(/\d+/g)!.map(Number);
-    const name = formatBackupName({ clusterId: 7n, timeMs, revision, keyCount }, false);
+    const name = formatBackupName({ clusterId: 7n, timeMs, revision, keyCount }, '.db.gz');
     return word.endsWith('!') ? `${name}.damaged` : name;
   });
 }

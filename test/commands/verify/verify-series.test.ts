@@ -137,7 +137,7 @@ test('compares revisions with the previous round, not with the other hosts of th
 
 test('warns if a backup that `newest` leaves out has a higher revision', async (t) => {
   const row = (revision: number, timeMs: number): Row => [
-    formatBackupName({ clusterId: 1n, revision, keyCount: 1, timeMs }, false),
+    formatBackupName({ clusterId: 1n, revision, keyCount: 1, timeMs }, '.db.gz'),
     revision,
     1,
   ];
