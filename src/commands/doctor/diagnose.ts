@@ -18,6 +18,7 @@ import { formatMinor, traitsOf } from '../../store/versions.ts';
 import { parseUrls } from '../../format/urls.ts';
 import { flagText } from '../../ui/flags.ts';
 import { readHostOptions } from '../../ui/host-flags.ts';
+import { addUnusableKeys } from './encryption.ts';
 import type { DoctorOptions } from './types.ts';
 import { measureSpace } from '../du/measure.ts';
 import { readUpgradeInput } from '../upgrade-check/input.ts';
@@ -64,11 +65,14 @@ export function findDiagnosedHost(options: DiagnosisOptions): Host {
 }
 
 export async function diagnoseHost(options: DiagnosisOptions, context: Context): Promise<Diagnosis> {
-  const facts = await gatherFacts(findDiagnosedHost(options), options, context);
+  const host = findDiagnosedHost(options);
+  const facts = await gatherFacts(host, options, context);
   const { notice: _, ...quiet } = context;
   const model = modelOf(facts);
   if (model.absent.length > 0 || !facts.status?.reads) await unlessUnreadable(addStaleMembers(facts, quiet));
   if (isAtQuota(model)) await unlessUnreadable(addUsage(facts, quiet));
+  if (host.kind === 'kubeadm' && facts.status?.reads)
+    await unlessUnreadable(addUnusableKeys(facts, host, context));
   return diagnose(withoutSecrets(facts));
 }
 

@@ -4,13 +4,16 @@ import { dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, resolveLinks } from '../../base/fs/directory.ts';
 import { isWithin } from '../../base/fs/staging.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
+import { describeUnusableKeys, type KubeNeeds } from '../../check/kube-needs.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
 import { RefusedError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, RANDOM_TOKEN_NAME, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { formatId } from '../../format/ids.ts';
+import type { Keyring } from '../../format/kube/encryption.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
+import type { ApiServerKeys } from '../../host/api-server-files.ts';
 import { CAUSES } from '../../host/doctor/causes.ts';
 import type { DoctorFacts, PeerFacts } from '../../host/doctor/facts.ts';
 import { isUnusedRestore, KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
@@ -48,12 +51,20 @@ export interface RestoredDirectory {
   sizeBytes: number;
   /** The reason why a version of etcd cannot start from it, by that version. */
   obstacles: Map<string, string | undefined>;
+  kubernetes: KubeNeeds | undefined;
 }
 
 const refuse = (reason: string, hint: string): RefusedError => refusal('install', reason, hint);
 
-/** Checks every byte of the directory. Throws `member.refused` unless it is a sound restore with a random token. */
-export async function readRestoredDirectory(path: string, context: Context): Promise<RestoredDirectory> {
+/**
+ * Checks every byte of the directory, and tries the keyring on its objects. Throws `member.refused` unless it is a sound
+ * restore with a random token.
+ */
+export async function readRestoredDirectory(
+  path: string,
+  context: Context,
+  keyring?: Keyring,
+): Promise<RestoredDirectory> {
   const memberDir = findMemberDir(path);
   if (memberDir === undefined)
     throw refuse(`${path} has no directory member`, 'Name the directory NAME.etcd that restore has written.');
@@ -63,7 +74,11 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
   );
   if (odd)
     throw refuse(`${join(odd.parentPath, odd.name)} is not a regular file`, 'Copy or restore it again.');
-  const report = await verify(path, { signal: context.signal, progress: context.progress?.('verifying') });
+  const report = await verify(path, {
+    keyring,
+    signal: context.signal,
+    progress: context.progress?.('verifying'),
+  });
   if (worstOutcome([report]) !== 'good')
     throw refuse(
       `${path} is ${report.verdict}`,
@@ -91,6 +106,7 @@ export async function readRestoredDirectory(path: string, context: Context): Pro
     authRevision: schema!.authRevision || 1,
     sizeBytes,
     obstacles: new Map(report.starts.map(({ version, obstacle }) => [version, obstacle])),
+    kubernetes: report.facts.kubernetes,
   };
 }
 
@@ -161,6 +177,16 @@ export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: R
   const version = `3.${settings.minor}`;
   const obstacle = obstacles.get(version);
   if (obstacle !== undefined) throw refuse(obstacle, `Restore again with --target-version ${version}.`);
+}
+
+/** Throws if the API server could not read the restored objects. It would then never become ready. */
+export function assertDecryptable({ kubernetes }: RestoredDirectory, { label }: ApiServerKeys): void {
+  const problems = describeUnusableKeys(kubernetes?.encryptionKeys ?? [], label);
+  if (problems.length === 0) return;
+  throw refuse(
+    problems.join('; '),
+    'Add the old key to the encryption configuration on every host, after the current one. If it is lost, --allow-missing-keys goes on, and those objects must be deleted.',
+  );
 }
 
 function freeBytesIn(path: string): number {

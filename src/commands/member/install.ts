@@ -7,6 +7,12 @@ import { isDirectory, isFile } from '../../base/fs/directory.ts';
 import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
+import {
+  type ApiServerKeys,
+  describeOtherCa,
+  hasOtherCa,
+  readApiServerKeys,
+} from '../../host/api-server-files.ts';
 import { isExpectedData, statusesOf } from '../../host/doctor/model.ts';
 import { dataPlaceOf } from '../../host/host.ts';
 import type { Context } from '../../context.ts';
@@ -23,6 +29,7 @@ import {
 } from './control.ts';
 import { copyBeside, putInPlace } from './exchange.ts';
 import {
+  assertDecryptable,
   assertHostFits,
   assertNotOfSameCluster,
   assertPeersReady,
@@ -43,7 +50,15 @@ import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult, Memb
 
 type InstallStepId = 'copy' | 'stop' | 'move-aside' | 'put-in-place' | 'start';
 
-const SERVICE_OPTIONS = ['root', 'installation', 'peer', 'timeout', 'deadline', 'gone'] as const;
+const SERVICE_OPTIONS = [
+  'root',
+  'installation',
+  'peer',
+  'timeout',
+  'deadline',
+  'gone',
+  'allowMissingKeys',
+] as const;
 
 /**
  * Installs the restored data directory at `path`, which can also be an archive or a stream. Throws `member.refused`,
@@ -64,23 +79,36 @@ export async function memberInstall(
   if (member) assertControllable(member, 'install');
   using input = await openInput(path, { isInPlace: true }, context);
   input.assertSound();
-  const restored = await readRestoredDirectory(input.path, context);
+  const keys = member?.host.kind === 'kubeadm' ? readApiServerKeys(member.host.root) : undefined;
+  const restored = await readRestoredDirectory(input.path, context, keys?.keyring);
+  if (member?.host.kind === 'kubeadm' && hasOtherCa(member.host.root, restored.kubernetes))
+    context.notice?.(`Warning: ${describeOtherCa(member.host.root)}`);
   return member
-    ? await carryOut(new Installation(member, restored, { ...options, path }, context), options, context)
+    ? await carryOut(
+        new Installation(member, restored, { ...options, path, keys }, context),
+        options,
+        context,
+      )
     : await installInDirectory(restored, dataDir!, options, context);
+}
+
+interface InstallationOptions extends MemberInstallOptions {
+  path: string;
+  /** Undefined unless the host has an API server. */
+  keys: ApiServerKeys | undefined;
 }
 
 class Installation {
   readonly #member: LocalMember;
   readonly #restored: RestoredDirectory;
-  readonly #options: MemberInstallOptions & { path: string };
+  readonly #options: InstallationOptions;
   readonly #context: Context;
   #steps: Array<MemberStep<InstallStepId>> = [];
 
   constructor(
     member: LocalMember,
     restored: RestoredDirectory,
-    options: MemberInstallOptions & { path: string },
+    options: InstallationOptions,
     context: Context,
   ) {
     this.#member = member;
@@ -102,6 +130,8 @@ class Installation {
     assertHostFits(facts, restored);
     assertRoom(place, restored, facts.host.freeBytes);
     assertQuota(member.host, restored);
+    const { keys, allowMissingKeys } = this.#options;
+    if (keys && !allowMissingKeys) assertDecryptable(restored, keys);
     await this.#assertReplaceable();
     const { copy, moveAside, putInPlace: put } = describeExchange(place, restored);
     this.#steps = [copy, describeStop(member), moveAside, put, START_STEP];
@@ -155,9 +185,16 @@ class Installation {
 
   /** Records the restore, so that `doctor` can print the command that finishes it. */
   #record(): void {
-    const { path, gone = [], allowLowerRevision: allowsLowerRevision = false } = this.#options;
+    const {
+      path,
+      gone = [],
+      allowLowerRevision: allowsLowerRevision = false,
+      allowMissingKeys: allowsMissingKeys,
+    } = this.#options;
     const isLocal = isDirectory(path) || isFile(path);
-    const install = isLocal ? { path: resolve(path), gone: [...gone], allowsLowerRevision } : undefined;
+    const install = isLocal
+      ? { path: resolve(path), gone: [...gone], allowsLowerRevision, allowsMissingKeys }
+      : undefined;
     this.#member.record({ purpose: 'install', clusterId: this.#restored.clusterId, install });
   }
 

@@ -79,6 +79,8 @@ export interface MemberInstallOptions extends MemberChangeOptions<MemberControlP
   gone?: readonly string[] | undefined;
   /** Continues although clients can see the revision fall. */
   allowLowerRevision?: boolean | undefined;
+  /** Continues although the API server of this host cannot decrypt some objects. */
+  allowMissingKeys?: boolean | undefined;
 }
 
 /** The result of `memberInstall`. */

@@ -7,7 +7,8 @@ import { openFile, type Source } from '../../base/fs/source.ts';
 import { fromLatin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { rewriteCheckingHistory } from '../../check/concurrent-history.ts';
-import { HistoryCheck } from '../../check/history.ts';
+import { HistoryCheck, type CheckedRecords } from '../../check/history.ts';
+import { type KubeNeeds, readKubeNeeds } from '../../check/kube-needs.ts';
 import { checkLeaseRows } from '../../check/leases.ts';
 import { findZeroedValues } from '../../check/zeroed-values.ts';
 import { ignoreDamage } from '../../errors.ts';
@@ -61,8 +62,7 @@ interface DatabaseJob extends RowChanges {
 }
 
 interface RunningJob extends DatabaseJob {
-  /** Called if the check meets a live Kubernetes value with suspicious zeros. */
-  onZeroSuspects: () => void;
+  onChecked: (summary: CheckedRecords) => void;
 }
 
 export interface DatabaseResult {
@@ -74,16 +74,18 @@ export interface DatabaseResult {
   omittedCount?: number;
   /** The objects that zeros had overwritten before the backup was taken, which its SHA-256 cannot show. */
   zeroedKeys: Uint8Array[];
+  /** Undefined for other data than that of Kubernetes, and if the records were not checked. */
+  kubernetes: KubeNeeds | undefined;
 }
 
-type WrittenDatabase = Omit<DatabaseResult, 'zeroedKeys'>;
+type WrittenDatabase = Omit<DatabaseResult, 'zeroedKeys' | 'kubernetes'>;
 
 /** Share of obsolete records from which leaving them out makes up for the second pass over the input. */
 export const HISTORY_SHARE_MIN = 0.5;
 
 /** Runs the checks of a restore without writing, and throws the same errors. */
 export function rehearse(job: DatabaseJob): Promise<DatabaseResult> {
-  return withZeroedKeys(job, async (running) => {
+  return withSummary(job, async (running) => {
     if (job.layout === 'packed') return await pack(running, BOLT_DRY_RUN);
     const rows = job.layout === 'quick' ? undefined : await rewriteChecked(running, NO_TARGET);
     return { sizeBytes: copiedSize(job.database), hash: rows?.hash, recordCount: rows?.recordCount };
@@ -93,18 +95,21 @@ export function rehearse(job: DatabaseJob): Promise<DatabaseResult> {
 /** Writes and verifies the database at `path`. The caller checks the SHA-256 of the input. */
 export function writeDatabase(disk: Disk, path: string, job: DatabaseJob): Promise<DatabaseResult> {
   const write = job.layout === 'packed' ? writePacked : writePreserved;
-  return withZeroedKeys(job, (running) => write(disk, path, running));
+  return withSummary(job, (running) => write(disk, path, running));
 }
 
-/** Reads the records once more, but only if the check has met a suspect. */
-async function withZeroedKeys(
+/** Adds the results of the history check. Reads the records once more, but only if the check has met a suspect. */
+async function withSummary(
   job: DatabaseJob,
   run: (job: RunningJob) => Promise<WrittenDatabase>,
 ): Promise<DatabaseResult> {
-  let hasSuspects = false;
-  const written = await run({ ...job, onZeroSuspects: () => void (hasSuspects = true) });
-  const zeroed = hasSuspects ? await findZeroedValues(new BoltView(job.database.source), [], job.pacer) : [];
-  return { ...written, zeroedKeys: zeroed.map(({ key }) => fromLatin1(key)) };
+  const { pacer } = job;
+  let summary: CheckedRecords | undefined;
+  const written = await run({ ...job, onChecked: (checked) => void (summary = checked) });
+  const rows = new BoltView(job.database.source);
+  const zeroed = summary?.hasZeroSuspects ? await findZeroedValues(rows, [], pacer) : [];
+  const kubernetes = summary && (await readKubeNeeds(summary.kubernetes, rows, { pacer }));
+  return { ...written, zeroedKeys: zeroed.map(({ key }) => fromLatin1(key)), kubernetes };
 }
 
 async function writePacked(disk: Disk, path: string, job: RunningJob): Promise<WrittenDatabase> {
@@ -126,7 +131,7 @@ async function pack<Written>(
   const history = new HistoryCheck(bolt, readMarks(bolt), { findsCollisions: true });
   const noRows: Edits = new Map(bolt.buckets().map(({ label }) => [label, { clear: true }]));
   await rewrite(checkedSource(bolt, history), noRows, NO_TARGET, pacer);
-  if (!history.zeroSuspects.isEmpty) job.onZeroSuspects();
+  job.onChecked(history.summary);
   const kept = history.liveRecords();
   const edits = mergeEdits(job.edits);
   if (kept) {
@@ -186,7 +191,7 @@ export async function copyFile(disk: Disk, from: string, to: string, pacer: Pace
 
 /** Rewrites the input and checks every record and lease. It is async, so that a failure cannot abandon a running copy. */
 async function rewriteChecked<Written>(
-  { database, edits, layout, pacer, onZeroSuspects }: RunningJob,
+  { database, edits, layout, pacer, onChecked }: RunningJob,
   target: RewriteTarget<Written>,
 ): Promise<Written & CopiedRows> {
   // Use a new BoltFile, because a BoltFile that reads a page for the second time reports a duplicate reference.
@@ -200,7 +205,7 @@ async function rewriteChecked<Written>(
       if (layout === 'preserved') checkFreelist(bolt);
       return result;
     },
-    onZeroSuspects,
+    onChecked,
   );
 }
 

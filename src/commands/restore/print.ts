@@ -2,6 +2,8 @@
 import { join } from 'node:path';
 import { escapeControls } from '../../base/text/go-text.ts';
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
+import { describeKeys } from '../../check/kube-needs.ts';
+import { INCLUDED_DIRECTORY } from '../../format/archive/entry-name.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
 import type { RestoreResult } from './result.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
@@ -38,6 +40,9 @@ export function restoreText(result: RestoreResult, { isVerbose }: { isVerbose: b
       'history',
       `${plural(result.omittedCount, 'compacted record')} left out, so the database has ${humanizeBytes(result.sizeBytes)}`,
     );
+  const keys = result.kubernetes?.encryptionKeys ?? [];
+  if (keys.length > 0) text += line('needs', describeKeys(keys));
+  if (result.includedPaths.length > 0) text += line('included', describeIncluded(result.includedPaths));
   if (isVerbose) text += line('trimmed', describeTrimmed(result));
   for (const { path, neededBytes, freeBytes } of result.space) {
     text += line(
@@ -63,6 +68,11 @@ function describeSnapshot({ sizeBeforeBytes, revision, digest }: RestoreResult):
     recovered: 'built from the input',
   };
   return `${humanizeBytes(sizeBeforeBytes)}, revision ${revision}, ${words[digest]}`;
+}
+
+function describeIncluded(paths: readonly string[]): string {
+  const [start] = paths[0]!.split(`${INCLUDED_DIRECTORY}/`);
+  return `${plural(paths.length, 'file')} in ${start}${INCLUDED_DIRECTORY}; on a new host, first place them as in "etcdkit runbook all-members-gone"`;
 }
 
 function describeDatabase({ sizeBytes, recordCount, layout, dryRun }: RestoreResult): string {

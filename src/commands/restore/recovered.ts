@@ -1,6 +1,7 @@
 /** Restores the result of a recovery. Its rows are written once, as the database of a member, and verified there. */
 import { fromLatin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
+import type { VerifyReport } from '../../check/report.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import type { BackendView, Pair } from '../../store/backend/backend.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
@@ -49,15 +50,25 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
     async write(changes, output) {
       const { kept, omittedCount } = await withoutHistory(recovery, changes);
       const source = viewSource(withEdits(kept, changes.edits), inputBytes);
+      let verified: VerifyReport | undefined;
       const { sizeBytes, hash, recordCount } = output
         ? await createFile(output.disk, output.path, async (file) => {
             const written = await rewrite(source, undefined, boltOutput(outputTo(file)), changes.pacer);
-            await whileSyncing(file, () => assertBackupUndamaged(file.path, context, written));
+            await whileSyncing(file, async () => {
+              verified = await assertBackupUndamaged(file.path, context, written);
+            });
             return written;
           })
         : await rewrite(source, undefined, BOLT_DRY_RUN, changes.pacer);
       // The recovery has named the zeroed objects itself.
-      return { sizeBytes, hash, recordCount, omittedCount, zeroedKeys: [] };
+      return {
+        sizeBytes,
+        hash,
+        recordCount,
+        omittedCount,
+        zeroedKeys: [],
+        kubernetes: verified?.facts.kubernetes,
+      };
     },
     assertUnchanged: () => recovery.assertUnchanged(),
   };

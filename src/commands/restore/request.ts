@@ -11,6 +11,7 @@ import { type HostOptions, readHostOptions } from '../../ui/host-flags.ts';
 import type { RunOptions } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { PageLayout } from './database.ts';
+import type { IncludedOutput } from './included.ts';
 import { parseOwner } from './owner.ts';
 import type { RestoreTarget } from './target.ts';
 
@@ -101,6 +102,10 @@ export interface RestoreRequest
   versionMax?: Version | undefined;
   /** Leaves the members out of the result, because the caller uses only the database. */
   isDatabaseOnly?: boolean;
+  /** Directory below which the included files of a bundle are unpacked. Without it, they are left out. */
+  includedFolder?: string | undefined;
+  /** That directory with the files, once the input is open. */
+  included?: IncludedOutput | undefined;
   /** Resolves a host name in a peer URL. Defaults to the system resolver. */
   resolve?: (host: string) => Promise<string>;
 }

@@ -9,6 +9,7 @@ import { isSameFile } from '../../base/fs/open-file-holders.ts';
 import { inheritedOwner, ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { commit, type StagedDirectory, stagedList, stageWithin } from '../../base/fs/staging.ts';
 import { showBytes } from '../../base/bytes/order.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import { CorruptError, RefusedError, ToolError } from '../../errors.ts';
@@ -48,6 +49,7 @@ import {
   withRecoveryHint,
 } from './directory.ts';
 import { type EditPlan, planEdits } from './edits.ts';
+import { assertIncludedFree, listIncludedPaths, stageIncluded } from './included.ts';
 import { writeMemberFiles } from './member.ts';
 import { findServices } from './next-steps.ts';
 import {
@@ -116,9 +118,14 @@ export async function restoreOnHost(
   context: Context,
 ): Promise<RestoreResult> {
   const { prepareHost } = await import('./host.ts');
-  const prepared = await prepareHost(options, context);
-  if (Array.isArray(prepared))
-    return await restoreSnapshot(path, { ...options, services: prepared }, context);
+  const includedFolder = 'allMembers' in options.target ? options.target.allMembers : undefined;
+  const prepared = await prepareHost({ ...options, includedFolder }, context);
+  if (Array.isArray(prepared)) {
+    const result = await restoreSnapshot(path, { ...options, includedFolder, services: prepared }, context);
+    const { compareWithHost } = await import('./kubernetes.ts');
+    if (result.kubernetes) result.warnings.push(...compareWithHost(result.kubernetes, options.root));
+    return result;
+  }
   const { handOver } = await import('./handover.ts');
   return await handOver(path, prepared, context, (request) => restoreSnapshot(path, request, context));
 }
@@ -132,7 +139,13 @@ export async function restoreSnapshot(
   const open = options.acceptLoss ? openDamagedInput : openInput;
   await using sharing = sharingInputs(context);
   using input = await open(path, { walDir: options.sourceWalDir }, sharing);
-  const report = await restoreInput(input, options);
+  const { includedFolder: folder } = options;
+  const files = input.includedFiles;
+  const included = folder === undefined ? undefined : { folder, files };
+  if (included) assertIncludedFree(included);
+  const report = await restoreInput(input, { ...options, included });
+  if (!included && files.size > 0)
+    report.notes.push(`the backup includes ${plural(files.size, 'file')}, which --all-members unpacks`);
   if (input.laterDeltas) report.warnings.push(input.laterDeltas);
   return report;
 }
@@ -379,6 +392,7 @@ async function build(plan: Plan, options: RestoreRequest, context: Context): Pro
   const places = locals.map((local) =>
     stageMember(local, staged, { disk: context.disk, owner: options.owner }),
   );
+  if (options.included) stageIncluded(context.disk, staged, options.included);
   const [first, ...others] = places as [Place, ...Place[]];
   const result = await source.write(changes, { disk: first.disk, path: first.database });
   logChanges({ ...plan, facts: source.facts }, context);
@@ -466,6 +480,7 @@ function summarize(
     result,
     digest: source.digest,
     layout: source.layout,
+    includedPaths: options.included ? listIncludedPaths(options.included) : [],
     space: options.dryRun ? spaceNeeds(locals, result.sizeBytes) : [],
     tookMs: Math.round(performance.now() - began),
   });

@@ -1,4 +1,5 @@
 /** The result of a restore or of its dry run. */
+import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { formatId } from '../../format/ids.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
 import { type OriginJson, originJson, originOf } from '../../store/schema/origin.ts';
@@ -76,6 +77,10 @@ export interface RestoreResult {
   layout: PageLayout;
   /** Names of the alarms that stay active in the new cluster, such as `NOSPACE`. */
   alarms: string[];
+  /** The keys and the CA that Kubernetes needs in order to use the data. Null for other data, and for unchecked records. */
+  kubernetes: KubeNeeds | null;
+  /** The files of `backup --include`, below the output. Only `allMembers` unpacks them. */
+  includedPaths: string[];
   /** Space needed on each file system. Only a dry run lists it. */
   space: SpaceNeed[];
   /** Remarks on the input and on the defaults that were applied. */
@@ -123,7 +128,7 @@ interface RevisionBump {
 
 interface Facts extends Pick<
   RestoreResult,
-  'path' | 'dryRun' | 'sizeBeforeBytes' | 'digest' | 'layout' | 'space' | 'tookMs'
+  'path' | 'dryRun' | 'sizeBeforeBytes' | 'digest' | 'layout' | 'includedPaths' | 'space' | 'tookMs'
 > {
   clusterId: bigint;
   token: string;
@@ -168,6 +173,8 @@ export function makeResult(facts: Facts): RestoreResult {
     verdict: null,
     layout: facts.layout,
     alarms: [...new Set(state.alarms.map(({ alarm }) => alarmName(alarm)))],
+    kubernetes: result.kubernetes ?? null,
+    includedPaths: facts.includedPaths,
     space: facts.space,
     notes: [...choiceNotes(choices, facts), ...listNotes(facts)],
     warnings: [

@@ -237,6 +237,10 @@ const DATA = {
     advice: 'Run etcdkit upgrade check with this version as --to, and follow its hints.',
     avoid: 'Do not run member remove for them: that can crash every member for good.',
   },
+  'encryption-key': {
+    summary: 'the API server cannot decrypt some Secrets, so it may never become ready',
+    advice: 'Add the old key to its encryption configuration, after the current one, and restart it.',
+  },
   'corrupt-alarm': { summary: 'the alarm CORRUPT is active', advice: REPLACE },
   nospace: {
     summary: 'the database has reached its quota (NOSPACE), so the cluster rejects writes',

@@ -122,7 +122,9 @@ const STOP_RECORD = z.object({
   /** The restart policy that a container had before. */
   policy: z.optional(text),
   /** The arguments of `member install`, unless it has read a stream. */
-  install: z.optional(z.object({ path: text, gone: texts, allowsLowerRevision: flag })),
+  install: z.optional(
+    z.object({ path: text, gone: texts, allowsLowerRevision: flag, allowsMissingKeys: z.optional(flag) }),
+  ),
 });
 
 const HOST = z.object({

@@ -90,6 +90,7 @@ function installSteps({ facts }: ClusterModel): RemedyStep[] {
     ...hostFlags(facts),
     ...install.gone.map((name) => option('gone', name)),
     ...(install.allowsLowerRevision ? [option('allow-lower-revision')] : []),
+    ...(install.allowsMissingKeys ? [option('allow-missing-keys')] : []),
   ];
   return [step('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`)];
 }

@@ -57,6 +57,7 @@ describe('member install', needs('flock'), () => {
     deadline: [INSTALL, '--deadline 10m', /cannot be combined/],
     gone: [INSTALL, '--gone b', /cannot be combined/],
     'no-lock': ['member install out/m3.6.etcd', '--no-lock', /needs --data-dir/],
+    'allow-missing-keys': 'hosts/scenarios/lost-host.ts',
     'allow-lower-revision': 'commands/member/install.gate.test.ts',
   } as const;
   for (const [title, run] of flagEffectTests(memberInstallCommand, effects, { prepare: prepareInstall }))
