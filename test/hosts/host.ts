@@ -112,6 +112,11 @@ export class Host {
     outputOf(await runScript('host.sh', ['cut', this.machine]), `power cut of ${this.name}`);
   }
 
+  /** Ends the host and deletes its files, so that the next boot gives a new one. */
+  async remove(): Promise<void> {
+    outputOf(await runScript('host.sh', ['remove', this.machine]), `removal of ${this.name}`);
+  }
+
   async boot(): Promise<void> {
     outputOf(await runScript('host.sh', ['up', this.machine]), `boot of ${this.name}`);
   }

@@ -3,6 +3,7 @@
 #   host.sh up HOST            boots a host; its files outlast a power cut
 #   host.sh run HOST COMMAND   runs a line of bash as root, in a process group of its own
 #   host.sh cut HOST           kills all processes of a host, like a power cut
+#   host.sh remove HOST        cuts the power of a host, and deletes its files
 #   host.sh clean              removes all hosts, with their files, namespaces and cgroups
 set -eu
 source "$(dirname "$0")/settings.sh"
@@ -125,6 +126,11 @@ cut() {
   fi
 }
 
+remove() {
+  cut "$1"
+  rm -rf --one-file-system "$WORK/hosts/$1"
+}
+
 clean() {
   local name
   for name in h{1..9}; do
@@ -141,11 +147,11 @@ if [[ $CGROUP != /*/"$RIG_ID" ]]; then
   exit 1
 fi
 case ${1:-}:${2:-} in
-  up:h[1-9] | run:h[1-9] | cut:h[1-9] | clean:)
+  up:h[1-9] | run:h[1-9] | cut:h[1-9] | remove:h[1-9] | clean:)
     "$@"
     ;;
   *)
-    sed -n '2,6s/^# //p' "$0" >&2
+    sed -n '2,7s/^# //p' "$0" >&2
     exit 2
     ;;
 esac

@@ -5,6 +5,7 @@ import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
 import { deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
+import { lostHost } from './lost-host.ts';
 import {
   expectSuccess,
   killedAfter,
@@ -138,6 +139,7 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   restoreAlone,
   lostQuorum,
   statefulSet,
+  lostHost,
   // These are last. A new member would replay the writes and raise the alarm again, and the others expect etcd 3.6.
   nospace,
   upgrade,

@@ -36,6 +36,21 @@ tag_of() {
   ctr -n k8s.io images ls -q | sed -n "s|^localhost/$1:||p"
 }
 
+# Makes the API server of a later init_node encrypt with the given file.
+use_encryption() {
+  local volume="{name: keys, hostPath: $(dirname "$1"), mountPath: $(dirname "$1"), readOnly: true}"
+  local flag="{name: encryption-provider-config, value: $1}"
+  sed -i "s|^kind: ClusterConfiguration|&\napiServer: {extraArgs: [$flag], extraVolumes: [$volume]}|" ~/kubeadm.yaml
+}
+
+restart_api_server() {
+  local pid
+  pid=$(pgrep -x kube-apiserver)
+  kill -KILL "$pid"
+  wait_until test ! -e "/proc/$pid"
+  wait_until kube get --raw /readyz
+}
+
 init_node() {
   quietly kubeadm init --config ~/kubeadm.yaml
 }

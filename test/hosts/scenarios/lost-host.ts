@@ -1,0 +1,93 @@
+/** The loss of the only node of a cluster with encrypted Secrets. It runs on a fourth host, beside the shared cluster. */
+import assert from 'node:assert/strict';
+import { aescbc, encryptionConfig, IDENTITY_PROVIDER, secretNamed } from '../../support/encryption.ts';
+import { ENCRYPTION_FILE } from '../../support/kubeadm-files.ts';
+import { IDENTITY, RECIPIENT } from '../../support/layouts.ts';
+import { commandsIn } from '../../support/pages.ts';
+import { Host } from '../host.ts';
+import type { Operator } from '../operator.ts';
+import type { Scenario } from '../scenario.ts';
+import { expectSuccess } from './replace.ts';
+
+const VARIABLES = `BACKUP=$(echo ~/*.age) IDENTITY=~/identity ENCRYPTION_FILE=${ENCRYPTION_FILE}
+  NAME=$HOSTNAME PEER_URL=https://$ADDRESS:2380`;
+/** A host of the rig has no default route, from which kubeadm would take its address. */
+const ADD_HOST_SETTINGS = "(echo ---; sed '/^---/,$d' ~/kubeadm.yaml) >> cluster.yaml";
+const READ_SECRET = 'kubectl --kubeconfig old.conf get secret db -o jsonpath={.data.user} | base64 -d';
+
+async function bootNewNode(node: Host): Promise<void> {
+  await node.remove();
+  await node.boot();
+  await node.run('ln -s /rig/guest/kubeadm.sh rig.sh; source rig.sh; install_node');
+}
+
+async function setKeys(node: Host, ...providers: object[]): Promise<void> {
+  const config = encryptionConfig({ secrets: [...providers, IDENTITY_PROVIDER] });
+  await node.run(`cat > keys.yaml; install -D -m 600 keys.yaml ${ENCRYPTION_FILE}`, config);
+}
+
+/** Runs a script that ends with a restore, and returns the command that this prints. */
+async function restore(operator: Operator, node: Host, script: string): Promise<string> {
+  const { status, stdout } = await operator.enter(node, `set -e; ${VARIABLES}\n${script}`);
+  assert.equal(status, 0);
+  return `${stdout.match(/etcdkit member install \S+$/gm)!.at(-1)} --yes`;
+}
+
+/** Backs up with the flags that a plain backup prints. Keeps only the bundle and the kubeconfig, on another host. */
+async function backUpAndDestroy(operator: Operator, node: Host, store: Host): Promise<void> {
+  await bootNewNode(node);
+  await setKeys(node, aescbc('key1'));
+  await node.run(`use_encryption ${ENCRYPTION_FILE}; init_node`);
+  await node.run('kube create secret generic db --from-literal user=shop');
+  await node.waitUntil('kube get configmap kube-root-ca.crt -n kube-system');
+  const { stdout } = await operator.enter(node, 'etcdkit backup plain');
+  const flags = /--include.*/.exec(stdout)![0].replace('AGE-PUBLIC-KEY', RECIPIENT);
+  await expectSuccess(operator, node, `etcdkit backup bundles ${flags}`);
+  await node.run(`cp ~/.kube/config bundles/old.conf; scp -qr bundles ${store.name}:`);
+  await bootNewNode(node);
+  await node.run(`scp -q '${store.name}:bundles/*' .; cat > identity`, IDENTITY);
+}
+
+/** After a rotation, the older backup is refused, also if the new key has the old name. */
+async function expectRefusals(operator: Operator, node: Host): Promise<void> {
+  await setKeys(node, aescbc('key2'), aescbc('key1'));
+  await node.run('restart_api_server; kube get secrets -A -o json | kube replace -f -');
+  await setKeys(node, aescbc('key2'));
+  await operator.expectHealthy(node);
+  const install = await restore(
+    operator,
+    node,
+    'etcdkit restore "$BACKUP" --identity "$IDENTITY" --all-members older --initial-cluster "$NAME=$PEER_URL"',
+  );
+  for (const keys of [[], [aescbc('key1', secretNamed('other'))]]) {
+    await setKeys(node, aescbc('key2'), ...keys);
+    const { status, stderr } = await operator.enter(node, install);
+    assert.equal(status, 4);
+    assert.match(stderr.replaceAll(/\s+/g, ' '), /aescbc key key1/);
+    assert.equal(await node.run(READ_SECRET), 'shop');
+  }
+  await expectSuccess(operator, node, `${install} --allow-missing-keys --dry-run`);
+  await setKeys(node, aescbc('key3'));
+  const { risks } = await operator.diagnose(node);
+  assert.match(risks.find(({ id }) => id === 'encryption-key')!.proof[0]!, /lacks the aescbc key key2/);
+}
+
+export const lostHost: Scenario = {
+  name: 'lost-host',
+  title: 'brings a cluster with encrypted Secrets back on a new host, and refuses a rotated key',
+  async run({ h1 }, operator) {
+    const node = new Host('h4');
+    try {
+      await backUpAndDestroy(operator, node, h1);
+      const runbook = commandsIn('newHost').flatMap((line) =>
+        line.startsWith('kubeadm init') ? [ADD_HOST_SETTINGS, line] : line,
+      );
+      await expectSuccess(operator, node, await restore(operator, node, runbook.join('\n')));
+      assert.equal(await node.run(READ_SECRET), 'shop');
+      await node.run('kubectl wait node --all --for condition=Ready; deploy after-restore');
+      await expectRefusals(operator, node);
+    } finally {
+      await node.remove();
+    }
+  },
+};
