@@ -5,7 +5,7 @@ import { ToolError, UsageError } from '../errors.ts';
 import type { Context } from '../context.ts';
 import type { FolderEntry } from './folder-entry.ts';
 import { type Folder, readFolder } from './folder.ts';
-import { isS3Url, parseS3Url } from './s3/url.ts';
+import { assertNoOtherCloud, isS3Url, parseS3Url } from './s3/url.ts';
 import { findStreamSource } from './sources.ts';
 
 /** All fields are absent for a local file and for a stream. */
@@ -18,6 +18,7 @@ export interface Location {
 /** Throws `s3.` and `io.` errors for a URL. A local error is left to the reader of the input. */
 export async function locate(operand: string, context: Context): Promise<Location> {
   if (isS3Url(operand)) return await locateInS3(operand, context);
+  assertNoOtherCloud(operand);
   // The message omits the URL, because a presigned one is a secret.
   if (/^https?:\/\//i.test(operand))
     throw new UsageError('usage', 'cannot read a URL of HTTP', {

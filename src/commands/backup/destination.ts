@@ -9,7 +9,7 @@ import { argument, sh } from '../../base/text/shell.ts';
 import { type ErrorCode, ToolError, UsageError } from '../../errors.ts';
 import type { Context } from '../../context.ts';
 import { childPath } from '../../input/folder-entry.ts';
-import { isS3Url } from '../../input/s3/url.ts';
+import { assertNoOtherCloud, GATEWAY_HINT, isS3Url } from '../../input/s3/url.ts';
 import { assertOutputName } from '../../output/name.ts';
 import { NAME_START } from '../../input/backup-name.ts';
 
@@ -35,11 +35,21 @@ export interface BackupDestination {
   leftovers(): Promise<Leftover[]>;
 }
 
-/** Throws `usage` for a URL of another scheme, and for a name that stands for a stream or an archive. */
+/** Throws `usage` for a URL of another scheme, for a new `REMOTE:PATH`, and for a name that stands for a stream or an archive. */
 export async function openDestination(path: string, context: Context): Promise<BackupDestination> {
   if (isS3Url(path)) return await inS3(path, context);
   if (path === '') throw new UsageError('usage', 'the destination is empty');
+  assertNoOtherCloud(path);
   assertOutputName(path, 'plain', 'backup');
+  // rclone and scp read this form as a remote path, so a local folder would pass for an upload.
+  if (/^[^/]*:/.test(path) && !isDirectory(path))
+    throw new UsageError(
+      'usage',
+      'backup cannot upload to REMOTE:PATH; a local folder with a colon must begin with ./',
+      {
+        hint: GATEWAY_HINT,
+      },
+    );
   return inDirectory(path, context);
 }
 
