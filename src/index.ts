@@ -91,6 +91,7 @@ export { upgradeCheck } from './commands/upgrade-check/command.ts';
 export type { UpgradeCheckOptions, UpgradeCheckResult } from './commands/upgrade-check/upgrade-check.ts';
 export { verify } from './commands/verify/command.ts';
 export type { InputVerdict, VerifiedInput, VerifyResult } from './commands/verify/result.ts';
+export type { VerifiedSeries } from './commands/verify/series-row.ts';
 export type { VerifyOptions } from './commands/verify/verify-series.ts';
 
 export type { Layer } from './check/report.ts';

@@ -72,7 +72,7 @@ const DEPTH_MAX = 3;
 export const CLOCK_SKEW_MS = 5 * 60_000;
 /** A temporary file that has not changed for this time belongs to a job that has failed. */
 const WRITING_MS_MAX = 3_600_000;
-const LISTINGS_AT_ONCE = 8;
+export const LISTINGS_AT_ONCE = 8;
 /** The reason for skipping a file that a glob of `exclude` matches. */
 export const EXCLUDED = 'excluded';
 
@@ -128,16 +128,30 @@ export async function listBackups(path: string, options: ListOptions, context: C
       const beside = options.isNightly ? await datedFilesIn(folder, options) : backupIn(folder);
       return { path, isFolder: beside.length > 0, backups: [...backups, ...beside], skipped: [] };
     }
-    const isExcluded = await loadMatcher(options.exclude);
-    const list: BackupList = { path, isFolder: true, backups: [], skipped: [] };
-    await addFolder(list, folder, [], { isExcluded, options, context });
-    const newest = byTime(list.backups).ordered.at(-1);
-    list.doubt = newest && (doubtAboutNewest(newest.path, list.backups) ?? doubtAboutName(newest, list));
-    return withNewest(list, options.newest ?? Infinity);
+    return await listFolderBackups(folder, options, context);
   } catch (error) {
-    if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
-    return { path, isFolder: path.endsWith('/'), backups: [], skipped: [], error };
+    return failedList(path, error);
   }
+}
+
+/** Expands a folder that is not a data directory. Throws `io.` and `s3.` errors. */
+export async function listFolderBackups(
+  folder: Folder,
+  options: ListOptions,
+  context: Context,
+): Promise<BackupList> {
+  const isExcluded = await loadMatcher(options.exclude);
+  const list: BackupList = { path: folder.path, isFolder: true, backups: [], skipped: [] };
+  await addFolder(list, folder, [], { isExcluded, options, context });
+  const newest = byTime(list.backups).ordered.at(-1);
+  list.doubt = newest && (doubtAboutNewest(newest.path, list.backups) ?? doubtAboutName(newest, list));
+  return withNewest(list, options.newest ?? Infinity);
+}
+
+/** Returns the list of an operand that cannot be listed. Throws the error again if it concerns the whole run. */
+export function failedList(path: string, error: unknown): BackupList {
+  if (!(error instanceof ToolError) || error.code === 'interrupted' || error.code === 'usage') throw error;
+  return { path, isFolder: path.endsWith('/'), backups: [], skipped: [], error };
 }
 
 function doubtAboutName({ path }: ListedBackup, { backups }: BackupList): string | undefined {
@@ -158,7 +172,8 @@ async function statRemoteDatabase(
   );
 }
 
-async function loadMatcher(globs: readonly string[] = []): Promise<Walk['isExcluded']> {
+/** Returns the test for the globs of `exclude`. */
+export async function loadMatcher(globs: readonly string[] = []): Promise<Walk['isExcluded']> {
   if (globs.length === 0) return () => false;
   const { default: picomatch } = await import('picomatch');
   const patterns = globs.map((glob) => glob.replace(/\/$/, '')).filter((glob) => glob !== '');

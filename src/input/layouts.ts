@@ -21,6 +21,8 @@ export interface BackupLayout {
     backup?: string;
     /** Names that are companions only in such a folder. */
     companion?: string;
+    /** Name of a folder beside such folders that holds no backups. */
+    sibling?: string;
   };
 }
 
@@ -77,6 +79,7 @@ const LAYOUTS: readonly BackupLayout[] = [
         names.includes(KOPS_BACKUP) ||
         names.includes(KOPS_META),
       backup: KOPS_BACKUP,
+      sibling: 'control',
     },
   },
   {

@@ -14,6 +14,7 @@ import type { Format } from '../../ui/print/printer.ts';
 import { writeVerdicts } from '../../ui/print/verdict-colours.ts';
 import type { ReportValue } from '../../ui/report-entry.ts';
 import { CONNECTION_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { fleetEntries, printSeries, seriesCountLine } from './print-fleet.ts';
 import { summaryGauges } from './print-metrics.ts';
 import { backupCountLine, backupEntry, backupLines, noticeLines, worstFirst } from './print-summary.ts';
 import { verifyText } from './print-verify.ts';
@@ -25,6 +26,8 @@ const FLAGS = {
   'max-age': { kind: 'duration', text: 'Fail if the newest backup is older than this, such as 26h or 2d' },
   exclude: SHARED_FLAGS.exclude,
   newest: SHARED_FLAGS.newest,
+  recursive: { kind: 'boolean', text: 'Check each folder with backups below the input as one series' },
+  shard: { kind: 'text', text: 'With --recursive, check only part I of N, as I/N; I counts from 0' },
   'write-out': { ...METRICS_FLAGS['write-out'], isCommandOnly: true },
   output: { ...METRICS_FLAGS.output, isCommandOnly: true },
   verbose: SHARED_FLAGS.verbose,
@@ -72,17 +75,21 @@ export const verifyCommand = defineOperation({
     ['snapshot verify backup.db', 'verify a backup'],
     ['snapshot verify /backups --summary --max-age 26h', 'verify all backups, and the age of the newest'],
     ['snapshot verify s3://backups/etcd/ --summary --newest 3', 'verify the last three backups in a bucket'],
+    ['snapshot verify s3://backups/ --recursive --newest 1', 'verify the last backup of each cluster'],
     ['snapshot verify /backups -w prometheus -o etcdkit.prom', 'write metrics for the node exporter'],
     ['snapshot verify /backups/*.db --quick', 'check only the SHA-256 and size of many backups'],
     ['snapshot verify /var/lib/etcd --json', 'verify a stopped member and its WAL, and print JSON'],
     ['snapshot verify /wal', 'verify a WAL alone, such as one on a separate disk'],
     ['snapshot verify backup.db --endpoints 127.0.0.1:2379', 'show how far the backup is behind the cluster'],
   ],
-  callbacks: ['onListed', 'onInput'],
+  callbacks: ['onListed', 'onInput', 'onSeries'],
   load: async () => (await import('./verify-series.ts')).verifyInputs,
   inputs: ({ operands }) => [operands],
   status: ({ verdict }) => toExitStatus(verdict),
-  entries: ({ inputs }, call) => worstFirst(inputs.filter((input) => isShown(call, input))).map(backupEntry),
+  entries: ({ inputs, fleet }, call) =>
+    fleet
+      ? fleetEntries(call, fleet)
+      : worstFirst(inputs.filter((input) => isShown(call, input))).map(backupEntry),
   async run(call, { perform, print }) {
     const format = formatOrMetrics(call);
     const { output } = call.flags;
@@ -91,9 +98,12 @@ export const verifyCommand = defineOperation({
     const result = await perform({
       summary,
       onListed: metrics?.assertPath,
-      onInput: (input) => printInput(call, format, input),
+      ...(!call.flags.recursive && { onInput: (input) => printInput(call, format, input) }),
+      onSeries: (series) => printSeries(call, metrics ? 'simple' : format, series),
     });
-    const hasRows = result.inputs.some((input) => isShown(call, input));
+    const hasRows = result.fleet
+      ? fleetEntries(call, result.fleet).length > 0
+      : result.inputs.some((input) => isShown(call, input));
     if (format === 'json' || (hasRows && (format === 'table' || format === 'fields'))) print(result);
     if (format === 'prometheus' && !metrics) writeReport(formatMetrics(call, result));
     if (summary || result.folders.length > 0 || result.maxAgeMs !== null)
@@ -136,7 +146,7 @@ function printTotals(
   if (hasText && summary)
     writeVerdicts(call, backupLines(worstFirst(result.inputs.filter((input) => isShown(call, input)))));
   for (const line of noticeLines(result, { quiet, maxAge: call.given.get('max-age') })) writeNotice(line);
-  if (hasText && !quiet) writeReport(backupCountLine(result));
+  if (hasText && !quiet) writeReport(result.fleet ? seriesCountLine(result.fleet) : backupCountLine(result));
 }
 
 /** Returns the steps for the file of metrics. Throws if an identity is unreadable, after it has recorded the failure. */

@@ -1,59 +1,79 @@
 /** The metrics of a summary of backups. docs/reference/metrics.md lists them. */
-import type { Gauge } from '../../ui/print/metrics.ts';
-import { countState, toState, worstFirst } from './print-summary.ts';
+import { operandDirectory } from '../../input/operand.ts';
+import type { Gauge, Sample } from '../../ui/print/metrics.ts';
+import { toSeriesRow } from './print-summary.ts';
 import type { VerifyResult } from './result.ts';
-import { BACKUP_STATES } from './states.ts';
+import type { VerifiedSeries } from './series-row.ts';
+import { BACKUP_STATES, type BackupState } from './states.ts';
 
-const toSeconds = (time?: string | null): number => (time ? Math.floor(Date.parse(time) / 1000) : 0);
+const toSeconds = (time: string | null): number => (time ? Math.floor(Date.parse(time) / 1000) : 0);
 
+const countIn = ({ goodCount, failures }: VerifiedSeries, wanted: BackupState): number =>
+  wanted === 'good' ? goodCount : failures.filter(({ state }) => state === wanted).length;
+
+/** Returns one set of samples for each series. In a fleet, each set has the folder of its series as `directory`. */
 export function summaryGauges(result: VerifyResult): Gauge[] {
-  const { inputs, maxAgeMs } = result;
-  const newest = inputs.find(({ path }) => path === result.newest);
-  const newestGood = inputs.find(({ path }) => path === result.newestGood);
-  const failed = worstFirst(inputs.filter(({ verdict }) => verdict !== 'good'));
+  const { fleet, maxAgeMs } = result;
+  const rows = fleet
+    ? fleet.series.map((series) => ({ series, own: { directory: operandDirectory(series.path) } }))
+    : [{ series: toSeriesRow('', result), own: {} }];
+  const each = (read: (series: VerifiedSeries) => Sample[] | number | boolean | null): Sample[] =>
+    rows.flatMap(({ series, own }): Sample[] => {
+      const value = read(series) ?? [];
+      if (typeof value !== 'object') return [[own, Number(value)]];
+      return value.map(([labels, number]) => [{ ...own, ...labels }, number]);
+    });
   return [
     [
       'etcdkit_backups',
       'Number of backups by state.',
-      BACKUP_STATES.map((state) => [{ state }, countState(result, state)]),
+      each((series) => BACKUP_STATES.map((state) => [{ state }, countIn(series, state)])),
     ],
     [
       'etcdkit_backup_failed',
       'Set to 1 for each backup that is not good.',
-      failed.map((input) => [{ file: input.path, state: toState(input) }, 1]),
+      each(({ failures }) => failures.map(({ path, state }) => [{ file: path, state }, 1])),
     ],
-    ['etcdkit_backup_skipped_files', 'Number of skipped directory entries.', result.skipped.length],
+    [
+      'etcdkit_backup_skipped_files',
+      'Number of skipped directory entries.',
+      each(({ skippedCount }) => skippedCount),
+    ],
     [
       'etcdkit_backup_newest_timestamp_seconds',
       'Time of the newest backup, or 0.',
-      toSeconds(newest?.modifiedAt),
+      each(({ newestAt }) => toSeconds(newestAt)),
     ],
     [
       'etcdkit_backup_newest_good_timestamp_seconds',
       'Time of the newest good backup, or 0.',
-      toSeconds(newestGood?.modifiedAt),
+      each(({ newestGoodAt }) => toSeconds(newestGoodAt)),
     ],
     [
       'etcdkit_backup_newest_good_size_bytes',
       'Size of the newest good backup.',
-      newestGood?.sizeBytes ?? undefined,
+      each(({ sizeBytes }) => sizeBytes),
     ],
     [
       'etcdkit_backup_newest_good_revision',
       'Revision of the newest good backup.',
-      newestGood?.facts.revision ?? undefined,
+      each(({ revision }) => revision),
     ],
     [
       'etcdkit_backup_revision_advanced',
       'Whether that revision is above the previous one.',
-      result.advanced ?? undefined,
+      each(({ advanced }) => advanced),
     ],
     [
       'etcdkit_backup_max_age_seconds',
       'Value of --max-age.',
-      maxAgeMs === null ? undefined : maxAgeMs / 1000,
+      each(() => (maxAgeMs === null ? null : maxAgeMs / 1000)),
     ],
-    ['etcdkit_backup_check_success', 'Whether the check passed.', result.verdict === 'good'],
-    ['etcdkit_backup_check_timestamp_seconds', 'Time of the check.', toSeconds(result.checkedAt)],
+    ['etcdkit_backup_check_success', 'Whether the check passed.', each(({ verdict }) => verdict === 'good')],
+    [
+      'etcdkit_backup_check_timestamp_seconds',
+      'Time of the check.',
+      each(({ checkedAt }) => toSeconds(checkedAt)),
+    ],
   ];
 }

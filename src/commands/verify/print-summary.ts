@@ -8,10 +8,11 @@ import { flagText } from '../../ui/flags.ts';
 import { wrapped } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
 import type { VerifiedInput, VerifyResult } from './result.ts';
+import type { VerifiedSeries } from './series-row.ts';
 import { BACKUP_STATES, type BackupState, timeText } from './states.ts';
 
 /** Returns the state under which an input is counted. */
-export function toState({ verdict }: VerifiedInput): BackupState {
+function toState({ verdict }: VerifiedInput): BackupState {
   return verdict === 'changed' ? 'unchecked' : verdict;
 }
 
@@ -29,8 +30,35 @@ export function worstFirst(inputs: readonly VerifiedInput[]): VerifiedInput[] {
 }
 
 /** Returns the number of inputs in a state. */
-export function countState({ inputs }: VerifyResult, state: BackupState): number {
+function countState({ inputs }: VerifyResult, state: BackupState): number {
   return inputs.filter((input) => toState(input) === state).length;
+}
+
+/** Reduces the result for one series to the figures of its row and its metrics. */
+export function toSeriesRow(path: string, result: VerifyResult): VerifiedSeries {
+  const { inputs, verdict, checkedAt, advanced, tooOld, warnings } = result;
+  const newestGood = inputs.find((input) => input.path === result.newestGood);
+  const failed = worstFirst(inputs.filter((input) => input.verdict !== 'good'));
+  return {
+    path,
+    verdict,
+    checkedAt,
+    goodCount: inputs.length - failed.length,
+    failures: failed.map((input) => ({
+      path: input.path,
+      state: toState(input),
+      reason: describeProblem(input),
+    })),
+    skippedCount: result.skipped.length,
+    newestAt: inputs.find((input) => input.path === result.newest)?.modifiedAt ?? null,
+    newestGoodAt: newestGood?.modifiedAt ?? null,
+    sizeBytes: newestGood?.sizeBytes ?? null,
+    revision: newestGood?.facts.revision ?? null,
+    advanced,
+    tooOld,
+    alarms: [...new Set(inputs.flatMap(({ alarms }) => alarms))],
+    warnings,
+  };
 }
 
 /** Returns one line for each backup. */
@@ -99,8 +127,11 @@ export function noticeLines(
   const { inputs, skipped, warnings, tooOld } = result;
   const mayBeOther = (input: VerifiedInput): boolean =>
     toState(input) === 'unchecked' && isOutsideLayout(input.path, inputs);
+  const skippedLines = quiet ? [] : skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`);
+  // The row of each series has its warnings and its age.
+  if (result.fleet) return skippedLines;
   return [
-    ...(quiet ? [] : skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`)),
+    ...skippedLines,
     ...warnings.map((warning) => `Warning: ${warning}`),
     ...(inputs.some(mayBeOther)
       ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]

@@ -9,6 +9,7 @@ import type { InputKind } from '../../datadir/paths.ts';
 import { splitCommand } from '../../ui/print/text.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import type { CheckedBackup } from './backup-summary.ts';
+import type { VerifiedFleet } from './series-row.ts';
 
 /**
  * - `good`: every check has passed.
@@ -44,6 +45,8 @@ export interface VerifyResult {
   tooOld: boolean;
   /** Doubts about the inputs as a series of backups. They do not change the verdict. */
   warnings: string[];
+  /** With `recursive`, the series. `inputs` is then empty, and the fields about the newest input are null. */
+  fleet: VerifiedFleet | null;
 }
 
 /** An entry of a folder that is not a backup. */

@@ -22,12 +22,13 @@ import {
   listWarnings,
   summarizeBackups,
 } from './backup-summary.ts';
+import type { FleetOptions } from './fleet.ts';
 import { toVerifiedInput, type VerifiedInput, type VerifyResult } from './result.ts';
 import { unreadableReport } from './verdict.ts';
 import { isWholeWal, verifySnapshot, type VerifySnapshotOptions } from './verify.ts';
 
 /** The options of `verify`. With `endpoints`, each input is also compared with that cluster. */
-export interface VerifyOptions extends RunOptions, ConnectionOptions {
+export interface VerifyOptions extends RunOptions, ConnectionOptions, FleetOptions {
   /**
    * Treats each directory as a folder of backups, even if it has a WAL or a stray `member`, and passes notices to the log.
    * `maxAge` and `newest` also imply the former.
@@ -83,12 +84,11 @@ export async function verifyInputs(
   options: VerifyOptions,
   outer: Context,
 ): Promise<VerifyResult> {
-  const { summary = false, maxAge, exclude, newest } = options;
+  const { recursive = false, maxAge, exclude, newest } = options;
+  const summary = options.summary || recursive;
   const checks = readChecks(options);
   const verifyInput = await loadVerifier(options, outer);
   const isNightly = summary || maxAge !== undefined || newest !== undefined;
-  const lists = await listSeries([inputs].flat(), { ...checks, exclude, newest, isNightly }, outer);
-  options.onListed?.(lists.map(({ path, isFolder }) => ({ path, isFolder })));
   // A summary has one line per backup, so notices about unpacking go to the log.
   const context = summary ? { ...outer, notice: (line: string) => outer.log.info({}, line) } : outer;
   const verifyListed = async ({ path }: ListedBackup): Promise<VerifyReport> => {
@@ -96,7 +96,17 @@ export async function verifyInputs(
     const report = await verifyInput(path, { ...checks, walDir }, context);
     return { ...report, next: { ...report.next, inputFlags: context.inputFlags ?? sh`` } };
   };
-  return toResult(lists, await verifySeries(lists, { ...options, isNightly, verify: verifyListed }, context));
+  const verifyLists = async (lists: readonly BackupList[]): Promise<VerifyResult> =>
+    toResult(lists, await verifySeries(lists, { ...options, isNightly, verify: verifyListed }, context));
+  const paths = [inputs].flat();
+  if (recursive || options.shard !== undefined) {
+    options.onListed?.(paths.map((path) => ({ path, isFolder: true })));
+    const { verifyFleet } = await import('./fleet.ts');
+    return await verifyFleet(paths, { ...options, verify: (list) => verifyLists([list]) }, context);
+  }
+  const lists = await listSeries(paths, { ...checks, exclude, newest, isNightly }, outer);
+  options.onListed?.(lists.map(({ path, isFolder }) => ({ path, isFolder })));
+  return await verifyLists(lists);
 }
 
 /** Returns the result of a run that an error has prevented. */
@@ -192,6 +202,7 @@ function toResult(lists: readonly BackupList[], series: Series): VerifyResult {
     maxAgeMs: series.maxAgeMs ?? null,
     tooOld: series.isTooOld,
     warnings: listWarnings(series),
+    fleet: null,
   };
 }
 

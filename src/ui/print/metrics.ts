@@ -22,7 +22,7 @@ export function formatOrMetrics(
   return chooseFormat(call);
 }
 
-type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
+export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 /** A gauge. It is omitted if its value is unknown. */
 export type Gauge = readonly [
   name: string,

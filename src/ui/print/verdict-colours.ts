@@ -15,6 +15,7 @@ const COLOURS: ReadonlyArray<readonly [Colour, readonly string[]]> = [
       'UNCHECKED',
       'UNDECIDED',
       'MISSING',
+      'TOO OLD',
       'CHANGED WHILE READ',
     ],
   ],

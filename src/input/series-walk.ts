@@ -1,0 +1,148 @@
+/**
+ * Finds the series of backups below a folder. A series is a folder with backups, together with the dated subfolders of
+ * its layout. A folder with neither backups nor subfolders is a series too, so that a cluster that has lost its backups
+ * is reported.
+ */
+import { join } from 'node:path';
+import { resolveLinks } from '../base/fs/directory.ts';
+import type { Context } from '../context.ts';
+import { ToolError } from '../errors.ts';
+import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
+import {
+  type BackupList,
+  EXCLUDED,
+  failedList,
+  listBackups,
+  listFolderBackups,
+  LISTINGS_AT_ONCE,
+  type ListOptions,
+  loadMatcher,
+  type SkippedFile,
+} from './backup-list.ts';
+import { childPath, type FolderEntry } from './folder-entry.ts';
+import { type Folder, listFolder, readFolder } from './folder.ts';
+import {
+  isGardenerFolder,
+  layoutOfCompanion,
+  layoutOfFolder,
+  parseGardenerName,
+  reasonToSkip,
+  timeInName,
+} from './layouts.ts';
+import { isS3Url } from './s3/url.ts';
+
+export interface FoundSeries {
+  /** Path below the root, or `.` for the root itself. */
+  name: string;
+  /** Whether the walk has failed here, so that it may have missed other series. */
+  isObstacle: boolean;
+  list(): Promise<BackupList>;
+}
+
+interface WalkOptions extends ListOptions {
+  /** Receives each folder that is not searched. */
+  onSkipped(folder: SkippedFile): void;
+}
+
+interface Walk {
+  options: WalkOptions;
+  context: Context;
+  isExcluded(path: string): boolean;
+}
+
+interface Visit {
+  path: string;
+  name: string;
+  /** The local folders above it, with their links resolved. */
+  parents: readonly string[];
+}
+
+/** The series in one folder, and the subfolders that remain to be searched. */
+interface Visited {
+  series?: FoundSeries;
+  below: Visit[];
+}
+
+const MEMBER_PARTS = [MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY];
+
+/** Yields the series in the order of their names. It lists only a few folders ahead of the caller. */
+export async function* walkSeries(
+  root: string,
+  options: WalkOptions,
+  context: Context,
+): AsyncGenerator<FoundSeries> {
+  const isExcluded = await loadMatcher(options.exclude);
+  yield* visitAll([{ path: root, name: '.', parents: [] }], { options, context, isExcluded });
+}
+
+async function* visitAll(visits: Visit[], walk: Walk): AsyncGenerator<FoundSeries> {
+  while (visits.length > 0) {
+    const batch = visits.splice(0, LISTINGS_AT_ONCE).map((at) =>
+      visit(at, walk).catch((error: unknown): Visited => {
+        const list = failedList(at.path, error);
+        return { series: { name: at.name, isObstacle: true, list: async () => list }, below: [] };
+      }),
+    );
+    for (const { series, below } of await Promise.all(batch)) {
+      if (series) yield series;
+      yield* visitAll(below, walk);
+    }
+  }
+}
+
+/** Throws `io.` and `s3.` errors, also for a loop of links. */
+async function visit(at: Visit, walk: Walk): Promise<Visited> {
+  const { path, name } = at;
+  const { options, context } = walk;
+  const parents = isS3Url(path) ? [] : [...at.parents, resolveFolder(at)];
+  const folder = await readFolder(path, context);
+  const entries: FolderEntry[] = [];
+  const below: Visit[] = [];
+  for (const entry of folder.entries) {
+    const child = { path: childPath(path, entry.name), name: join(name, entry.name), parents };
+    const isExcluded = [entry.name, child.name, child.path].some((spelling) => walk.isExcluded(spelling));
+    if (isExcluded) options.onSkipped({ path: child.path, reason: EXCLUDED });
+    else if (!entry.isDirectory || (await isPartOfSeries(entry.name, folder, context))) entries.push(entry);
+    else if (entry.name.startsWith('.') || entry.name === 'lost+found')
+      options.onSkipped({ path: child.path, reason: 'hidden or system folder' });
+    else below.push(child);
+  }
+  const hasBackups = folder.isMember || entries.some((entry) => mayHoldBackup(entry));
+  if (!hasBackups && below.length > 0) return { below };
+  const isBareRoot = !hasBackups && name === '.';
+  const list = (): Promise<BackupList> =>
+    folder.isMember || (isBareRoot && folder.entries.length === 0)
+      ? listBackups(path, options, context)
+      : listFolderBackups({ ...folder, entries }, options, context).catch((error: unknown) =>
+          failedList(path, error),
+        );
+  return { series: { name, isObstacle: isBareRoot, list }, below };
+}
+
+const mayHoldBackup = ({ name }: FolderEntry): boolean => reasonToSkip(name) === undefined;
+
+/** Returns the path without links. Throws `io.failed` if it leads to a folder that the walk is in, or above one. */
+function resolveFolder({ path, parents }: Visit): string {
+  const resolved = join(resolveLinks(path), '/');
+  if (!parents.some((parent) => parent.startsWith(resolved))) return resolved;
+  throw new ToolError('io.failed', `cannot search ${path}: the link leads back to ${resolved}`, {
+    where: { file: path },
+    hint: 'remove the link, or exclude it',
+  });
+}
+
+/**
+ * Returns whether a subfolder belongs to the series of its parent. Its content alone does not decide that, or clusters
+ * that each have a folder with the files of one layout would become one series.
+ */
+async function isPartOfSeries(name: string, parent: Folder, context: Context): Promise<boolean> {
+  if (parent.isMember) return MEMBER_PARTS.includes(name);
+  if (layoutOfCompanion(name, parent.layout)) return true;
+  const isGardener = isGardenerFolder(name);
+  if (!isGardener && layoutOfFolder(name, [])) return true;
+  if (!isGardener && Number.isNaN(timeInName(name)))
+    return parent.entries.some((other) => layoutOfFolder(other.name, [])?.folder?.sibling === name);
+  const names = (await listFolder(childPath(parent.path, name), context)).map((entry) => entry.name);
+  if (isGardener) return names.some((child) => isGardenerFolder(child) || parseGardenerName(child));
+  return layoutOfFolder(name, names) !== undefined;
+}
