@@ -12,6 +12,7 @@ export const SECTIONS = {
   installPackage: ['docs/guides/install.md', 'npm package'],
   findCause: ['docs/guides/etcd-is-down.md', 'Find the cause'],
   nightlyBackup: ['docs/guides/backups.md', 'Back up every night'],
+  gateway: ['docs/guides/backups.md', 'Store backups in Azure or Google Cloud'],
   defragCluster: ['docs/guides/free-space.md', 'Defragment a running cluster'],
   checkUpgrade: ['docs/guides/upgrade.md', 'Check every member'],
   backUpBeforeUpgrade: ['docs/guides/upgrade.md', 'Make a backup'],

@@ -61,6 +61,13 @@ build_kubernetes() {
   rm -r "$prefix"
 }
 
+# Writes rclone, which is the server of S3.
+build_rclone() {
+  micromamba create -y -q -p "$1/conda" -c conda-forge rclone="$RCLONE_VERSION"
+  install -D -t "$1/bin" "$1/conda/bin/rclone"
+  rm -r "$1/conda"
+}
+
 # Prints the shared libraries of programs. ldd calls the programs of Kubernetes static, but they need the loader.
 libraries_of() {
   { ldd /bin/true && ldd "$@" || true; } 2>/dev/null | grep -oP '\s\K/[^ ]*'
@@ -130,14 +137,16 @@ mkdir -p "$SHARE"
 exec {lock}>"$CACHE/lock"
 flock "$lock"
 
-if [ ! -d "$KUBERNETES" ] && ! command -v micromamba >/dev/null; then
-  log 'cannot download Kubernetes: micromamba is not installed'
+if [[ ! -d $KUBERNETES || ! -d $RCLONE ]] && ! command -v micromamba >/dev/null; then
+  log 'cannot download Kubernetes and rclone: micromamba is not installed'
   exit 1
 fi
 install_tools
 cached "$DEBIAN" build_debian
 cached "$KUBERNETES" build_kubernetes
+cached "$RCLONE" build_rclone
 cp -alf "$DEBIAN/debs" "$KUBERNETES"/{bin,images} "$SHARE/"
+cp -alf "$RCLONE/bin" "$SHARE/"
 cp -r "$SCRIPTS/guest" "$SHARE/"
 share_etcd
 share_etcdkit

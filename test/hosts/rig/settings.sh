@@ -14,11 +14,13 @@ PACKAGES=(
   containerd runc containernetworking-plugins docker.io docker-compose busybox-static
 )
 KUBERNETES_VERSION=1.34.3
+RCLONE_VERSION=1.73
 
 # Downloads, which all rigs share. They are outside of test/, because other tools walk that folder.
 CACHE=$(realpath -m "${ETCDKIT_HOSTS_CACHE:-$PROJECT/.hosts}")
 DEBIAN=$CACHE/debian-$(sha256sum <<<"${PACKAGES[*]}" | head -c 8)
 KUBERNETES=$CACHE/kubernetes-$KUBERNETES_VERSION
+RCLONE=$CACHE/rclone-$RCLONE_VERSION
 
 # Files of this rig. Each host mounts SHARE as /rig, read-only.
 WORK=$CACHE/rigs/${ETCDKIT_HOSTS_TAG:-default}
