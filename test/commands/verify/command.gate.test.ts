@@ -15,6 +15,8 @@ const TESTS = flagEffectTests(
     'max-age': ['verify old', '--max-age 1h', /is older than --max-age 1h/],
     exclude: ['verify old', '--exclude a.db', /^2 backups/m],
     newest: ['verify old', '--newest 1', /^2 backups/m],
+    recursive: ['verify old', '--recursive', /^1 series/m],
+    shard: ['verify old --recursive', '--shard 0/2', /in shard 0\/2/],
     quick: ['verify backup.db', '--quick', /only partly checked/],
     layers: ['verify backup.db', '--layers pages', /checked +pages;/],
     'wal-dir': ['verify data', '--wal-dir absent', /^exit 0/],
