@@ -43,6 +43,15 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'The backups in {{ $labels.directory }} were not checked for 26 hours'
+      # In S3, a series disappears with its last object.
+      - alert: EtcdBackupSeriesGone
+        expr: >-
+          etcdkit_backup_check_timestamp_seconds offset 1d
+          unless on (directory) etcdkit_backup_check_timestamp_seconds
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backups in {{ $labels.directory }} are no longer checked'
       - alert: EtcdBackupCheckAbsent
         expr: absent(etcdkit_backup_check_timestamp_seconds)
         for: 1h

@@ -10,6 +10,7 @@ import { parse, stringify } from 'yaml';
 import { debianPackages } from '../oracle/debian.ts';
 import { changeValue, writeBackup } from '../support/backup-series.ts';
 import { startBackupSource } from '../support/backup-source.ts';
+import { runCommand } from '../support/command.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 import { unwrapped } from '../support/text.ts';
@@ -67,17 +68,17 @@ function metricsIn({ metrics }: Volumes): string {
   return text;
 }
 
-/** Asserts which alerts fire if Prometheus scrapes `metrics` for some hours after the check. */
+/** Asserts which alerts fire if Prometheus scrapes `metrics` for some hours after the check. Samples of `/gone` end sooner. */
 function assertAlerts(t: TestContext, metrics: string, expected: readonly string[], hours = 23): void {
   // promtool's clock starts at 0, so all times are shifted by the time of the check.
   const checked = Number(/^etcdkit_backup_check_timestamp_seconds\S* (\d+)$/m.exec(metrics)?.[1]);
   const inputs = Array.from(metrics.matchAll(/^(etcdkit_.*) (\S+)$/gm), ([, series, value]) => ({
     series,
-    values: `${Number(value) - (series!.includes('_timestamp_') ? checked : 0)}+0x${hours * 12}`,
+    values: `${Number(value) - (series!.includes('_timestamp_') ? checked : 0)}+0x${(series!.includes('/gone"') ? 2 : hours) * 12}`,
   }));
   const firing = {
     expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
-    eval_time: `${hours}h`,
+    eval_time: `${hours * 60}m`,
     exp_samples: expected.map((name) => ({ labels: `{alertname="EtcdBackup${name}"}`, value: 1 })),
   };
   const tests = [{ interval: '5m', input_series: inputs, promql_expr_test: [firing] }];
@@ -152,6 +153,25 @@ for (const [name, backups, code, alerts] of CASES) {
     assertAlerts(t, metricsIn(volumes), alerts);
   });
 }
+
+test('alerts on one stale series of a fleet, and on one that disappears', async (t) => {
+  const volumes = volumesOf(t);
+  for (const [name, ageHours] of Object.entries({ fresh: 2, gone: 2, stale: 30 })) {
+    mkdirSync(join(volumes.backups, name));
+    writeBackup(join(volumes.backups, name, 'a.db'), { revision: 2, ageHours });
+  }
+  const { stdout } = await runCommand([
+    'verify',
+    volumes.backups,
+    '--recursive',
+    '--max-age=26h',
+    '-w',
+    'prometheus',
+  ]);
+  promtool(['check', 'metrics'], stdout);
+  assertAlerts(t, stdout, ['TooOld']);
+  assertAlerts(t, stdout, ['SeriesGone', 'TooOld'], 25.5);
+});
 
 test('alerts on healthy backups only after the check has stopped', async (t) => {
   const volumes = volumesOf(t);
