@@ -160,6 +160,12 @@ export function layoutOfFolder(name: string, names: readonly string[]): BackupLa
   return LAYOUTS.find(({ folder }) => folder?.matches(name, names));
 }
 
+/** Returns whether a layout keeps a folder of this name beside its subfolders, and `entries` has one of those. */
+export const isBesideLayout = (name: string, entries: ReadonlyArray<{ name: string }>): boolean =>
+  LAYOUTS.some(
+    ({ folder }) => folder?.sibling === name && entries.some((entry) => folder.matches(entry.name, [])),
+  );
+
 /** Returns whether a folder with these entries may be one of Kubespray, although it looks like a data directory. */
 export const mayBeKubespray = (names: readonly string[]): boolean =>
   names.includes(KUBESPRAY_BACKUP) && names.includes(MEMBER_DIRECTORY);

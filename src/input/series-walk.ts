@@ -22,6 +22,7 @@ import {
 import { childPath, type FolderEntry } from './folder-entry.ts';
 import { type Folder, listFolder, readFolder } from './folder.ts';
 import {
+  isBesideLayout,
   isGardenerFolder,
   layoutOfCompanion,
   layoutOfFolder,
@@ -140,8 +141,7 @@ async function isPartOfSeries(name: string, parent: Folder, context: Context): P
   if (layoutOfCompanion(name, parent.layout)) return true;
   const isGardener = isGardenerFolder(name);
   if (!isGardener && layoutOfFolder(name, [])) return true;
-  if (!isGardener && Number.isNaN(timeInName(name)))
-    return parent.entries.some((other) => layoutOfFolder(other.name, [])?.folder?.sibling === name);
+  if (!isGardener && Number.isNaN(timeInName(name))) return isBesideLayout(name, parent.entries);
   const names = (await listFolder(childPath(parent.path, name), context)).map((entry) => entry.name);
   if (isGardener) return names.some((child) => isGardenerFolder(child) || parseGardenerName(child));
   return layoutOfFolder(name, names) !== undefined;
