@@ -36,10 +36,10 @@ async function serveBucket({ h1 }: Cluster): Promise<void> {
     head -c 20000 fleet.db.gz >s3/backups/${DAMAGED}/etcd.db.gz
     cp fleet.db.gz s3/backups/${STALE}/etcd.db.gz
     touch -d '3 days ago' s3/backups/${STALE}/etcd.db.gz
-    systemd-run -q --unit s3 /rig/bin/rclone serve s3 ~/s3 --addr "$ADDRESS:8333" --auth-key id,secret --config ''
+    systemd-run -q --unit s3 /rig/bin/rclone serve s3 ~/s3 --addr "$ADDRESS:8333" --auth-key key,secret --config ''
     wait_until curl -s "http://$ADDRESS:8333"
     kube create secret generic etcdkit-fleet --from-literal "AWS_ENDPOINT_URL=http://$ADDRESS:8333" \\
-      --from-literal AWS_ACCESS_KEY_ID=id --from-literal AWS_SECRET_ACCESS_KEY=secret`);
+      --from-literal AWS_ACCESS_KEY_ID=key --from-literal AWS_SECRET_ACCESS_KEY=secret`);
 }
 
 /** Starts the Job of the shipped manifest. The hosts have no network between pods, and no worker nodes. */
@@ -48,6 +48,8 @@ async function startJob({ h1 }: Cluster): Promise<void> {
   manifest.spec.suspend = true;
   const pod = manifest.spec.jobTemplate.spec.template.spec;
   Object.assign(pod, { hostNetwork: true, tolerations: [{ operator: 'Exists' }] });
+  // Unlike the released image, that of the rig has no entry point.
+  pod.containers[0].command = ['etcdkit'];
   await h1.run(
     'kube apply -f -; kube create job fleet --from cronjob/etcdkit-fleet',
     JSON.stringify(manifest),
