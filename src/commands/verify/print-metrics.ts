@@ -1,6 +1,6 @@
 /** The metrics of a summary of backups. docs/reference/metrics.md lists them. */
 import { operandDirectory } from '../../input/operand.ts';
-import type { Gauge, Sample } from '../../ui/print/metrics.ts';
+import type { Gauge, GaugeSample } from '../../ui/print/metrics.ts';
 import { toSeriesRow } from './print-summary.ts';
 import type { VerifyResult } from './result.ts';
 import type { VerifiedSeries } from './series-row.ts';
@@ -17,8 +17,8 @@ export function summaryGauges(result: VerifyResult): Gauge[] {
   const rows = fleet
     ? fleet.series.map((series) => ({ series, own: { directory: operandDirectory(series.path) } }))
     : [{ series: toSeriesRow('', result), own: {} }];
-  const each = (read: (series: VerifiedSeries) => Sample[] | number | boolean | null): Sample[] =>
-    rows.flatMap(({ series, own }): Sample[] => {
+  const each = (read: (series: VerifiedSeries) => GaugeSample[] | number | boolean | null): GaugeSample[] =>
+    rows.flatMap(({ series, own }): GaugeSample[] => {
       const value = read(series) ?? [];
       if (typeof value !== 'object') return [[own, Number(value)]];
       return value.map(([labels, number]) => [{ ...own, ...labels }, number]);

@@ -22,12 +22,12 @@ export function formatOrMetrics(
   return chooseFormat(call);
 }
 
-export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
+export type GaugeSample = readonly [labels: Readonly<Record<string, string>>, value: number];
 /** A gauge. It is omitted if its value is unknown. */
 export type Gauge = readonly [
   name: string,
   help: string,
-  value: number | boolean | undefined | readonly Sample[],
+  value: number | boolean | undefined | readonly GaugeSample[],
 ];
 
 /** Formats gauges. Every sample has the label `directory`, so that several jobs can share a node exporter. */
@@ -35,7 +35,7 @@ export function metricsText(gauges: readonly Gauge[], directory: string): string
   return gauges
     .flatMap(([name, help, value]) => {
       if (value === undefined) return [];
-      const samples: readonly Sample[] = typeof value === 'object' ? value : [[{}, Number(value)]];
+      const samples: readonly GaugeSample[] = typeof value === 'object' ? value : [[{}, Number(value)]];
       if (samples.length === 0) return [];
       const lines = samples.map(
         ([labels, number]) => `${name}{${labelText({ directory, ...labels })}} ${number}\n`,
