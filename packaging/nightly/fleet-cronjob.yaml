@@ -19,7 +19,8 @@ spec:
           # An eviction or a lost node does not count as an attempt.
           - action: Ignore
             onPodConditions: [{ type: DisruptionTarget, status: 'True' }]
-          # These codes are verdicts or wrong flags. A second attempt would have the same result.
+          # 3 is damage, and 2 a wrong flag. 1 is a stale series, or storage that does not answer.
+          # To retry after an outage of the storage, remove 1; a stale series then costs the same retries.
           - action: FailIndex
             onExitCodes: { containerName: verify, operator: In, values: [1, 2, 3] }
       template:
@@ -37,6 +38,8 @@ spec:
                 - --shard=$(JOB_COMPLETION_INDEX)/4
                 - --newest=1
                 - --max-age=26h
+                # For encrypted backups, mount the secret keys of age from a Secret, and add:
+                # - --identity=/keys/identity
                 - --write-out=prometheus
                 - --output=/metrics/etcdkit-$(JOB_COMPLETION_INDEX).prom
               envFrom:

@@ -6,7 +6,7 @@ import { Keyring } from '../format/kube/encryption.ts';
 import type { JsonValue } from '../format/proto/json-ids.ts';
 import { parseYaml } from '../format/yaml.ts';
 
-export const KEYRING_HINT = "pass the file of the API server's --encryption-provider-config";
+const KEYRING_HINT = "pass the file of the API server's --encryption-provider-config";
 
 /** Throws `io.` errors, and `usage` if the file is not such a configuration. */
 export function readKeyring(path: string): Keyring {

@@ -1,6 +1,6 @@
 /** The things that a Kubernetes cluster needs besides etcd's data: its encryption keys and its CA. */
 import { createHash } from 'node:crypto';
-import { latin1 } from '../base/bytes/order.ts';
+import { fromLatin1, latin1 } from '../base/bytes/order.ts';
 import { joinWithAnd, plural } from '../base/text/humanize.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import type { Keyring } from '../format/kube/encryption.ts';
@@ -33,13 +33,17 @@ export async function readKubeNeeds(
   rows: Pick<BackendView, 'scan'>,
   { pacer, keyring }: { pacer: Pacer; keyring?: Keyring | undefined },
 ): Promise<KubeNeeds | undefined> {
+  const decrypt = (value: Uint8Array, key: Uint8Array): Uint8Array => {
+    const plain = keyring?.decrypt(value, key);
+    return plain instanceof Uint8Array ? plain : value;
+  };
   const recent: Array<{ revision: number; key: string; value: Uint8Array }> = [];
   await eachRecord(
     rows,
     { pacer, report: () => {} },
     (record, row) => {
       const key = latin1(row.value, record.keyStart, record.keyEnd);
-      const value = row.value.subarray(record.valueStart, record.valueEnd);
+      const value = decrypt(row.value.subarray(record.valueStart, record.valueEnd), fromLatin1(key));
       const isObject = knownPrefixOf(key) !== undefined || latin1(value.subarray(0, 4)) === 'k8s\0';
       if (isObject && !record.isTombstone)
         recent.push({ revision: record.main, key, value: Buffer.from(value) });
@@ -56,8 +60,7 @@ export async function readKubeNeeds(
     clock.add(revision, lastChangeTime(decodeKubeValue(value).object), isLeaseKey(key));
   const lastMs = clock.dated().at(-1)?.timeMs;
   if (lastMs === undefined && keys.length === 0 && !rootCa) return undefined;
-  const plain = rootCa && keyring?.decrypt(rootCa.value, rootCa.key);
-  const configMap = rootCa && decodeKubeValue(plain instanceof Uint8Array ? plain : rootCa.value).object;
+  const configMap = rootCa && decodeKubeValue(decrypt(rootCa.value, rootCa.key)).object;
   const pem = membersOf(configMap?.['data'])['ca.crt'];
   return {
     lastWriteAt: lastMs === undefined ? null : new Date(lastMs).toISOString(),

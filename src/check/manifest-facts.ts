@@ -15,7 +15,7 @@ interface HashFacts {
 }
 
 type Fact = readonly [
-  name: keyof (Facts & HashFacts),
+  name: Exclude<keyof (Facts & HashFacts), 'kubernetes'>,
   of: (manifest: Manifest) => string | number | undefined,
   /** Name of the fact in the `verify` report, if it differs from the name in the manifest. */
   reported?: keyof HashFacts,

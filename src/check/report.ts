@@ -115,6 +115,8 @@ export interface VerifyReport {
   /** Index of the `INDEX.snap.db` that etcd would install in place of the database. */
   receivedIndex?: number | undefined;
   next: Advice;
+  /** Names of the intact files that `backup --include` has stored with it. */
+  includedNames?: string[];
   /** Set only if the input was compared with a running cluster. */
   cluster?: ClusterMatch;
 }

@@ -3,7 +3,7 @@ import { fromLatin1, prefixEnd } from '../base/bytes/order.ts';
 import { joinWithAnd } from '../base/text/humanize.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { UsageError } from '../errors.ts';
-import { knownPrefixOf, parseRegistryKey, type RegistryKey, registryRoot } from '../format/kube/registry.ts';
+import { knownPrefixOf, type RegistryKey, registryRoot, splitAtPrefix } from '../format/kube/registry.ts';
 import { apiGroup } from '../format/kube/resources.ts';
 import { decodeKubeHead } from '../format/kube/value.ts';
 import type { KeyDirectory, KeyEntry } from '../store/mvcc/key-directory.ts';
@@ -46,18 +46,6 @@ export async function findRegistryPrefix(
       hint: 'choose one with --registry-prefix',
     },
   );
-}
-
-/** Returns the shortest prefix below which the key names a built-in object. */
-function splitAtPrefix(key: string): { prefix: string; place: RegistryKey } | undefined {
-  for (let end = key.indexOf('/', 1); key.startsWith('/') && end > 0; end = key.indexOf('/', end + 1)) {
-    const prefix = key.slice(0, end);
-    const place = parseRegistryKey(key, prefix);
-    if (place?.kind !== undefined) return { prefix, place };
-    // A custom resource can have the plural of a built-in one.
-    if (place && knownPrefixOf(key) === prefix) return undefined;
-  }
-  return undefined;
 }
 
 /** Other programs, such as Calico, also have folders named `nodes`. The value decides, unless the prefix is well known. */

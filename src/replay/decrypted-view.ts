@@ -1,6 +1,6 @@
 /** A view in which the values that a Kubernetes API server has encrypted are plaintext. */
-import { KEYRING_HINT, readKeyring } from '../check/keyring-file.ts';
-import { type FindingSink, UsageError } from '../errors.ts';
+import { readKeyring } from '../check/keyring-file.ts';
+import type { FindingSink } from '../errors.ts';
 import { decodeKubeHead } from '../format/kube/value.ts';
 import type { BackendView, Pair } from '../store/backend/backend.ts';
 import { encodeKeyValue } from '../store/mvcc/key-value.ts';
@@ -9,10 +9,6 @@ import { RecordView } from '../store/mvcc/record.ts';
 /** Reads the configuration at `path`. A value that a key of its name cannot decrypt is left as it is, with a note. */
 export function decryptedView(rows: BackendView, path: string, report: FindingSink): BackendView {
   const keyring = readKeyring(path);
-  if (keyring.size === 0)
-    throw new UsageError('usage', `${path} has no key for aescbc, aesgcm or secretbox`, {
-      hint: KEYRING_HINT,
-    });
   const record = new RecordView();
   /** Returns the record with its value decrypted, or undefined if it stays as it is. */
   const decrypt = (bytes: Uint8Array): Uint8Array | undefined => {

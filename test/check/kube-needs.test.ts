@@ -108,3 +108,26 @@ test('estimates the last write of a real cluster, and says nothing of other data
   assert.match(inputs[0]!.kubernetes!.lastWriteAt!, /^2026-03-02T09:0/);
   assert.equal(inputs[1]!.kubernetes, null);
 });
+
+test('rejects a wrong key of the same name before the right one, which breaks one object in 256', async (t) => {
+  const [right, wrong] = [aescbc('a'), aescbc('a', secretNamed('b'))];
+  const writes = Array.from({ length: 2000 }, (_, at): [string, Buffer] => [
+    `secrets/a/${at}`,
+    encryptedWith('a', at),
+  ]);
+  assert.deepEqual(await check(t, writes, { secrets: [right, wrong] }), ['good', 'aescbc:a 2000 decrypted']);
+  assert.match(
+    (await check(t, writes, { secrets: [wrong, right] })).join(),
+    /^unchecked,.*aescbc:a \d+ wrong$/,
+  );
+});
+
+test('applies the rules of each resource under another prefix', async (t) => {
+  const writes: Array<[string, Buffer]> = [
+    ['/cluster-a/secrets/a/b', ENCRYPTED],
+    ['/cluster-a/configmaps/a/b', ENCRYPTED],
+    ['/cluster-a/example.com/widgets/a/b', ENCRYPTED],
+  ];
+  const expected = ['unchecked', 'aescbc:a 2 missing', 'aescbc:a 1 decrypted'];
+  assert.deepEqual(await check(t, writes, { secrets: [aescbc('a')] }), expected);
+});

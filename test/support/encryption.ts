@@ -30,8 +30,8 @@ export const FIXTURE_CONFIG = encryptionConfig({
 
 export const PLAIN_SECRET = '{"apiVersion":"v1","kind":"Secret"}';
 
-export function encryptedWith(name: string): Buffer {
-  const iv = Buffer.alloc(16);
+export function encryptedWith(name: string, seed = 0): Buffer {
+  const iv = secretNamed(String(seed)).subarray(0, 16);
   const cipher = createCipheriv('aes-256-cbc', secretNamed(name), iv);
   return Buffer.concat([
     Buffer.from(`k8s:enc:aescbc:v1:${name}:`),
@@ -41,14 +41,14 @@ export function encryptedWith(name: string): Buffer {
   ]);
 }
 
-/** Writes a backup with one revision for each value below `/registry/`. Null deletes. */
+/** Writes a backup with one revision for each value. A relative key lies below `/registry/`. Null deletes. */
 export function writeValues(
   path: string,
   writes: Array<[key: string, value: Buffer | string | null]>,
 ): string {
   const live = new Map<string, { createRevision: number; version: number }>();
   const records = writes.map(([name, value], at) => {
-    const key = `/registry/${name}`;
+    const key = name.startsWith('/') ? name : `/registry/${name}`;
     if (value === null) {
       live.delete(key);
       return deletion(at + 2, key);

@@ -13,6 +13,10 @@ import type { Root } from '../../host/root.ts';
 import { INCLUDED_BYTES_MAX, type IncludedFiles } from '../../input/included-files.ts';
 
 const FILES_MAX = 2000;
+/** The files that kubeadm cannot issue again. */
+const PKI_FILES = ['ca', 'front-proxy-ca', 'etcd/ca']
+  .flatMap((name) => [`${name}.crt`, `${name}.key`])
+  .concat('sa.key', 'sa.pub');
 
 /** Reads files and folders, and follows their links. Each is named by its path on the host. Throws `usage` and `io.` errors. */
 export function readIncludedFiles(paths: readonly string[], root: Root): IncludedFiles {
@@ -74,7 +78,9 @@ export function listMissingPaths(root: Root, needs: KubeNeeds | undefined, files
   try {
     if (!needs || !isFile(caKey) || hasOtherCa(root, needs)) return [];
     const pki = root.resolve(PKI_DIRECTORY);
-    const lacksPki = !isIncluded(caKey, files, root);
+    const lacksPki = PKI_FILES.map((name) => join(pki, name)).some(
+      (path) => isFile(path) && !isIncluded(path, files, root),
+    );
     const keys = findEncryptionFile(root);
     const lacksKeys =
       keys !== undefined && !isIncluded(keys, files, root) && !(lacksPki && isWithin(keys, pki));

@@ -72,6 +72,8 @@ export interface BundleContents {
 export async function buildManifest(options: ManifestOptions, context: Context): Promise<BundleContents> {
   const { path, walDir, cuts, opened } = options;
   const input = opened?.files ?? recognise(path, { walDir });
+  if (opened?.includedFiles.size)
+    context.notice?.(`Warning: the files that ${options.name} includes are left out`);
   const pacer = new Pacer({ signal: context.signal });
   const state = tryReadSchema(input.database);
   const { files, log } = await chooseFiles(

@@ -185,7 +185,7 @@ export function assertDecryptable({ kubernetes }: RestoredDirectory, { label }: 
   if (problems.length === 0) return;
   throw refuse(
     problems.join('; '),
-    'Add the old key to the encryption configuration on every host, after the current one. If it is lost, --allow-missing-keys goes on, and those objects must be deleted.',
+    'Add the old key to the encryption configuration on every host, before any key of the same name. If it is lost, --allow-missing-keys goes on, and those objects must be deleted.',
   );
 }
 

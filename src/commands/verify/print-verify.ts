@@ -50,7 +50,7 @@ function originLine(
   );
 }
 
-function summaryLine({ kind, facts, contentBytes, findings }: VerifiedInput): string {
+function summaryLine({ kind, facts, contentBytes, findings, includedPaths }: VerifiedInput): string {
   const { clusterVersion, memberCount, memberId, keyCount, revision } = facts;
   const version = clusterVersion ?? facts.storageVersion;
   // The figures are those of the database, and etcd applies the rest at its start.
@@ -64,6 +64,7 @@ function summaryLine({ kind, facts, contentBytes, findings }: VerifiedInput): st
     kind !== 'log directory' &&
       `revision ${revision ?? 'unknown'}${laterCount > 0 ? ` (${plural(laterCount, 'later entry', 'later entries')} in the WAL)` : ''}`,
     humanizeBytes(contentBytes),
+    includedPaths.length > 0 && plural(includedPaths.length, 'included file'),
   ];
   // A backup that was cut off looks like a database.
   const isCut = findings.some(({ code }) => code === 'backup.size');

@@ -91,6 +91,8 @@ export interface VerifiedInput {
   origin: OriginJson | null;
   /** The keys and the CA that Kubernetes needs in order to use the data. Null for other data, and after damage. */
   kubernetes: KubeNeeds | null;
+  /** The intact files of `backup --include`, by their paths in the bundle. */
+  includedPaths: string[];
   /** The comparison with a running cluster. */
   cluster: VerifiedCluster | null;
   /** The advice. */
@@ -262,6 +264,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
       obstacle,
     })),
     origin: originJson(origin),
+    includedPaths: report.includedNames ?? [],
     kubernetes: report.facts.kubernetes ?? null,
     cluster: cluster
       ? {

@@ -107,7 +107,7 @@ async function check(
     checkFacts: await loadFactCheck(input, options),
   });
   if (report.kind === 'data directory') await noteOtherData(input);
-  return reportForEngine(report, input);
+  return reportForEngine({ ...report, includedNames: [...input.includedFiles.keys()] }, input);
 }
 
 /** Names the backups and copies beside `member`, which the verdict does not cover. */

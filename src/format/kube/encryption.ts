@@ -8,13 +8,21 @@ import { latin1 } from '../../base/bytes/order.ts';
 import type { JsonObject, JsonValue } from '../proto/json-ids.ts';
 import { decodeEncryptedPrefix, isEncrypted } from './encrypted-prefix.ts';
 import { itemsAt, itemsOf, membersOf, textAt, textsAt } from './members.ts';
-import { knownPrefixOf, parseRegistryKey } from './registry.ts';
+import {
+  knownPrefixOf,
+  parseRegistryKey,
+  type RegistryKey,
+  registryRoot,
+  splitAtPrefix,
+} from './registry.ts';
 import { qualifiedName } from './resources.ts';
 
 const BLOCK_SIZE = 16;
 const GCM_NONCE_SIZE = 12;
 const GCM_TAG_SIZE = 16;
 const SECRETBOX_NONCE_SIZE = 24;
+/** Objects are protobuf, JSON or CBOR. */
+const OBJECT_START = /^(?:k8s\0|\{"|\xd9\xd9\xf7)/;
 
 /** Returns the plaintext, or throws. `storageKey` is the etcd key, which aesgcm authenticates. */
 type Decrypt = (secret: Uint8Array, data: Uint8Array, storageKey: Uint8Array) => Uint8Array;
@@ -22,11 +30,7 @@ type Decrypt = (secret: Uint8Array, data: Uint8Array, storageKey: Uint8Array) =>
 const PROVIDERS: Readonly<Record<string, Decrypt>> = {
   aescbc(secret, data) {
     const cipher = createDecipheriv(`aes-${secret.length * 8}-cbc`, secret, data.subarray(0, BLOCK_SIZE));
-    const plain = Buffer.concat([cipher.update(data.subarray(BLOCK_SIZE)), cipher.final()]);
-    // CBC has no tag, and one wrong key in 256 yields a valid padding. Objects are protobuf, JSON or CBOR.
-    if (!/^(?:k8s\0|\{"|\xd9\xd9\xf7)/.test(latin1(plain.subarray(0, 4))))
-      throw new RangeError('not a Kubernetes object');
-    return plain;
+    return Buffer.concat([cipher.update(data.subarray(BLOCK_SIZE)), cipher.final()]);
   },
   aesgcm(secret, data, storageKey) {
     const name = `aes-${secret.length * 8}-gcm` as 'aes-256-gcm';
@@ -45,6 +49,7 @@ const PROVIDERS: Readonly<Record<string, Decrypt>> = {
 interface NamedKey {
   /** The bytes with which a value begins if this key has encrypted it. */
   prefix: Buffer;
+  isAuthenticated: boolean;
   decrypt(data: Uint8Array, storageKey: Uint8Array): Uint8Array;
 }
 
@@ -66,6 +71,7 @@ const ANY_RESOURCE = '*.*';
 export class Keyring {
   readonly #rules: Rule[];
   readonly #keys: NamedKey[];
+  readonly #otherPrefixes: string[] = [];
 
   constructor(configuration: JsonValue) {
     this.#rules = itemsAt(configuration, 'resources').map(decodeRule);
@@ -77,17 +83,16 @@ export class Keyring {
     return this.#rules.length === 0;
   }
 
-  /** Number of keys, without those of a KMS. */
-  get size(): number {
-    return this.#keys.length;
-  }
-
   /**
    * Returns the plaintext, with a key of any resource. Returns `no key` if no key has the value's name, and `wrong key`
    * if none of them fits.
    */
   decrypt(value: Uint8Array, storageKey: Uint8Array): Uint8Array | 'no key' | 'wrong key' {
-    return decryptWithAny(this.#keys, value, storageKey);
+    const named = selectNamed(this.#keys, value);
+    const plain = named
+      .map((key) => tryKey(key, value, storageKey))
+      .find((result) => result !== undefined && result !== 'garbage');
+    return plain ?? (named.length === 0 ? 'no key' : 'wrong key');
   }
 
   /** Returns whether a key of this name, or a KMS, is listed for any resource. */
@@ -98,25 +103,37 @@ export class Keyring {
 
   /** Reads a value as the API server does, with only the providers of its resource. Returns undefined if it needs none. */
   check(value: Uint8Array, storageKey: Uint8Array): KeyStatus | undefined {
-    const own = this.#findRules(latin1(storageKey));
+    const own = this.#findRules(this.#locate(latin1(storageKey), value));
     if (!isEncrypted(value))
       return own?.length && !own.some((rule) => rule.acceptsPlain) ? 'missing' : undefined;
     const rules = own ?? this.#rules;
     const { provider, keyName = '' } = decodeEncryptedPrefix(value) ?? {};
     if (provider === 'kms')
       return rules.some(({ kmsNames }) => kmsNames.includes(keyName)) ? 'unchecked' : 'missing';
-    const result = decryptWithAny(
+    const named = selectNamed(
       rules.flatMap(({ keys }) => keys),
       value,
-      storageKey,
     );
-    if (typeof result !== 'string') return 'decrypted';
-    return result === 'no key' ? 'missing' : 'wrong';
+    // The API server takes the first result without an error, so a wrong key of the same name breaks some objects.
+    for (const key of named) {
+      const result = tryKey(key, value, storageKey);
+      if (result !== undefined) return result === 'garbage' ? 'wrong' : 'decrypted';
+    }
+    return named.length === 0 ? 'missing' : 'wrong';
   }
 
-  /** Returns the rules with the most specific name for the resource of a key, or undefined if that is unknown. */
-  #findRules(key: string): Rule[] | undefined {
-    const place = knownPrefixOf(key) === undefined ? undefined : parseRegistryKey(key);
+  /** A built-in object shows another `--etcd-prefix`. An API server writes some of those before any custom resource. */
+  #locate(key: string, value: Uint8Array): RegistryKey | undefined {
+    const prefix =
+      knownPrefixOf(key) ?? this.#otherPrefixes.find((known) => key.startsWith(registryRoot(known)));
+    if (prefix !== undefined) return parseRegistryKey(key, prefix);
+    const found = latin1(value.subarray(0, 3)) === 'k8s' ? splitAtPrefix(key) : undefined;
+    if (found) this.#otherPrefixes.push(found.prefix);
+    return found?.place;
+  }
+
+  /** Returns the rules with the most specific name for a resource, or undefined if that is unknown. */
+  #findRules(place: RegistryKey | undefined): Rule[] | undefined {
     if (place?.group === undefined) return undefined;
     const byName = [qualifiedName(place), `*.${place.group}`, ANY_RESOURCE].map((name) =>
       this.#rules.filter(({ resources }) => resources.includes(name)),
@@ -136,7 +153,11 @@ function decodeRule(rule: JsonObject): Rule {
       if (typeof name !== 'string' || typeof secret !== 'string') continue;
       const bytes = Buffer.from(secret, 'base64');
       const prefix = encodePrefix(provider, name);
-      keys.push({ prefix, decrypt: (data, storageKey) => decrypt(bytes, data, storageKey) });
+      keys.push({
+        prefix,
+        isAuthenticated: provider !== 'aescbc',
+        decrypt: (data, storageKey) => decrypt(bytes, data, storageKey),
+      });
     }
   return {
     resources: rule['resources'] === undefined ? [ANY_RESOURCE] : textsAt(rule, 'resources'),
@@ -146,18 +167,19 @@ function decodeRule(rule: JsonObject): Rule {
   };
 }
 
-function decryptWithAny(
-  keys: readonly NamedKey[],
+const selectNamed = (keys: readonly NamedKey[], value: Uint8Array): NamedKey[] =>
+  keys.filter(({ prefix }) => prefix.equals(value.subarray(0, prefix.length)));
+
+/** Returns undefined if the cipher rejects the key. CBC has no tag, and one wrong key in 256 yields a valid padding. */
+function tryKey(
+  key: NamedKey,
   value: Uint8Array,
   storageKey: Uint8Array,
-): ReturnType<Keyring['decrypt']> {
-  const named = keys.filter(({ prefix }) => prefix.equals(value.subarray(0, prefix.length)));
-  for (const key of named) {
-    try {
-      return key.decrypt(value.subarray(key.prefix.length), storageKey);
-    } catch {
-      // Different resources can use different keys with one name, so the next key is tried.
-    }
+): Uint8Array | 'garbage' | undefined {
+  try {
+    const plain = key.decrypt(value.subarray(key.prefix.length), storageKey);
+    return key.isAuthenticated || OBJECT_START.test(latin1(plain.subarray(0, 4))) ? plain : 'garbage';
+  } catch {
+    return undefined;
   }
-  return named.length === 0 ? 'no key' : 'wrong key';
 }

@@ -62,6 +62,18 @@ export function parseRegistryKey(
   };
 }
 
+/** Returns the shortest prefix below which the key names a built-in object. */
+export function splitAtPrefix(key: string): { prefix: string; place: RegistryKey } | undefined {
+  for (let end = key.indexOf('/', 1); key.startsWith('/') && end > 0; end = key.indexOf('/', end + 1)) {
+    const prefix = key.slice(0, end);
+    const place = parseRegistryKey(key, prefix);
+    if (place?.kind !== undefined) return { prefix, place };
+    // A custom resource can have the plural of a built-in one.
+    if (place && knownPrefixOf(key) === prefix) return undefined;
+  }
+  return undefined;
+}
+
 function ownResource(folder: string): Omit<RegistryKey, 'name'> {
   const resource = Object.hasOwn(FOLDERS, folder) ? FOLDERS[folder]! : folder;
   const known = byName.get(resource);

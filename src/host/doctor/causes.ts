@@ -239,7 +239,8 @@ const DATA = {
   },
   'encryption-key': {
     summary: 'the API server cannot decrypt some Secrets, so it may never become ready',
-    advice: 'Add the old key to its encryption configuration, after the current one, and restart it.',
+    advice:
+      'Add the old key to its encryption configuration, before any key of the same name, and restart it.',
   },
   'corrupt-alarm': { summary: 'the alarm CORRUPT is active', advice: REPLACE },
   nospace: {

@@ -53,6 +53,7 @@ test('stores files in a bundle that reads as a backup, and that only restore unp
   assert.deepEqual([bundle.endsWith('.tar.gz.age'), others], [true, []]);
   for (const line of ['verify backups', 'kv get backups a', 'du backups', `status ${bundle}`])
     assert.equal((await run(...line.split(' '), ...KEY_FLAGS)).exitCode, 0, line);
+  assert.match((await run('verify', bundle, ...KEY_FLAGS)).stdout, /, 5 included files$/m);
   {
     using input = await openInput(bundle, {}, plainContext({ identities: [IDENTITY] }));
     assert.deepEqual(listFiles(dirname(input.path)), [

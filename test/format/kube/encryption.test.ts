@@ -107,7 +107,7 @@ describe('Keyring', () => {
 
   test('shows no secret when it is logged', () => {
     const keyring = keyringOf('aescbc', [SECRET]);
-    assert.equal(inspect(keyring, { showHidden: true, depth: null }), 'Keyring { [isEmpty]: [Getter], [size]: [Getter] }');
+    assert.equal(inspect(keyring, { showHidden: true, depth: null }), 'Keyring { [isEmpty]: [Getter] }');
     assert.equal(JSON.stringify(keyring), '{}');
   });
 });

@@ -12,7 +12,7 @@ import { expectSuccess } from './replace.ts';
 const VARIABLES = `BACKUP=$(echo ~/*.age) IDENTITY=~/identity ENCRYPTION_FILE=${ENCRYPTION_FILE}
   NAME=$HOSTNAME PEER_URL=https://$ADDRESS:2380`;
 /** A host of the rig has no default route, from which kubeadm would take its address. */
-const ADD_HOST_SETTINGS = "(echo ---; sed '/^---/,$d' ~/kubeadm.yaml) >> cluster.yaml";
+const ADD_HOST_SETTINGS = "(echo ---; sed '/^---/,$d' ~/kubeadm.yaml) >> cluster.yaml &&";
 const READ_SECRET = 'kubectl --kubeconfig old.conf get secret db -o jsonpath={.data.user} | base64 -d';
 
 async function bootNewNode(node: Host): Promise<void> {
