@@ -107,7 +107,8 @@ async function check(
     checkFacts: await loadFactCheck(input, options),
   });
   if (report.kind === 'data directory') await noteOtherData(input);
-  return reportForEngine({ ...report, includedNames: [...input.includedFiles.keys()] }, input);
+  const includedNames = [...input.includedFiles.keys()];
+  return reportForEngine(includedNames.length > 0 ? { ...report, includedNames } : report, input);
 }
 
 /** Names the backups and copies beside `member`, which the verdict does not cover. */
