@@ -1,6 +1,6 @@
 /** Accounts for the files of a directory that no check reads. */
 import { dirname, join } from 'node:path';
-import { entrySize, isRealDirectory, listNames } from '../base/fs/directory.ts';
+import { entrySize, listNames, treeSize } from '../base/fs/directory.ts';
 import type { ByteLine } from '../input/byte-line.ts';
 import type { InputPaths } from '../datadir/paths.ts';
 
@@ -26,10 +26,4 @@ export function accountOthers({ kind, memberDir, walDir }: InputPaths): ByteLine
     .filter((path) => !known.has(path));
   const bytes = others.reduce((sum, path) => sum + treeSize(path), 0);
   return bytes > 0 ? [{ what: 'other files', bytes, status: 'skipped' }] : [];
-}
-
-/** Returns the size of a file or a directory tree. Does not follow links. */
-function treeSize(path: string): number {
-  if (!isRealDirectory(path)) return entrySize(path);
-  return listNames(path).reduce((sum, name) => sum + treeSize(join(path, name)), 0);
 }

@@ -63,6 +63,12 @@ export function entrySize(path: string): number {
   return !stat || stat.isDirectory() ? 0 : stat.size;
 }
 
+/** Returns the size of a file or a directory tree. Does not follow links. */
+export function treeSize(path: string): number {
+  if (!isRealDirectory(path)) return entrySize(path);
+  return listNames(path).reduce((sum, name) => sum + treeSize(join(path, name)), 0);
+}
+
 /** Returns whether `path` is a directory and not a link to one. */
 export function isRealDirectory(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false })?.isDirectory() ?? false;

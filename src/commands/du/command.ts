@@ -33,6 +33,7 @@ const FLAGS = {
     default: '0',
     text: 'Estimate a compaction to this revision; 0 is the latest',
   },
+  'wal-dir': SHARED_FLAGS['wal-dir'],
   verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
 
@@ -41,6 +42,7 @@ export const duCommand = defineOperation({
   summary: 'Show disk usage by prefix, and the size after a defragmentation',
   detail: [
     'Reads the database once, without locking or changing it. The rows account for every byte of the file, and --verbose prints their sum. Live data is the latest record of each existing key; history is the data that a compaction removes.',
+    'For a data directory, a second table accounts for all its files.',
     'With --under or --namespace, the rows cover only the selected keys. The size after a defragmentation remains that of the whole file.',
     'The size after a defragmentation is estimated to within 1%, both for etcdkit and for etcd, which leaves room in its pages. A running etcd preallocates up to 16 MB more.',
   ],

@@ -26,6 +26,8 @@ export interface DuOptions extends RunOptions, DamageOptions, KeySelectionOption
   toRev?: number | undefined;
   /** Revision of the compaction to estimate. Defaults to 0, which is the latest. */
   compactRev?: number | undefined;
+  /** WAL directory, if it is outside the data directory. */
+  walDir?: string | undefined;
 }
 
 /** The result of `du`. */
@@ -42,8 +44,8 @@ export interface DuResult {
   levelBytes: number | null;
   /** The account of all bytes of the database. */
   parts: DuPart[];
-  /** The other files of a data directory. */
-  beside: DuPart[];
+  /** The account of all files of a data directory, largest first. Empty for a single file. */
+  files: DuFiles[];
   /** The keys that `rows`, `others` and `total` cover, or null for all keys. */
   selection: DuSelection | null;
   /** The revisions whose writes the rows count, for `churn`. */
@@ -90,13 +92,23 @@ export interface DuRow extends DuSums {
   name: string;
 }
 
-/** A part of a database or a directory. */
+/** The files of a member that have one use, or a single file or directory that etcd does not use. */
+export interface DuFiles {
+  /** `database`, `WAL`, `raft snapshots`, or a path from the input. */
+  name: string;
+  /** Their size. */
+  sizeBytes: number;
+  /** Whether etcd uses them. */
+  used: boolean;
+}
+
+/** A part of a database. */
 export interface DuPart {
   /** Its name, such as `branch pages`. */
   name: string;
   /** Its size. */
   sizeBytes: number;
-  /** A broader name, such as `page overhead`. Null for the records that the rows list, and for other files. */
+  /** A broader name, such as `page overhead`. Null for the records that the rows list. */
   category: string | null;
 }
 
@@ -134,6 +146,7 @@ export async function du(path: string, options: DuOptions, context: Context): Pr
     top: top === undefined ? undefined : { by: topBy, from: fromRev, to: toRev },
     rowsMax: top ?? GROUPS_MAX,
     compactRevision: options.compactRev || undefined,
+    walDir: options.walDir,
     report: options.onFinding ?? throwDamage,
   };
   return toResult(await measureSpace(path, measurement, context), options);
@@ -166,7 +179,7 @@ function toResult(report: SpaceReport, { under, namespace }: DuOptions): DuResul
     sizeBytes: report.sizeBytes,
     levelBytes,
     parts: report.parts.map(toPart),
-    beside: report.beside.map(toPart),
+    files: report.files.map(({ name, sizeBytes, use }) => ({ name, sizeBytes, used: use !== 'unused' })),
     selection: under || namespace ? { under: under || null, namespace: namespace || null } : null,
     written: written ? { fromRevision: written.from, toRevision: written.to } : null,
     rows: report.rows.map((row) => ({ name: keyText(row.name), ...toSums(row) })),

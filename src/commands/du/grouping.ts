@@ -3,7 +3,8 @@ import { parseRegistryKey, type RegistryKey } from '../../format/kube/registry.t
 import type { KeyEntry } from '../../store/mvcc/key-directory.ts';
 
 export interface GroupingOptions {
-  by: 'prefix' | 'kind' | 'namespace' | 'revisions';
+  /** `kind or prefix` is for a database that need not be of Kubernetes. */
+  by: 'prefix' | 'kind' | 'kind or prefix' | 'namespace' | 'revisions';
   /** Number of path segments in a prefix group, or 0 for all. */
   depth: number;
   /** Prefix of all Kubernetes keys. Defaults to any that a distribution uses. */
@@ -20,6 +21,10 @@ export const NO_OBJECT = '(no Kubernetes object)';
 const GROUPINGS: Record<GroupingOptions['by'], GroupNamer> = {
   prefix: ({ key }, { depth }) => leadingFolders(key, depth || Infinity),
   kind: ({ key }, { registryPrefix }) => kindGroup(parseRegistryKey(key, registryPrefix)),
+  'kind or prefix': (entry, options) => {
+    const kind = GROUPINGS.kind(entry, options);
+    return kind === NO_OBJECT ? GROUPINGS.prefix(entry, options) : kind;
+  },
   namespace: ({ key }, { registryPrefix }) => namespaceGroup(parseRegistryKey(key, registryPrefix)),
   revisions: ({ putCount, tombstoneCount }) => describeMagnitude(putCount + tombstoneCount),
 };

@@ -1,7 +1,8 @@
 /** Measures the space usage of a database, accounts for every byte of the file, and forecasts its minimum size. */
+import { dirname } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import { accountOthers, accountUnread } from '../../check/unread-files.ts';
+import { type FileGroup, groupMemberFiles } from '../../datadir/file-sizes.ts';
 import type { Finding, FindingSink } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
@@ -50,6 +51,8 @@ export interface SpaceOptions {
   rowsMax: number;
   /** Compaction revision for the forecast. Defaults to the newest revision. */
   compactRevision?: number | undefined;
+  /** WAL directory, if it is outside the member directory. */
+  walDir?: string | undefined;
   /** Receives each finding once. */
   report: FindingSink;
 }
@@ -85,8 +88,8 @@ export interface SpaceReport {
   parts: SpacePart[];
   /** File size, equal to the sum of `parts`. */
   sizeBytes: number;
-  /** Other files in the input directory. */
-  beside: SpacePart[];
+  /** All files of a data directory, or none for a single file. */
+  files: FileGroup[];
   /** Size forecast, or undefined if the file is damaged or is not an etcd database. */
   forecast: Forecast | undefined;
   /** Disk usage of the input if it is a LevelDB. In that case, the other sizes describe an equivalent bbolt file. */
@@ -105,7 +108,7 @@ export async function measureSpace(
   options: SpaceOptions,
   context: Context,
 ): Promise<SpaceReport> {
-  using input = await openInput(path, { takesNewest: true }, context);
+  using input = await openInput(path, { takesNewest: true, walDir: options.walDir }, context);
   return await measureOpened(input, options);
 }
 
@@ -115,20 +118,21 @@ export async function measureOpened(
   options: SpaceOptions,
   observer?: SpaceObserver,
 ): Promise<SpaceReport> {
-  const { files } = input;
-  const beside = files.memberDir ? [...accountUnread(files), ...accountOthers(files)] : [];
+  const { kind, memberDir } = input.files;
+  const directory = memberDir && (kind === 'data directory' ? dirname(memberDir) : memberDir);
+  const files = directory ? groupMemberFiles(directory, input.walDir) : [];
   const report = await readOpenedState(input, { report: options.report, isWalIgnored: true }, (state) =>
     measureState(state, options, input.context, observer),
   );
   return {
     path: input.name,
     ...report,
-    beside: beside.map(({ what, bytes }) => ({ what, bytes })),
+    files,
     levelBytes: input.level?.sizeBytes,
   };
 }
 
-type Measured = Omit<SpaceReport, 'path' | 'beside' | 'levelBytes'>;
+type Measured = Omit<SpaceReport, 'path' | 'files' | 'levelBytes'>;
 
 async function measureState(
   state: State,

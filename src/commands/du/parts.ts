@@ -11,7 +11,8 @@ export interface SpacePart {
   kind?: string;
 }
 
-const OVERHEAD = 'page overhead';
+export const OVERHEAD = 'page overhead';
+export const FREE_PAGES = 'free pages';
 
 /** Returns the non-empty parts. `total` holds the sums over all keys. */
 export function listParts(bytes: PageBytes, total: SpaceSums, isIncomplete: boolean): SpacePart[] {
@@ -32,7 +33,7 @@ export function listParts(bytes: PageBytes, total: SpaceSums, isIncomplete: bool
     part('damaged pages', bytes.damaged),
     // If damage made part of a tree unreachable, the pages in that part cannot be distinguished from free pages.
     {
-      ...part(isIncomplete ? 'free or lost pages' : 'free pages', bytes.free),
+      ...part(isIncomplete ? 'free or lost pages' : FREE_PAGES, bytes.free),
       use: isIncomplete ? 'unknown' : 'none',
     } as const,
     { ...part('preallocated', bytes.preallocated), use: 'none' } as const,

@@ -4,7 +4,7 @@ import { humanizeBytes, withCommas } from '../../base/text/humanize.ts';
 import { type BarRow, printBars } from '../../ui/print/bars.ts';
 import { labeledLine as line } from '../../ui/print/text.ts';
 import { type ReportEntry, toRow } from '../../ui/report-entry.ts';
-import type { DuOptions, DuPart, DuResult, DuRow, DuSelection, DuSums } from './du.ts';
+import type { DuFiles, DuOptions, DuPart, DuResult, DuRow, DuSelection, DuSums } from './du.ts';
 import { addSums, sumBytes } from './rows.ts';
 
 /** Number of groups in the text. */
@@ -22,15 +22,30 @@ export function spaceText(
   result: DuResult,
   { by = 'prefix', top, width, verbose }: SpaceTextOptions,
 ): string {
-  const { path, written, sizeBytes, parts, beside } = result;
+  const { path, written, sizeBytes, parts } = result;
   let text = `${escapeControls(path)}: ${humanizeBytes(sizeBytes)}${historyText(result)}\n`;
   if (result.selection) text += selectionText(result.selection);
   if (written) text += `Written in revisions ${written.fromRevision} to ${written.toRevision}:\n`;
   const heading = { cells: HEADINGS, name: top === undefined ? by : 'key', size: 0 };
   text += printBars([heading, ...barRows(result, top ?? SHOWN_GROUPS)], width);
   if (verbose) text += line('bytes', `${partsText(parts)} = ${withCommas(sizeBytes)}`);
-  if (verbose && beside.length > 0) text += line('beside', partsText(beside));
-  return text + forecastText(result);
+  return text + forecastText(result) + filesText(result.files, width);
+}
+
+function filesText(files: readonly DuFiles[], width: number | undefined): string {
+  if (files.length === 0) return '';
+  const sum = (some: readonly DuFiles[]): number => some.reduce((total, one) => total + one.sizeBytes, 0);
+  const row = (name: string, size: number): BarRow => ({ cells: [humanizeBytes(size)], name, size });
+  const rest = files.slice(SHOWN_GROUPS);
+  const rows = [
+    { cells: ['size'], name: 'files of the member', size: 0 },
+    ...files
+      .slice(0, SHOWN_GROUPS)
+      .map(({ name, sizeBytes, used }) => row(used ? name : `${name} (not used by etcd)`, sizeBytes)),
+    ...(rest.length > 0 ? [row(`(${withCommas(rest.length)} more)`, sum(rest))] : []),
+    { ...row('(in all)', sum(files)), size: 0 },
+  ];
+  return `\n${printBars(rows, width)}`;
 }
 
 function selectionText({ under, namespace }: DuSelection): string {

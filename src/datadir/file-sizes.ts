@@ -1,0 +1,48 @@
+/** Accounts for every file of a member by its use. It opens no file. */
+import { dirname, relative } from 'node:path';
+import { treeSize } from '../base/fs/directory.ts';
+import { type EntryKind, listDataDir } from '../format/datadir.ts';
+
+/** `unused` is a leftover, or a file that etcd has not written. */
+export type FileUse = 'database' | 'wal' | 'snapshots' | 'unused';
+
+/** The files that have one use, or a single unused file or directory. */
+export interface FileGroup {
+  /** A fixed name, or the path of an unused entry from the directory that was listed. */
+  name: string;
+  use: FileUse;
+  /** Path of one of the files. */
+  path: string;
+  sizeBytes: number;
+}
+
+const USED: Partial<Record<EntryKind, Pick<FileGroup, 'name' | 'use'>>> = {
+  database: { name: 'database', use: 'database' },
+  segment: { name: 'WAL', use: 'wal' },
+  'next-segment': { name: 'WAL', use: 'wal' },
+  snapshot: { name: 'raft snapshots', use: 'snapshots' },
+  'received-database': { name: 'raft snapshots', use: 'snapshots' },
+};
+
+/**
+ * Returns the groups of a data directory or a member directory that take space, largest first. `walDir` is the value of
+ * `--wal-dir`. Throws like `listDataDir`.
+ */
+export function groupMemberFiles(directory: string, walDir: string | undefined): FileGroup[] {
+  const { entries, databasePath } = listDataDir(directory, walDir === undefined ? {} : { walDir });
+  // The entries of these directories are in the list too.
+  const listed = new Set(entries.map(({ path }) => dirname(path)));
+  const groups = new Map<string, FileGroup>();
+  for (const { path, kind, isDirectory, sizeBytes } of entries) {
+    if (listed.has(path)) continue;
+    // A LevelDB is a directory.
+    const used = path === databasePath ? USED.database : USED[kind];
+    const name = used?.name ?? relative(directory, path);
+    const key = used ? name : path;
+    const group = groups.get(key) ?? { name, use: used?.use ?? 'unused', path, sizeBytes: 0 };
+    group.sizeBytes += isDirectory || !used ? treeSize(path) : sizeBytes;
+    groups.set(key, group);
+  }
+  const taking = [...groups.values()].filter(({ sizeBytes }) => sizeBytes > 0);
+  return taking.sort((a, b) => b.sizeBytes - a.sizeBytes);
+}
