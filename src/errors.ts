@@ -58,6 +58,8 @@ export const CODES = {
   'bytes.varint': ['tree', 'a variable-length integer is malformed'],
   'bytes.range': ['tree', 'a 64-bit number is larger than any real file can hold'],
 
+  'disk.in-memory': ['call', 'the directory is not on a disk'],
+  'disk.in-use': ['call', 'a running member uses that file system'],
   'lock.held': ['call', 'another process holds the lock on the database or the WAL'],
   'lock.unavailable': ['call', 'file locking is not available on this host'],
 

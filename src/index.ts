@@ -12,6 +12,8 @@ export { backup } from './commands/backup/command.ts';
 export type { BackupOptions, BackupResult } from './commands/backup/backup.ts';
 export { bundleCreate } from './commands/bundle/command.ts';
 export type { BundleCreateOptions, BundleCreateResult } from './commands/bundle/create.ts';
+export { checkDisk } from './commands/check-disk/command.ts';
+export type { CheckDiskOptions, CheckDiskResult } from './commands/check-disk/check-disk.ts';
 export { checkV2store } from './commands/check-v2store/command.ts';
 export type { CheckV2storeOptions, CheckV2storeResult } from './commands/check-v2store/check-v2store.ts';
 export { compare } from './commands/compare/command.ts';

@@ -18,7 +18,7 @@ Look inside  report, du        Write an HTML report on verdict, space and writes
              kv, k8s, diff     Read keys and Kubernetes objects at any revision, or compare backups
              db, wal, snap     Inspect pages, WAL entries and raft snapshots
              member ls, auth, lease, alarm, meta
-Upgrade      upgrade, check    Check whether another etcd version can start, or find v2 data
+Upgrade      upgrade, check    Check whether another etcd version can start, or test a disk
              migrate, convert  Change the etcd version or the storage engine of a stopped member
 Serve        serve             Serve etcd's v3 API from a data directory or a read-only backup
              ctl               Use a running cluster as with etcdctl: put, get, watch, member, ...

@@ -5,6 +5,7 @@
  *                    [--shape compacted|live|many|many-compacted] [--file BACKUP] [--runs N] [--cold]
  *   npm run bench -- --table member [--only NAME] [--size MB | --members FOLDER] [--baseline CHECKOUT] [--runs N] [--cold]
  *   npm run bench -- --table kubectl [--size MB | --file BACKUP] [--runs N] [--cold]
+ *   npm run bench -- --table disk [--runs N]
  *
  * `--members` takes a folder with `a.etcd`, `b.etcd`, `c.etcd`, `before.etcd` and `inside.etcd`; see `recovery-inputs.ts`.
  * `--baseline` takes another built checkout of etcdkit, which is measured beside this one and gives the floor.
@@ -19,6 +20,7 @@ import { startEtcd } from '../oracle/etcd.ts';
 import { freeMemberPorts } from '../oracle/server.ts';
 import { fixture, unpacked } from '../support/fixtures.ts';
 import { projectRoot } from '../support/project.ts';
+import { diskTable } from './disk-table.ts';
 import { type Job, jobs } from './jobs.ts';
 import { kubectlTable, kubernetesBackup } from './kubectl-table.ts';
 import { makeCold, makeWarm, measure, type Measurement, median } from './measure.ts';
@@ -171,6 +173,9 @@ if (values.table === 'member') {
 } else if (values.table === 'kubectl') {
   rejectOptions('shape', 'only', 'members', 'baseline');
   await runKubectl();
+} else if (values.table === 'disk') {
+  rejectOptions('shape', 'only', 'size', 'file', 'members', 'baseline', 'cold');
+  say(diskTable(tmpdir(), Number(values.runs ?? 5)));
 } else if (Object.hasOwn(TABLES, values.table)) {
   rejectOptions('members', 'baseline');
   await runOnBackups(values.table as keyof typeof TABLES);

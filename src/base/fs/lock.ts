@@ -19,7 +19,7 @@ const RETRY_MS = 50;
 const SILENT_MS = 1000;
 /** Exit status of flock(1) if another process holds the lock. */
 const FLOCK_CONFLICT = 1;
-const TMPFS_MAGIC = 0x01021994;
+export const TMPFS_MAGIC = 0x01021994;
 /** Flags of `open` on macOS, from `sys/fcntl.h`. Node passes them on. Linux ignores them without an error. */
 const O_SHLOCK = 0x10;
 const O_EXLOCK = 0x20;
@@ -165,16 +165,30 @@ export function lockHolderIn(
   { dev, ino }: FileIdentity,
   { isOnTmpfs = false } = {},
 ): string | undefined {
-  for (const line of table.split('\n')) {
-    // Example line: 1: FLOCK  ADVISORY  WRITE 812 fe:00:131090 0 EOF
-    const [, , , , pid, place] = line.trim().split(/\s+/);
-    if (place?.split(':')[2] !== String(ino)) continue;
-    const [major, minor] = place.split(':').map((part) => Number.parseInt(part, 16));
+  for (const { pid, major, minor, inode } of parseLocks(table)) {
+    if (inode !== String(ino)) continue;
     // On btrfs and overlayfs, which have no device of their own, stat and /proc/locks report different devices.
     const isComparable = isOnTmpfs || (major !== 0 && deviceMajor(dev) !== 0);
     if (!isComparable || (major === deviceMajor(dev) && minor === deviceMinor(dev))) return pid;
   }
   return undefined;
+}
+
+/** Returns the pids that hold a lock on the file system of a device. Returns none if the system does not show them. */
+export function listLockerPidsOn(dev: bigint): number[] {
+  const table = existsSync('/proc/locks') ? readFileSync('/proc/locks', 'utf8') : '';
+  return parseLocks(table)
+    .filter(({ major, minor }) => major === deviceMajor(dev) && minor === deviceMinor(dev))
+    .map(({ pid }) => Number(pid));
+}
+
+function parseLocks(table: string): Array<{ pid: string; major: number; minor: number; inode: string }> {
+  return table.split('\n').map((line) => {
+    // Example line: 1: FLOCK  ADVISORY  WRITE 812 fe:00:131090 0 EOF
+    const [, , , , pid = '', place = ''] = line.trim().split(/\s+/);
+    const [major = '', minor = '', inode = ''] = place.split(':');
+    return { pid, major: Number.parseInt(major, 16), minor: Number.parseInt(minor, 16), inode };
+  });
 }
 
 /** Returns the major number of a Linux device number. */

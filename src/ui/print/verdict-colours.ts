@@ -19,8 +19,8 @@ const COLOURS: ReadonlyArray<readonly [Colour, readonly string[]]> = [
       'CHANGED WHILE READ',
     ],
   ],
-  ['green', ['GOOD', 'COMES UP', 'HEALTHY', 'CONSISTENT', 'READY']],
-  ['red', ['DAMAGED', 'FOREIGN', 'PARTIAL', 'CAUSE FOUND', 'NOT READY']],
+  ['green', ['GOOD', 'COMES UP', 'HEALTHY', 'CONSISTENT', 'READY', 'FAST ENOUGH']],
+  ['red', ['DAMAGED', 'FOREIGN', 'PARTIAL', 'CAUSE FOUND', 'NOT READY', 'TOO SLOW']],
 ];
 /** A verdict begins a line, or follows the name of its input there. */
 const VERDICT = new RegExp(
