@@ -34,9 +34,9 @@ export function record(name: string, { facts }: Report, { site }: Node): void {
     writeFileSync(join(directory, `${name.replaceAll(/\W+/g, '-').toLowerCase()}.json`), `${json}\n`);
 }
 
-/** The free space and the speed of the disk depend on the machine. */
+/** The free space, the speed of the disk and the number of elections depend on the machine. */
 export const ownWarnings = ({ risks }: Report): string[] =>
-  risks.map(({ id }) => id).filter((id) => id !== 'low-disk' && id !== 'slow-disk');
+  risks.map(({ id }) => id).filter((id) => !['low-disk', 'slow-disk', 'leader-changes'].includes(id));
 
 export async function assertNoAlarm(node: Node, warnings: string[] = [], flags = ''): Promise<void> {
   const report = await examine(node, flags);

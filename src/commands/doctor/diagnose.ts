@@ -2,7 +2,6 @@
 import { openFile, readAt } from '../../base/fs/source.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
-import { isAtQuota } from '../../host/doctor/decide.ts';
 import { diagnose, type Diagnosis } from '../../host/doctor/diagnosis.ts';
 import { type DoctorFacts, parseFacts } from '../../host/doctor/facts.ts';
 import { gatherFacts, type GatherOptions } from '../../host/doctor/gather.ts';
@@ -20,7 +19,7 @@ import { flagText } from '../../ui/flags.ts';
 import { readHostOptions } from '../../ui/host-flags.ts';
 import { addUnusableKeys } from './encryption.ts';
 import type { DoctorOptions } from './types.ts';
-import { measureSpace } from '../du/measure.ts';
+import { addUsage, needsUsage } from './usage.ts';
 import { readUpgradeInput } from '../upgrade-check/input.ts';
 
 const FACTS_BYTES_MAX = 4 << 20;
@@ -70,7 +69,7 @@ export async function diagnoseHost(options: DiagnosisOptions, context: Context):
   const { notice: _, ...quiet } = context;
   const model = modelOf(facts);
   if (model.absent.length > 0 || !facts.status?.reads) await unlessUnreadable(addStaleMembers(facts, quiet));
-  if (isAtQuota(model)) await unlessUnreadable(addUsage(facts, quiet));
+  if (needsUsage(model)) await unlessUnreadable(addUsage(facts, quiet));
   if (host.kind === 'kubeadm' && facts.status?.reads)
     await unlessUnreadable(addUnusableKeys(facts, host, context));
   return diagnose(withoutSecrets(facts));
@@ -115,19 +114,6 @@ async function addStaleMembers(facts: DoctorFacts, context: Context): Promise<vo
   facts.peers = facts.peers.filter(({ url, reach }) => reach === 'answers' || !goneUrls.includes(url));
   for (const list of [store, ...facts.peers])
     list.members = list.members.filter(({ id }) => !goneIds.includes(id));
-}
-
-/** Adds the sizes of the live keys and of their history. */
-async function addUsage({ host, store, status }: DoctorFacts, context: Context): Promise<void> {
-  const options = {
-    grouping: { by: 'prefix', depth: 1, registryPrefix: undefined },
-    rowsMax: 1,
-    report: () => {},
-  } as const;
-  const { total, compactRevision = 0 } = await measureSpace(host.dataDir, options, context);
-  store.usage = { liveBytes: total.liveBytes, historyBytes: total.historyBytes + total.tombstoneBytes };
-  // The metrics have only a compaction since the start.
-  if (status) status.compactRevision = Math.max(status.compactRevision, compactRevision);
 }
 
 /** A template can put a key in the place of its path, as PEM or as base64 of that. A lost line break can add a token to a path. */

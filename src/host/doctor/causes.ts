@@ -11,6 +11,7 @@ export interface CauseText {
 
 const REPLACE = 'Replace this member with a copy from the others, as in "etcdkit runbook corrupt-member".';
 const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
+const FREE_SPACE = 'Remove files that etcd does not use from that file system, or enlarge it.';
 const KEEP_DATA = 'Do not delete the data or restore a backup: the data is not the cause.';
 const KEEP_CA = 'Do not create a new CA: the peers and the clients trust only the old one.';
 const KEEP_WAL = 'Do not delete WAL segments, even if etcd logs "failed to read WAL, cannot be repaired".';
@@ -157,17 +158,18 @@ const STORAGE = {
   },
   'disk-full': {
     summary: 'the disk of etcd is full',
-    advice: 'Free at least 256 MB outside of member/, such as logs or images, or enlarge the volume.',
+    advice: FREE_SPACE,
     avoid: KEEP_WAL,
   },
-  'low-disk': { summary: 'the disk of etcd is nearly full', advice: 'Free space outside of member/.' },
+  'low-disk': { summary: 'the disk of etcd is nearly full', advice: FREE_SPACE },
   'no-next-segment': {
     summary: 'etcd has no next WAL segment, and will exit when the current one is full',
     advice: 'Restart etcd while all other members are healthy.',
   },
   'slow-disk': {
-    summary: 'the disk of etcd is slow, or has been since etcd started',
-    advice: 'Find what else uses that disk, or give etcd an SSD of its own.',
+    summary: 'a disk is too slow for etcd, or has been since etcd started',
+    advice:
+      'Find what else uses that disk, or give etcd an SSD of its own. "etcdkit check disk" measures a disk.',
     avoid: 'Do not restart or defragment etcd: both add load to the disk.',
   },
   'data-off-volume': {
@@ -312,6 +314,11 @@ const CLUSTER = {
   'peer-down': {
     summary: 'another member does not serve, or cannot be reached from here',
     advice: 'Run etcdkit doctor on its host. Stop no other member meanwhile.',
+  },
+  'leader-changes': {
+    summary: 'the leader changes often, and requests fail at each change',
+    advice:
+      'Unless members were restarted, check their disks, their CPU limits and the network. If round trips are long, raise heartbeat-interval and election-timeout.',
   },
   learner: {
     summary: 'this member is a learner, so it rejects its clients',

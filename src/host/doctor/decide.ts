@@ -1,10 +1,9 @@
 /** The decision table. The first row that matches is the cause, and names at most one action. */
-import { humanizeBytes, joinWithAnd } from '../../base/text/humanize.ts';
-import { isRancher } from '../host.ts';
+import { joinWithAnd } from '../../base/text/humanize.ts';
 import { listLeftovers } from '../service.ts';
 import type { CauseId } from './causes.ts';
-import type { LocalFault, LocalFix, MemberStatus, PeerFacts } from './facts.ts';
-import { findUnmetNeed, type GatedAction, QUOTA_SHARE_MAX, type UnmetNeed } from './gate.ts';
+import type { LocalFault, LocalFix, PeerFacts } from './facts.ts';
+import { findUnmetNeed, type GatedAction, type UnmetNeed } from './gate.ts';
 import {
   type ClusterModel,
   entryOfPeer,
@@ -18,6 +17,8 @@ import {
   votersIn,
 } from './model.ts';
 import type { DoctorReport } from './report.ts';
+import { proveLeaderChanges, proveSlowSyncs } from './slowness.ts';
+import { describeQuota, isFullOfLiveKeys, isNearQuota, quotaShareOf } from './space.ts';
 
 export type PlannedStep =
   | { do: GatedAction | 'check-again' }
@@ -73,34 +74,9 @@ function proveBadJoin(model: ClusterModel): string[] | false {
 const hasAlarm = (model: ClusterModel, wanted: 'nospace' | 'corrupt'): boolean =>
   model.facts.isRunning && statusesOf(model).some(({ alarms }) => alarms.some(({ type }) => type === wanted));
 
-const quotaShareOf = ({ sizeBytes, quotaBytes }: MemberStatus): number =>
-  quotaBytes > 0 ? sizeBytes / quotaBytes : 0;
-
-/** Returns the member that is nearest to its quota. Any member can raise the alarm for all. */
-export const findFullest = (model: ClusterModel): MemberStatus | undefined =>
-  statusesOf(model).sort((a, b) => quotaShareOf(b) - quotaShareOf(a))[0];
-
 export function isAtQuota(model: ClusterModel): boolean {
   const isFull = statusesOf(model).some((status) => quotaShareOf(status) >= 1);
   return hasAlarm(model, 'nospace') || (model.facts.isRunning && isFull);
-}
-
-function describeQuota(model: ClusterModel): string[] {
-  const { host, settings, store } = model.facts;
-  const { sizeBytes, quotaBytes } = findFullest(model)!;
-  const lines = [
-    `the largest database has ${humanizeBytes(sizeBytes)}, and its quota is ${humanizeBytes(quotaBytes)}`,
-  ];
-  if (store.usage) {
-    const [live, history] = [store.usage.liveBytes, store.usage.historyBytes].map(humanizeBytes);
-    lines.push(`live keys take ${live}, their history takes ${history}, and the rest is mostly free pages`);
-  }
-  if (settings.hasAutoCompaction) return [...lines, 'automatic compaction is on'];
-  const isKubernetes = host.kind === 'kubeadm' || isRancher(host);
-  const effect = isKubernetes
-    ? 'only a running API server compacts'
-    : 'history grows until auto-compaction-retention is set';
-  return [...lines, `automatic compaction is off, so ${effect}`];
 }
 
 const proveDamage =
@@ -209,6 +185,7 @@ const TABLE: readonly Row[] = [
     (model) => hasAlarm(model, 'corrupt') && ['the cluster lists it among its alarms'],
     'disarm',
   ],
+  ['nospace', (model) => isAtQuota(model) && isFullOfLiveKeys(model) && describeQuota(model)],
   ['nospace', (model) => isAtQuota(model) && describeQuota(model), 'shrink'],
   [
     'learner',
@@ -287,8 +264,14 @@ function provePeersDown({ facts, members, entry, peers }: ClusterModel): string[
 const WARNINGS: readonly Row[] = [
   ['peer-down', provePeersDown],
   ['stop-leftovers', ({ facts }) => listLeftovers(facts.host).map((path) => `${path} still exists`)],
-  ['near-quota', (model) => quotaShareOf(findFullest(model)!) >= QUOTA_SHARE_MAX && describeQuota(model)],
+  ['near-quota', (model) => isNearQuota(model) && describeQuota(model)],
   ['learner', ({ entry }) => entry?.isLearner && ['it has no vote, and serves only serializable reads']],
+];
+
+/** The warnings that can also explain why a cluster does not serve. */
+const SLOWNESS: readonly Row[] = [
+  ['slow-disk', proveSlowSyncs],
+  ['leader-changes', proveLeaderChanges],
 ];
 
 function matchRows(
@@ -348,6 +331,7 @@ export function decide(model: ClusterModel): Decision {
     const step = cause.action ? gated(cause.action, model) : ({ do: 'advise', id: cause.id } as const);
     return { verdict: 'CAUSE FOUND', cause, warnings, steps: [step] };
   }
+  warnings.push(...matchRows(SLOWNESS, model));
   if (servesThroughQuorum(model))
     return { verdict: 'HEALTHY', cause, warnings: [...warnings, ...matchRows(WARNINGS, model)], steps: [] };
   const isDown = !isRunning && unobserved === undefined;

@@ -15,7 +15,7 @@ export function diagnose(facts: DoctorFacts): Diagnosis {
   const { verdict, cause, warnings, steps } = decide(model);
   const warningOf = ({ id, proof, isLatent }: ProvenFault): Cause => {
     const summary = `${isLatent ? 'etcd may fail at its next start: ' : ''}${CAUSES[id].summary}`;
-    return { id, summary, proof, advice: adviceFor(id, facts) };
+    return { id, summary, proof, advice: adviceFor(id, model) };
   };
   return {
     verdict,

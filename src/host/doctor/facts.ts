@@ -16,6 +16,31 @@ const LISTED_MEMBER = z.object({ id, name: text, peerUrls: texts, isLearner: fla
 
 const POSITION = { revision: count, index: count, term: count };
 
+/** The counters of a member since its start. */
+const TIMINGS = z.object({
+  uptimeSeconds: count,
+  leaderChangeCount: count,
+  /** One entry for each file that a write waits for. They can be on different disks. */
+  syncs: z.array(
+    z.object({
+      part: z.enum(['WAL', 'database']),
+      count,
+      p99Ms: count,
+      /** Number of the syncs in the histogram's bucket of the limit, and above. */
+      slowCount: count,
+      /** Number of the syncs that took more than a second. */
+      stallCount: count,
+    }),
+  ),
+});
+
+/** A row of `du`: a part of a database, a group of files, or the rest of their file system. */
+const USAGE_ROW = z.object({
+  name: text,
+  sizeBytes: count,
+  use: z.enum(['live', 'history', 'free', 'overhead', 'database', 'wal', 'snapshots', 'unused', 'outside']),
+});
+
 const STATUS = z.object({
   ...POSITION,
   role: z.enum(['leader', 'follower', 'none']),
@@ -34,6 +59,7 @@ const STATUS = z.object({
   /** The active alarms of its cluster, each with the member that it blames, if that is known. */
   alarms: z.array(z.object({ type: z.enum(['nospace', 'corrupt']), memberId: z.optional(id) })),
   isDowngrading: z.optional(flag),
+  timings: z.optional(TIMINGS),
   /** Two hashes are comparable if their `range` is equal. */
   hash: z.optional(z.object({ range: text, value: count })),
 });
@@ -70,8 +96,8 @@ const STORE = z.object({
   betterCopy: z.optional(z.object({ path: text, revision: count })),
   /** Whether the data ends with the running process. */
   isUnsaved: flag,
-  /** The content of the database. It is measured only at the quota. */
-  usage: z.optional(z.object({ liveBytes: count, historyBytes: count })),
+  /** The content of the database. It is measured only if space is short. The sizes are those after etcd's own commands. */
+  usage: z.optional(z.object({ rows: z.array(USAGE_ROW), defragmentedBytes: count, compactedBytes: count })),
 });
 
 /** The values from which `steps.ts` builds the commands that remove a local fault. */
@@ -96,6 +122,8 @@ const LOCAL_FAULT = z.object({
   level: z.enum(['cause', 'latent', 'symptom', 'warning']),
   proof: texts,
   fix: z.optional(FIX),
+  /** The largest users of a disk that lacks space. */
+  usage: z.optional(z.array(USAGE_ROW)),
 });
 
 const CONTROL = z.discriminatedUnion('kind', [
@@ -195,6 +223,7 @@ export type ListedMember = z.infer<typeof LISTED_MEMBER>;
 export type MemberStatus = z.infer<typeof STATUS>;
 export type PeerFacts = z.infer<typeof PEER>;
 export type StoreFacts = z.infer<typeof STORE>;
+export type UsageRow = z.infer<typeof USAGE_ROW>;
 export type StopRecord = z.infer<typeof STOP_RECORD>;
 export type LocalFault = z.infer<typeof LOCAL_FAULT>;
 export type LocalFix = z.infer<typeof FIX>;

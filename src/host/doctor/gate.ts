@@ -15,7 +15,6 @@ import {
   isExpectedData,
   isOtherVoterBlamed,
   nameOfPeer,
-  statusesOf,
   votersIn,
 } from './model.ts';
 
@@ -28,9 +27,6 @@ export type GatedAction =
   | 'update-url'
   | 'shrink'
   | 'disarm';
-
-/** Above this share of its quota, a database is nearly full. */
-export const QUOTA_SHARE_MAX = 0.8;
 
 /**
  * Returns whether a member of this cluster has founded another one. The first node of kubeadm does that whenever it
@@ -164,14 +160,6 @@ export const NEEDS = {
     return !hasOne && 'it advertises no other URL with that scheme on which it listens';
   },
 
-  canShrink(model) {
-    const { liveBytes = 0 } = model.facts.store.usage ?? {};
-    const isFull = statusesOf(model).some(
-      ({ quotaBytes }) => quotaBytes > 0 && liveBytes > QUOTA_SHARE_MAX * quotaBytes,
-    );
-    return isFull && 'live keys fill the quota, and a compaction would only drop their history';
-  },
-
   allAgree: (model) => !areAllEqual(model) && 'the hashes of all voters could not be compared',
 } satisfies Record<string, (model: ClusterModel) => string | false | undefined>;
 
@@ -211,7 +199,7 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
   ],
   rescue: ['onlyCopy', 'hasKeys'],
   'update-url': ['leader', 'oneHistory', 'onlyCopy', 'hasNewUrl'],
-  shrink: ['leader', 'oneHistory', 'canShrink'],
+  shrink: ['leader', 'oneHistory'],
   disarm: ['leader', 'oneHistory', 'allAgree'],
 };
 
@@ -245,8 +233,6 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   hasKeys: 'Restore a backup, as in "etcdkit runbook all-members-gone".',
   leader: `${ASK_OTHERS} If most members have new addresses, build a new cluster as in "etcdkit runbook quorum-lost".`,
   hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
-  canShrink:
-    'Delete keys or raise quota-backend-bytes, as in "etcdkit runbook nospace". etcdkit du shows the largest.',
   allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
 };
 

@@ -45,7 +45,7 @@ const CHECKS: readonly Row[] = [
   ['service-stopped', 'latent', machine.checkStoppedUnit],
   ['image-missing', 'cause', machine.checkImage],
   ['client-url', 'cause', settings.checkClientUrls],
-  ['slow-disk', 'symptom', storage.checkSlowDisk],
+  ['slow-disk', 'symptom', storage.checkStallingDisk],
   ['killed', 'symptom', machine.checkKills],
   ['not-loaded', 'warning', settings.checkUnloadedSettings],
   ['unused-restore', 'warning', storage.checkUnusedRestores],
@@ -75,8 +75,13 @@ function runCheck(check: LocalCheck, seen: Observation): ReturnType<LocalCheck> 
 export function findLocalFaults(seen: Observation): LocalFault[] {
   const hasLeader = seen.own.metrics?.hasLeader === true;
   return selectChecks(seen).flatMap(([id, usualLevel, check]) => {
-    const { proof = [], fix, level = usualLevel } = runCheck(check, seen) ?? {};
+    const { proof = [], level = usualLevel, ...rest } = runCheck(check, seen) ?? {};
     if (proof.length === 0) return [];
-    return { id, level: level === 'latent' && !hasLeader ? 'cause' : level, proof: [...new Set(proof)], fix };
+    return {
+      id,
+      level: level === 'latent' && !hasLeader ? 'cause' : level,
+      proof: [...new Set(proof)],
+      ...rest,
+    };
   });
 }

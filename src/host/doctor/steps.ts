@@ -7,11 +7,12 @@ import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { startCommands, stopCommands } from '../service.ts';
 import { type CauseId, CAUSES } from './causes.ts';
-import { findFullest, type PlannedStep } from './decide.ts';
+import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
-import { type GatedAction, NEED_ADVICE, QUOTA_SHARE_MAX } from './gate.ts';
+import { type GatedAction, NEED_ADVICE } from './gate.ts';
 import { type ClusterModel, nameOfMember, statusesOf } from './model.ts';
 import type { RemedyStep } from './report.ts';
+import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
 import { selectorOf } from '../host.ts';
 
 const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
@@ -83,9 +84,10 @@ function startSteps({ facts, latest, absent }: ClusterModel): RemedyStep[] {
   return [step(START_CAUTION), start, ...(absent.length > 0 ? [others] : [])];
 }
 
-function installSteps({ facts }: ClusterModel): RemedyStep[] {
+function installSteps(model: ClusterModel): RemedyStep[] {
+  const { facts } = model;
   const { install } = facts.host.stop ?? {};
-  if (!install) return [step(adviceFor('restore-unfinished', facts))];
+  if (!install) return [step(adviceFor('restore-unfinished', model))];
   const flags = [
     ...hostFlags(facts),
     ...install.gone.map((name) => option('gone', name)),
@@ -126,18 +128,19 @@ function updateUrlSteps({ facts, entry, serving }: ClusterModel): RemedyStep[] {
 
 function shrinkSteps(model: ClusterModel): RemedyStep[] {
   const disarm = sh`${voterCommand(model)} alarm disarm`;
-  const { sizeBytes, quotaBytes } = findFullest(model)!;
   const statuses = statusesOf(model);
   const areAllKnown = statuses.length === model.members.length;
-  if (areAllKnown && sizeBytes < QUOTA_SHARE_MAX * quotaBytes)
+  const gains = findGains(model.facts, findFullest(model)!.sizeBytes);
+  if (areAllKnown && !(isNearQuota(model) && gains.defrag))
     return [step('All members are below their quotas again. Clear the alarm', disarm)];
   const revision = Math.max(...statuses.map((status) => status.revision));
   const isCompacted = statuses.some(({ compactRevision }) => compactRevision >= revision);
   const compact = sh`${voterCommand(model)} --command-timeout 10m compaction --physical ${revision}`;
   const defrag = sh`${ctlCommand(model.facts, voterUrlsOf(model))} --command-timeout 10m defrag`;
-  const text =
-    'Drop the history of the keys, shrink the databases, and clear the alarm. Each member pauses meanwhile';
-  return [step(text, ...(isCompacted ? [] : [compact]), defrag, disarm)];
+  const pause = 'and clear the alarm. Each member pauses meanwhile';
+  return gains.compact && !isCompacted
+    ? [step(`Drop the history of the keys, shrink the databases, ${pause}`, compact, defrag, disarm)]
+    : [step(`Shrink the databases, ${pause}`, defrag, disarm)];
 }
 
 const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => RemedyStep[]> = {
@@ -232,10 +235,19 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
   }
 }
 
+/** The remedies that depend on a measurement. They replace the fixed ones. */
+const MEASURED_ADVICE: Partial<Record<CauseId, (model: ClusterModel) => string | undefined>> = {
+  'disk-full': adviseOnDisk,
+  'low-disk': adviseOnDisk,
+  nospace: adviseOnQuota,
+  'near-quota': adviseOnQuota,
+};
+
 /** Returns the remedy for a cause or a warning, as a sentence. */
-export function adviceFor(id: CauseId, { host }: DoctorFacts): string {
+export function adviceFor(id: CauseId, model: ClusterModel): string {
   const { advice } = CAUSES[id];
-  return typeof advice === 'string' ? advice : advice(host.settingsPlace);
+  const fixed = typeof advice === 'string' ? advice : advice(model.facts.host.settingsPlace);
+  return MEASURED_ADVICE[id]?.(model) ?? fixed;
 }
 
 /** Returns the model as it is after a stop, which moves the manifest of a pod. */
@@ -250,7 +262,7 @@ function withStoppedService(model: ClusterModel): ClusterModel {
 
 function describeStep(planned: PlannedStep, model: ClusterModel): RemedyStep[] {
   if (planned.do === 'fix') return fixSteps(planned.fix, model.facts);
-  if (planned.do === 'advise') return [step(adviceFor(planned.id, model.facts))];
+  if (planned.do === 'advise') return [step(adviceFor(planned.id, model))];
   if (planned.do === 'refuse')
     return [step(`${REFUSED[planned.action]}: ${planned.reason}. ${NEED_ADVICE[planned.need]}`)];
   return ACTIONS[planned.do](model);

@@ -10,7 +10,7 @@ PROJECT=$(realpath "$SCRIPTS/../../..")
 
 # Packages of the Debian root. A change of the list builds a new root.
 PACKAGES=(
-  systemd systemd-sysv dbus iproute2 iptables procps openssl curl jq acl openssh-server openssh-client
+  systemd systemd-sysv dbus iproute2 iptables procps openssl curl jq acl strace openssh-server openssh-client
   containerd runc containernetworking-plugins docker.io docker-compose busybox-static
 )
 KUBERNETES_VERSION=1.34.3

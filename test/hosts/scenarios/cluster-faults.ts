@@ -1,7 +1,10 @@
 /** Scenarios that are the same for each installation, and need no replacement. */
 import assert from 'node:assert/strict';
-import { assertManualStep } from '../operator.ts';
+import { assertManualStep, commandsOf } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
+
+/** These warnings are true on a machine that is slow or busy. */
+const DEPEND_ON_MACHINE = ['slow-disk', 'leader-changes'];
 
 export const healthy: Scenario = {
   name: 'healthy',
@@ -11,7 +14,10 @@ export const healthy: Scenario = {
     for (const host of cluster.hosts) {
       const { verdict, risks } = await operator.diagnose(host);
       assert.equal(verdict, 'healthy');
-      assert.deepEqual(risks, []);
+      assert.deepEqual(
+        risks.filter(({ id }) => !DEPEND_ON_MACHINE.includes(id)),
+        [],
+      );
     }
   },
 };
@@ -65,7 +71,9 @@ export const fullDisk: Scenario = {
     await h3.run('fill_disk; start_etcd');
     await h3.waitUntil('has_started');
     await cluster.writeKeys(cluster.h1);
-    assertManualStep(await operator.expectCause(h3, 'disk-full'));
+    const report = await operator.expectCause(h3, 'disk-full');
+    assertManualStep(report);
+    assert.match(report.steps[0]!.text, /outside of the data directory|Move \S+ballast /);
     await h3.run('free_disk');
     await operator.follow(h3);
     await cluster.assertIntact();
@@ -81,6 +89,48 @@ export const nospace: Scenario = {
     await operator.expectCause(cluster.h1, 'nospace');
     await operator.follow(...cluster.hosts);
     await cluster.writeKeys(cluster.h1);
+  },
+};
+
+export const diskFullOfWal: Scenario = {
+  name: 'disk-full-of-wal',
+  title: 'asks for a larger volume if the member alone fills it',
+  async run(cluster, operator) {
+    const { h3 } = cluster;
+    await cluster.stopMember(h3);
+    await h3.run('fill_disk; free_disk; fit_disk; start_etcd');
+    await h3.waitUntil('has_started');
+    const report = await operator.expectCause(h3, 'disk-full');
+    assertManualStep(report);
+    assert.match(report.steps[0]!.text, /^Enlarge the volume/);
+    await h3.run('mount -o remount,size=1g /var/lib/etcd');
+    await operator.follow(h3);
+    await cluster.assertIntact();
+    await h3.run('stop_etcd; restore_disk; start_etcd');
+  },
+};
+
+export const liveKeys: Scenario = {
+  name: 'nospace-by-live-keys',
+  title: 'names the kind that fills the quota, and frees it after a deletion',
+  async run(cluster, operator) {
+    await cluster.h1.run('fill_quota /registry/policy.example/reports/shop/');
+    const report = await operator.expectCause(cluster.h1, 'nospace');
+    assert.deepEqual(commandsOf(report), []);
+    assert.match(report.steps[0]!.text, /^Decide whether to delete some of reports\.policy\.example, /);
+    await cluster.h1.run('ctl del --prefix /registry/policy.example/');
+    await operator.follow(...cluster.hosts);
+    await cluster.writeKeys(cluster.h1);
+  },
+};
+
+export const slowDisk: Scenario = {
+  name: 'slow-disk',
+  title: 'names the member whose syncs take 50 ms, from another host',
+  async run({ h1, h3 }, operator) {
+    await h3.run('stop_etcd; start_etcd; wait_until is_serving; slow_writes');
+    const { risks } = await operator.diagnose(h1);
+    assert.match(risks.find(({ id }) => id === 'slow-disk')!.proof.join('\n'), /^h3: .* WAL syncs /m);
   },
 };
 

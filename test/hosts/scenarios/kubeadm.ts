@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { commandsOf } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
-import { badFlag, fullDisk, healthy, nospace, powerCut, stoppedService } from './cluster-faults.ts';
+import { badFlag, fullDisk, healthy, liveKeys, nospace, powerCut, stoppedService } from './cluster-faults.ts';
 import { fleet, gateway } from './fleet.ts';
 import { deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
@@ -145,5 +145,6 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   fleet,
   // These are last. A new member would replay the writes and raise the alarm again, and the others expect etcd 3.6.
   nospace,
+  liveKeys,
   upgrade,
 ];

@@ -4,9 +4,12 @@ import { assertManualStep } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import {
   badFlag,
+  diskFullOfWal,
   fullDisk,
   healthy,
+  liveKeys,
   nospace,
+  slowDisk,
   powerCut,
   stoppedService,
   wrongOwner,
@@ -116,6 +119,8 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   badFlag,
   rareFault,
   fullDisk,
+  diskFullOfWal,
+  slowDisk,
   expiredCertificates,
   powerCut,
   replaceUnconfirmed,
@@ -139,4 +144,5 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   defragCluster,
   // This one is last, because a new member would replay its writes and raise the alarm again.
   nospace,
+  liveKeys,
 ];

@@ -75,6 +75,7 @@ export async function askStatus(question: StatusQuestion, access: ProbeAccess): 
     quotaBytes: Number.isSafeInteger(metrics.quotaBytes) ? Math.max(metrics.quotaBytes, 0) : 0,
     connectedIds: metrics.activePeerIds.map(formatId),
     alarms,
+    timings: metrics.timings,
   };
   const failure = service
     ? `a read fails: ${service.failure?.message}`

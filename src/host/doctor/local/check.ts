@@ -3,7 +3,9 @@ import type { LocalFault } from '../facts.ts';
 import type { Observation } from '../gather/observation.ts';
 
 /** The evidence of a fault. Its `level` overrides that in the table of checks. */
-export type Evidence = Pick<LocalFault, 'proof' | 'fix'> & { level?: LocalFault['level'] | undefined };
+export type Evidence = Pick<LocalFault, 'proof' | 'fix' | 'usage'> & {
+  level?: LocalFault['level'] | undefined;
+};
 
 /** There is no fault if the result is undefined, or has no proof. */
 export type LocalCheck = (seen: Observation) => Evidence | undefined;

@@ -4,19 +4,21 @@ import { basename, join } from 'node:path';
 import { isDirectory, nearestExisting } from '../../../base/fs/directory.ts';
 import { identityIfVisible, isSameFile } from '../../../base/fs/open-file-holders.ts';
 import { humanizeBytes, plural } from '../../../base/text/humanize.ts';
+import { ToolError } from '../../../errors.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
 import { SEGMENT_SIZE } from '../../../format/wal/layout.ts';
+import { groupMemberFiles } from '../../../datadir/file-sizes.ts';
 import { findStrayEntry, memberDatabasePath } from '../../../datadir/paths.ts';
 import { readMemberSummary } from '../../../datadir/summary.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
-import { dataDirOf, type Host, hostWalDirOf, unmountedPaths } from '../../host.ts';
+import { dataDirOf, dataPlaceOf, type Host, hostWalDirOf, unmountedPaths } from '../../host.ts';
 import { readRunningHost } from '../../machine.ts';
 import { describeMissingMount, findUnmounted } from '../../mounts.ts';
 import { listOpenFiles, readProcessFile } from '../../processes.ts';
 import { linkAt } from '../../root.ts';
-import type { LocalFix } from '../facts.ts';
+import type { LocalFix, UsageRow } from '../facts.ts';
 import { isUnusedRestore } from '../gather/nearby.ts';
-import type { SyncTimes } from '../gather/probes.ts';
+import { describeRows, USAGE_ROW_COUNT } from '../space.ts';
 import { type LocalCheck, warningIf } from './check.ts';
 
 /** Room for a few segments. A defragmentation, and a database from the leader, each need a second copy on top. */
@@ -29,8 +31,6 @@ const STAT_BLOCK_BYTES = 512;
 const EXT4_MAGIC = 0xef53;
 /** ext4 keeps 2 % of the device (fs/ext4/super.c). That is a larger share of the blocks that statfs reports. */
 const EXT4_KEPT = { share: 0.025, blocksMax: 4096 };
-/** The default interval of etcd's heartbeats. A commit of the database syncs twice. */
-const SYNC_MEAN_MS_MAX = { WAL: 100, database: 200 };
 
 /** A file that has left the volume of a container has no name there, so only its kind of lock identifies it. */
 const OPEN_PARTS = {
@@ -149,6 +149,7 @@ interface DiskSpace {
   holdsWal: boolean;
   /** Bytes that etcd's user may still write. It is 0 if no inode is left. */
   freeBytes: number;
+  usedBytes: number;
   lacksInodes: boolean;
 }
 
@@ -171,7 +172,9 @@ export function readDiskSpace(host: Host): DiskSpace[] {
       const stats = statfsSync(path);
       const freeBlocks = host.account?.uid ? stats.bavail : freeBlocksOfRoot(stats);
       const lacksInodes = stats.files > 0 && stats.ffree === 0;
-      return { path, holdsWal: at === 0, lacksInodes, freeBytes: lacksInodes ? 0 : freeBlocks * stats.bsize };
+      const freeBytes = lacksInodes ? 0 : freeBlocks * stats.bsize;
+      const usedBytes = (stats.blocks - stats.bfree) * stats.bsize;
+      return { path, holdsWal: at === 0, lacksInodes, freeBytes, usedBytes };
     } catch {
       return [];
     }
@@ -180,6 +183,30 @@ export function readDiskSpace(host: Host): DiskSpace[] {
 
 const describeSpace = ({ path, freeBytes, lacksInodes }: DiskSpace): string =>
   `the file system of ${path} has ${lacksInodes ? 'no free inode' : `${humanizeBytes(freeBytes)} free`}`;
+
+/** Returns the largest users of a disk. Returns none if it lacks inodes, or if the files of etcd are unreadable. */
+function listLargestUsers(host: Host, disk: DiskSpace): UsageRow[] {
+  if (disk.lacksInodes) return [];
+  try {
+    const { dataDir, walDir } = dataPlaceOf(host);
+    const device = identityIfVisible(disk.path)?.dev;
+    const own = groupMemberFiles(dataDir, walDir)
+      .filter(({ path }) => identityIfVisible(path)?.dev === device)
+      .map(({ name, use, path, sizeBytes }) => ({ name: use === 'unused' ? path : name, use, sizeBytes }));
+    const restBytes = own.reduce((rest, { sizeBytes }) => rest - sizeBytes, disk.usedBytes);
+    const rest = { name: 'the rest of that file system', use: 'outside', sizeBytes: restBytes } as const;
+    const rows = restBytes > 0 ? [...own, rest] : own;
+    return rows.sort((a, b) => b.sizeBytes - a.sizeBytes).slice(0, USAGE_ROW_COUNT);
+  } catch (error) {
+    if (error instanceof ToolError) return [];
+    throw error;
+  }
+}
+
+function proveLackOfSpace(host: Host, disk: DiskSpace, need: string): { proof: string[]; usage: UsageRow[] } {
+  const usage = listLargestUsers(host, disk);
+  return { proof: [describeSpace(disk), need, ...describeRows(usage)], usage };
+}
 
 function findFullDisk(host: Host): DiskSpace | undefined {
   const spare = join(hostWalDirOf(host), SPARE_SEGMENT);
@@ -194,7 +221,10 @@ export const checkFullDisk: LocalCheck = ({ host }) => {
   if (!full) return undefined;
   const need = `etcd needs ${humanizeBytes(SEGMENT_SIZE)} for its next WAL segment, and room for its database to grow`;
   // A running etcd exits at the next write that enlarges its database.
-  return { proof: [describeSpace(full), need], level: full.freeBytes < GROWTH_BYTES ? 'cause' : undefined };
+  return {
+    ...proveLackOfSpace(host, full, need),
+    level: full.freeBytes < GROWTH_BYTES ? 'cause' : undefined,
+  };
 };
 
 export const checkLowDisk: LocalCheck = ({ host, data }) => {
@@ -203,7 +233,7 @@ export const checkLowDisk: LocalCheck = ({ host, data }) => {
   const low = readDiskSpace(host).findLast((disk) => disk.freeBytes < neededBytes(disk));
   if (!low || findFullDisk(host)) return undefined;
   const need = `etcd needs ${humanizeBytes(neededBytes(low))} for new WAL segments and a defragmentation`;
-  return { proof: [describeSpace(low), need] };
+  return proveLackOfSpace(host, low, need);
 };
 
 /** etcd keeps its next segment open as `0.tmp` or `1.tmp`. Source: etcd v3.6 server/storage/wal/file_pipeline.go. */
@@ -215,16 +245,13 @@ export const checkNextSegment: LocalCheck = ({ machine, own }) => {
   return { proof: isLacking ? [`process ${machine.pid} has no .tmp file open, as after a full disk`] : [] };
 };
 
-const meanMsOf = ({ totalMs, count }: SyncTimes): number => Math.round(totalMs / (count || 1));
-const isOftenSlow = ({ slowCount, count }: SyncTimes): boolean => slowCount > 1 && slowCount >= count / 10;
-
-export const checkSlowDisk: LocalCheck = ({ own }) => {
-  const slow =
-    own.metrics?.syncs.filter((one) => one.slowCount > 1 || meanMsOf(one) >= SYNC_MEAN_MS_MAX[one.part]) ??
-    [];
-  const proof = slow.map(
-    (one) =>
-      `${one.slowCount} of ${plural(one.count, 'sync')} of the ${one.part} took more than a second, and the mean is ${meanMsOf(one)} ms instead of about 10`,
+/** Finds a disk on which a tenth of the syncs stall. `slowness.ts` has the warnings about a merely slow one. */
+export const checkStallingDisk: LocalCheck = ({ own }) => {
+  const { syncs = [] } = own.status?.timings ?? {};
+  const stalling = syncs.filter(({ stallCount, count }) => stallCount > 1 && stallCount >= count / 10);
+  const proof = stalling.map(
+    ({ part, stallCount, count }) =>
+      `${stallCount} of ${plural(count, 'sync')} of the ${part} took more than a second`,
   );
-  return { proof, level: warningIf(!slow.some(isOftenSlow)) };
+  return { proof };
 };

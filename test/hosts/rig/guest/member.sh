@@ -120,6 +120,11 @@ free_disk() {
   rm /var/lib/etcd/ballast
 }
 
+# Shrinks the file system of fill_disk to the files on it.
+fit_disk() {
+  mount -o "remount,size=$(($(df -B1 --output=used /var/lib/etcd | tail -n 1)))" /var/lib/etcd
+}
+
 # Moves the data back from the file system of fill_disk, which a power cut would lose. etcd must be stopped.
 restore_disk() {
   cp -a /var/lib/etcd /var/lib/etcd.moved
@@ -134,16 +139,35 @@ is_mostly_free() {
 }
 
 # Overwrites one key until its history has filled the quota. Fails after four times as many bytes.
+# With a prefix, it writes new keys under that instead, and first drops all history and free pages.
 fill_quota() {
-  local sent_bytes=0
+  local sent_bytes=0 key=/ballast
+  if (($# > 0)); then
+    ctl put /probe x
+    ctl compaction --physical "$(ctl get /probe -w fields | awk '$1 == "\"Revision\"" { print $3 }')"
+    ctl defrag --cluster
+  fi
   until ctl alarm list | grep -q NOSPACE; do
     if ((sent_bytes > 4 * QUOTA_BYTES)); then
       echo "there is no NOSPACE alarm after $sent_bytes bytes" >&2
       return 1
     fi
-    head -c 1M /dev/zero | ctl put /ballast &>/dev/null || true
+    (($# == 0)) || key=$1$sent_bytes
+    head -c 1M /dev/zero | ctl put "$key" &>/dev/null || true
     sent_bytes=$((sent_bytes + 1024 * 1024))
   done
+}
+
+# Makes 40 writes, while each sync of this member takes 50 ms longer.
+slow_writes() {
+  local pid tracer count
+  pid=$(systemctl show -p MainPID --value etcd)
+  strace -f -qq -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=50000 -p "$pid" &
+  tracer=$!
+  wait_until grep -q "TracerPid:.$tracer" "/proc/$pid/status"
+  for count in {1..40}; do ctl put /probe "$count"; done
+  kill "$tracer"
+  wait "$tracer" || true
 }
 
 # Runs a `member` command, and sends it a signal when it reports the start of a step. Fails if it never does.
