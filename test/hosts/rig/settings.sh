@@ -11,7 +11,7 @@ PROJECT=$(realpath "$SCRIPTS/../../..")
 # Packages of the Debian root. A change of the list builds a new root.
 PACKAGES=(
   systemd systemd-sysv dbus iproute2 iptables procps openssl curl jq acl strace openssh-server openssh-client
-  containerd runc containernetworking-plugins docker.io docker-compose busybox-static
+  containerd runc containernetworking-plugins docker.io docker-compose podman busybox-static
 )
 KUBERNETES_VERSION=1.34.3
 RCLONE_VERSION=1.73
