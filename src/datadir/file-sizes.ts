@@ -1,6 +1,8 @@
 /** Accounts for every file of a member by its use. It opens no file. */
-import { dirname, relative } from 'node:path';
-import { treeSize } from '../base/fs/directory.ts';
+import { realpathSync } from 'node:fs';
+import { relative } from 'node:path';
+import { pathExists, treeSize } from '../base/fs/directory.ts';
+import { isWithin } from '../base/fs/staging.ts';
 import { type EntryKind, listDataDir } from '../format/datadir.ts';
 
 /** `unused` is a leftover, or a file that etcd has not written. */
@@ -29,14 +31,16 @@ const USED: Partial<Record<EntryKind, Pick<FileGroup, 'name' | 'use'>>> = {
  * `--wal-dir`. Throws like `listDataDir`.
  */
 export function groupMemberFiles(directory: string, walDir: string | undefined): FileGroup[] {
-  const { entries, databasePath } = listDataDir(directory, walDir === undefined ? {} : { walDir });
-  // The entries of these directories are in the list too.
-  const listed = new Set(entries.map(({ path }) => dirname(path)));
+  const { entries, databasePath, snapPath, walPath } = listDataDir(
+    directory,
+    walDir === undefined ? {} : { walDir },
+  );
+  const usedPaths = [snapPath, walPath, databasePath].filter(pathExists).map((path) => realpathSync(path));
   const groups = new Map<string, FileGroup>();
   for (const { path, kind, isDirectory, sizeBytes } of entries) {
-    if (listed.has(path)) continue;
     // A LevelDB is a directory.
     const used = path === databasePath ? USED.database : USED[kind];
+    if (!used && leadsTo(path, usedPaths)) continue;
     const name = used?.name ?? relative(directory, path);
     const key = used ? name : path;
     const group = groups.get(key) ?? { name, use: used?.use ?? 'unused', path, sizeBytes: 0 };
@@ -45,4 +49,10 @@ export function groupMemberFiles(directory: string, walDir: string | undefined):
   }
   const taking = [...groups.values()].filter(({ sizeBytes }) => sizeBytes > 0);
   return taking.sort((a, b) => b.sizeBytes - a.sizeBytes);
+}
+
+/** Returns whether an entry is one of these real paths, or holds one. A link can give it any name. */
+function leadsTo(entry: string, paths: readonly string[]): boolean {
+  const real = pathExists(entry) && realpathSync(entry);
+  return real !== false && paths.some((path) => path === real || isWithin(path, real));
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'node:test';
 import { groupMemberFiles } from '../../src/datadir/file-sizes.ts';
@@ -49,4 +49,11 @@ test('counts a separate WAL directory, and takes the one in the member directory
     ['member.old', 'unused', 384],
     ['member/wal', 'unused', 112],
   ]);
+});
+
+test('does not take the target of a link for unused', (t) => {
+  const folder = scratch(t);
+  mkdirSync(join(folder, 'data/disk/real'), { recursive: true });
+  symlinkSync('disk/real', join(folder, 'data/member'));
+  assert.deepEqual(rowsOf(folder), rowsOf(scratch(t)));
 });

@@ -1,5 +1,7 @@
 /** Adds the result of `du` to the facts, if space is short. */
 import type { Context } from '../../context.ts';
+import { CHANGED, retryIfChanged } from '../../datadir/changing-files.ts';
+import { ToolError } from '../../errors.ts';
 import { isAtQuota } from '../../host/doctor/decide.ts';
 import type { DoctorFacts, UsageRow } from '../../host/doctor/facts.ts';
 import type { ClusterModel } from '../../host/doctor/model.ts';
@@ -8,6 +10,9 @@ import { keyText } from '../../ui/key-text.ts';
 import { measureSpace, type SpaceReport } from '../du/measure.ts';
 import { FREE_PAGES, OVERHEAD } from '../du/parts.ts';
 import { sumBytes } from '../du/rows.ts';
+
+/** A large database is read in place. Even at its quota, it changes when a lease expires. */
+const TRIES = 3;
 
 const PART_USES = [
   [FREE_PAGES, 'free'],
@@ -25,12 +30,9 @@ export function needsUsage(model: ClusterModel): boolean {
 
 /** Throws like `du`. A damaged database gets no usage. */
 export async function addUsage({ host, store, status }: DoctorFacts, context: Context): Promise<void> {
-  const options = {
-    grouping: { by: 'kind or prefix', depth: 2, registryPrefix: undefined },
-    rowsMax: USAGE_ROW_COUNT,
-    report: () => {},
-  } as const;
-  const report = await measureSpace(host.dataDir, options, context);
+  const retry = { tries: TRIES, signal: context.signal };
+  const report = await retryIfChanged(() => measure(host.dataDir, context), retry);
+  if (report === CHANGED) return;
   const { forecast, compactRevision = 0 } = report;
   store.usage = forecast && {
     rows: listLargestRows(report),
@@ -39,6 +41,16 @@ export async function addUsage({ host, store, status }: DoctorFacts, context: Co
   };
   // The metrics have only a compaction since the start.
   if (status) status.compactRevision = Math.max(status.compactRevision, compactRevision);
+}
+
+async function measure(dataDir: string, context: Context): Promise<SpaceReport | typeof CHANGED> {
+  const grouping = { by: 'kind or prefix', depth: 2, registryPrefix: undefined } as const;
+  try {
+    return await measureSpace(dataDir, { grouping, rowsMax: USAGE_ROW_COUNT, report: () => {} }, context);
+  } catch (error) {
+    if (error instanceof ToolError && error.code === 'backup.changing') return CHANGED;
+    throw error;
+  }
 }
 
 /** Preallocated space is left out, because it does not count against the quota. */

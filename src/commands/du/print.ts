@@ -41,7 +41,7 @@ function filesText(files: readonly DuFiles[], width: number | undefined): string
     { cells: ['size'], name: 'files of the member', size: 0 },
     ...files
       .slice(0, SHOWN_GROUPS)
-      .map(({ name, sizeBytes, used }) => row(used ? name : `${name} (not used by etcd)`, sizeBytes)),
+      .map(({ name, sizeBytes, used }) => row(used ? name : `${name} (not used by this member)`, sizeBytes)),
     ...(rest.length > 0 ? [row(`(${withCommas(rest.length)} more)`, sum(rest))] : []),
     { ...row('(in all)', sum(files)), size: 0 },
   ];

@@ -21,7 +21,7 @@ const REASONS: Record<UsageRow['use'], string> = {
   database: 'which shrinks only by a defragmentation',
   wal: 'which has every segment since the last raft snapshot, and at least max-wals of them',
   snapshots: 'of which etcd keeps max-snapshots',
-  unused: 'which etcd does not use',
+  unused: 'which this member does not use',
   outside: 'which is not data of etcd',
 };
 
@@ -107,7 +107,7 @@ export function adviseOnQuota(model: ClusterModel): string {
 const DISK_ADVICE: Partial<Record<UsageRow['use'], (row: UsageRow, facts: DoctorFacts) => string>> = {
   outside: () =>
     'Free at least 256 MB outside of the data directory, such as logs or images, or enlarge the volume.',
-  unused: ({ name }) => `Move ${name} to another disk, or enlarge the volume.`,
+  unused: ({ name }) => `Move ${name} to another disk if no other program uses it, or enlarge the volume.`,
   wal: (_, { host }) =>
     `Enlarge the volume. To keep fewer segments, lower snapshot-count and max-wals in ${host.settingsPlace}.`,
   snapshots: (_, { host }) =>
