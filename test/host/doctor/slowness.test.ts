@@ -1,4 +1,4 @@
-/** Gives a healthy cluster the metrics of a slow one, so that no test depends on the disk of this machine. */
+/** Adds the metrics of a slow member to a healthy cluster, so that no test depends on the disk of this machine. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
