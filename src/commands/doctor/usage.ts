@@ -53,10 +53,15 @@ async function measure(dataDir: string, context: Context): Promise<SpaceReport |
   }
 }
 
+function describeGroup(name: string): string {
+  if (name === '') return 'keys without a prefix';
+  return name.endsWith('/') ? `keys under ${keyText(name)}` : `${keyText(name)} objects`;
+}
+
 /** Preallocated space is left out, because it does not count against the quota. */
 function listLargestRows({ rows, parts }: SpaceReport): UsageRow[] {
   const groups = rows.map((row): UsageRow => ({
-    name: keyText(row.name) || 'keys without a prefix',
+    name: describeGroup(row.name),
     sizeBytes: sumBytes(row),
     use: 2 * row.liveBytes >= sumBytes(row) ? 'live' : 'history',
   }));

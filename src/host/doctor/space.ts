@@ -100,8 +100,7 @@ export function adviseOnQuota(model: ClusterModel): string {
     return `${work} each member, as in "etcdkit runbook nospace", or ${raise}.`;
   }
   const largest = store.usage!.rows.find(({ use }) => use === 'live' || use === 'history');
-  const keys = largest ? `some of ${largest.name}` : 'keys';
-  return `Decide whether to delete ${keys}, or to ${raise}. Then run etcdkit doctor again.`;
+  return `Decide whether to delete some ${largest?.name ?? 'keys'}, or to ${raise}. Then run etcdkit doctor again.`;
 }
 
 const DISK_ADVICE: Partial<Record<UsageRow['use'], (row: UsageRow, facts: DoctorFacts) => string>> = {

@@ -117,7 +117,7 @@ export const liveKeys: Scenario = {
     await cluster.h1.run('fill_quota /registry/policy.example/reports/shop/');
     const report = await operator.expectCause(cluster.h1, 'nospace');
     assert.deepEqual(commandsOf(report), []);
-    assert.match(report.steps[0]!.text, /^Decide whether to delete some of reports\.policy\.example, /);
+    assert.match(report.steps[0]!.text, /^Decide whether to delete some reports\.policy\.example objects/);
     await cluster.h1.run('ctl del --prefix /registry/policy.example/');
     await operator.follow(...cluster.hosts);
     await cluster.writeKeys(cluster.h1);

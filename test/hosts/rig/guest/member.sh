@@ -141,8 +141,10 @@ is_mostly_free() {
 # Overwrites one key until its history has filled the quota. Fails after four times as many bytes.
 # With a prefix, it writes new keys under that instead, and first drops all history and free pages.
 fill_quota() {
-  local sent_bytes=0 key=/ballast
+  local sent_bytes=0 key=/ballast value_bytes=$((1024 * 1024))
   if (($# > 0)); then
+    # etcd rewrites the last leaf at each commit, so large values leave many free pages.
+    value_bytes=100000
     ctl put /probe x
     ctl compaction --physical "$(ctl get /probe -w fields | awk '$1 == "\"Revision\"" { print $3 }')"
     ctl defrag --cluster
@@ -153,8 +155,8 @@ fill_quota() {
       return 1
     fi
     (($# == 0)) || key=$1$sent_bytes
-    head -c 1M /dev/zero | ctl put "$key" &>/dev/null || true
-    sent_bytes=$((sent_bytes + 1024 * 1024))
+    head -c "$value_bytes" /dev/zero | ctl put "$key" &>/dev/null || true
+    sent_bytes=$((sent_bytes + value_bytes))
   done
 }
 
