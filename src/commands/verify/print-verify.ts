@@ -4,7 +4,7 @@ import { describeKeys } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
 import type { Layer } from '../../check/report.ts';
 import { describeCode, type ErrorCode } from '../../errors.ts';
-import { VERSIONS } from '../../store/versions.ts';
+import { compareMinor, formatMinor, parseVersion, VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
 import { findingLines, groupFindings } from '../../ui/print/findings.ts';
 import { headLine, hintStepLines, labeledLine, memberText, stepLines } from '../../ui/print/text.ts';
@@ -50,15 +50,21 @@ function originLine(
   );
 }
 
+/** Returns the minor version of the data. `migrate` raises the storage version, and only a start raises that of the cluster. */
+function versionOf({ clusterVersion, storageVersion }: VerifiedInput['facts']): string | undefined {
+  const versions = [clusterVersion, storageVersion].flatMap((text) => parseVersion(text ?? '') ?? []);
+  return versions.sort(compareMinor).map(formatMinor).at(-1);
+}
+
 function summaryLine({ kind, facts, contentBytes, findings, includedPaths }: VerifiedInput): string {
-  const { clusterVersion, memberCount, memberId, keyCount, revision } = facts;
-  const version = clusterVersion ?? facts.storageVersion;
+  const { memberCount, memberId, keyCount, revision } = facts;
+  const version = versionOf(facts);
   // The figures are those of the database, and etcd applies the rest at its start.
   const laterCount = revision === null ? 0 : (facts.lastIndex ?? 0) - (facts.consistentIndex ?? Infinity);
   const isFile = kind === 'backup' || kind === 'database';
   const parts = [
     memberId !== null && memberText(facts.name ?? memberId, memberCount ?? undefined),
-    version && `etcd ${version.replace(/^(\d+\.\d+)\.\d+$/, '$1')}`,
+    version && `etcd ${version}`,
     memberId === null && memberCount && plural(memberCount, 'member'),
     keyCount !== null && plural(keyCount, 'key'),
     kind !== 'log directory' &&
@@ -105,10 +111,13 @@ function checkedLines(input: VerifiedInput): string {
 }
 
 function startLines({ starts, facts }: VerifiedInput): string {
-  // A downgrade cannot skip a version, so none below a refusing one is offered.
-  const own = starts.findIndex(({ etcdVersion }) => facts.clusterVersion?.startsWith(`${etcdVersion}.`));
-  const refusing = starts.findLastIndex(({ obstacle }, at) => at < own && obstacle !== null);
-  const offered = starts.filter(({ obstacle }, at) => at >= refusing || obstacle !== null);
+  // etcd supports the version of the data and the next one. Others are offered only if that version cannot start.
+  const own = starts.findIndex(
+    ({ etcdVersion, obstacle }) => etcdVersion === versionOf(facts) && obstacle === null,
+  );
+  const offered = starts.filter(
+    ({ obstacle }, at) => own < 0 || at === own || at === own + 1 || obstacle !== null,
+  );
   const [able, unable] = [true, false].map((canStart) =>
     offered
       .filter(({ obstacle }) => (obstacle === null) === canStart)

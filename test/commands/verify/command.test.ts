@@ -96,3 +96,12 @@ test('prints only the bad inputs and an exceeded age with --quiet', async (t) =>
 test('passes on the limit of the ratio, which applies only beyond a GiB', () => {
   assert.deepEqual(readChecks({ maxRatio: 2 }).limits, { ratioMax: 2 });
 });
+
+test('names the version after migrate, and offers no older one', async (t) => {
+  const directory = scratch(t);
+  await runCommand(['restore', BACKUP, '--data-dir', 'd'], { directory });
+  await runCommand(['migrate', '--data-dir', 'd', '--target-version', '3.7'], { directory });
+  const { stdout } = await runCommand(['verify', 'd'], { directory });
+  assert.match(stdout, /^ {2}member .* etcd 3\.7,/m);
+  assert.match(stdout, /^ {2}starts +with etcd 3\.7;/m);
+});
