@@ -1,8 +1,11 @@
-/** The procedure that takes a whole cluster to another etcd version offline. */
+/** The procedures that `migrate` and `upgrade check` both advise for a cluster. */
 import { option, sh } from '../base/text/shell.ts';
 import { restoreCommand } from './advice.ts';
+import { TRAITS, type Version, VERSIONS } from '../store/versions.ts';
 
-/** Returns the steps as a hint, one per line. It names no directory, because the local member may lag behind. */
+export const FIRST_WITHOUT_V2 = VERSIONS.find((version) => !TRAITS[version].usesV2Store)!;
+
+/** Returns the offline move to another version as a hint, one step per line. It names no directory, because the local member may lag behind. */
 export function rebuildSteps(version: string): string {
   return [
     'stop all members, find the newest with etcdkit compare, and restore all from it:',
@@ -10,3 +13,7 @@ export function rebuildSteps(version: string): string {
     `  ${sh`${restoreCommand('stopped.db', ['NEWEST'])} ${option('target-version', version)}`}`,
   ].join('\n');
 }
+
+/** Returns the way to a raft snapshot, after which no server reads the earlier entries. Each member has its own WAL. */
+export const snapshotSteps = (from: Version): string =>
+  `on each member in turn, start etcd ${TRAITS[from].usesV2Store ? FIRST_WITHOUT_V2 : from} with --snapshot-count=1, write a key, then start it as before`;

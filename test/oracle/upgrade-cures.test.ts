@@ -9,6 +9,7 @@ import { encodeMember } from '../../src/format/proto/member-json.ts';
 import { fixture } from '../support/fixtures.ts';
 import { copyFixture, editRows } from '../support/member-copy.ts';
 import { runMigrate } from '../support/migration.ts';
+import { until } from '../support/wait.ts';
 import {
   ask,
   type EtcdServer,
@@ -160,6 +161,32 @@ test('skipping a minor version in a cluster makes the new member exit', { skip }
   const end = /cannot parse invalid wire-format data/;
   for (let i = 0; i < 100 && !end.test(upgraded.log()); i++) await delay(100);
   assert.match(upgraded.log(), end);
+});
+
+test('on three members, one hint of check and migrate resolves the v2 requests', { skip }, async (t) => {
+  const { members, servers } = await makeCluster(t, '3.5', 'requests', 1);
+  const restart = async (at: number, version: Target, more: Partial<StartOptions> = {}): Promise<void> => {
+    await servers[at]!.stop();
+    servers[at] = await startEtcd(version, { ...members[at]!, ...more });
+    await ask(servers[at], ['put', 'a', 'b']);
+  };
+  for (const at of members.keys()) await restart(at, '3.6');
+  for (const [at, { dataDir }] of members.entries()) {
+    await until(async () => (await verdictOn(dataDir, '3.7')).storageVersion === '3.6.0');
+    await servers[at]!.stop();
+    const { findings } = await verdictOn(dataDir, '3.7');
+    const { hint } = findings.find(({ code }) => code === 'upgrade.v2-request')!;
+    const cure = /^on each member in turn, start etcd 3\.6 with --snapshot-count=1, write a key/m;
+    assert.match(hint!, cure);
+    assert.doesNotMatch(hint!, /etcdkit migrate/);
+    await assert.rejects(runMigrate(dataDir, '3.7', { fixClusterVersion: true }), { hint: cure });
+    await restart(at, '3.6', { snapshotCount: 1 });
+    await restart(at, '3.6');
+  }
+  for (const [at, { dataDir }] of members.entries()) {
+    assertReady(await verdictOn(dataDir, '3.7'));
+    await restart(at, '3.7');
+  }
 });
 
 test('no server keeps running on the directory of a removed member', { skip }, async (t) => {

@@ -17,7 +17,7 @@ import {
   SUPPORTED_VERSIONS,
   traitsOf,
 } from '../../store/versions.ts';
-import { rebuildSteps } from '../../check/cluster-rebuild.ts';
+import { rebuildSteps, snapshotSteps } from '../../check/cluster-rebuild.ts';
 
 /** The changes that a migration will make. */
 export interface MigrationPlan {
@@ -78,7 +78,7 @@ export function planAll(state: MemberState, log: EffectiveWal, options: PlanOpti
   const { clusterVersion } = state.schema;
   const isBucketNewer = clusterVersionFor(target, clusterVersion) !== clusterVersion;
   const needsFix = isFixing && (found.length > 0 || isBucketNewer);
-  assertNoDivergence(listDivergingChanges(target, state, { hasFix: needsFix }), options);
+  assertNoDivergence(listDivergingChanges(target, state, { hasFix: needsFix }), found, options);
   const fix = needsFix ? fixFor(target, state, log) : undefined;
   const remaining = fix ? leftBy(fix, found, state, options) : found;
   const steps = planSteps(options, remaining);
@@ -100,20 +100,26 @@ export function planAll(state: MemberState, log: EffectiveWal, options: PlanOpti
   };
 }
 
-function assertNoDivergence(changes: readonly string[], options: PlanOptions): void {
+function assertNoDivergence(
+  changes: readonly string[],
+  found: readonly Obstacle[],
+  options: PlanOptions,
+): void {
   if (changes.length === 0) return;
   throw new RefusedError(
     'migrate.diverges',
     `cannot ${changes.join(' and ')} on one member: it would differ from the other members`,
-    { where: { file: options.dataDir }, hint: clusterHint(options) },
+    { where: { file: options.dataDir }, hint: clusterHint(found, options) },
   );
 }
 
-function clusterHint({ dataDir, walDir, from, target }: PlanOptions): string {
+function clusterHint(found: readonly Obstacle[], { dataDir, walDir, from, target }: PlanOptions): string {
   const version = formatMinor(target);
   if (compareMinor(target, from) <= 0) return rebuildSteps(version);
   const wal = walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`;
-  return `upgrade without migrate, because etcd raises the storage version itself:\n  ${sh`etcdkit upgrade check ${argument(dataDir)}${wal} --to ${argument(version)}`}`;
+  const v2 = found.find(({ kind }) => kind === 'v2-request');
+  const first = v2 ? `${v2.message}\n${snapshotSteps(traitsOf(from).supportedAs)}\nthen ` : '';
+  return `${first}upgrade without migrate, because etcd raises the storage version itself:\n  ${sh`etcdkit upgrade check ${argument(dataDir)}${wal} --to ${argument(version)}`}`;
 }
 
 /** Plans the fix. Throws if the WAL has intact records after a torn write, because the fix would discard them. */
@@ -185,7 +191,7 @@ function explained(
   if (error instanceof UnsupportedError) return error;
   const where = { file: options.dataDir };
   if (listDivergingChanges(options.target, state, { hasFix: true }).length > 0)
-    return new RefusedError(error.code, error.message, { where, hint: clusterHint(options) });
+    return new RefusedError(error.code, error.message, { where, hint: clusterHint(found, options) });
   const hints: string[] = [];
   let left = fix ? leftBy(fix, found, state, options) : found;
   if (!fix) {

@@ -4,11 +4,9 @@ import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import { restoreCommand } from '../../check/advice.ts';
 import type { InputPaths } from '../../datadir/paths.ts';
 import type { ObstacleKind } from '../../datadir/upgrade.ts';
-import { TRAITS, type Version, VERSIONS } from '../../store/versions.ts';
-import { rebuildSteps } from '../../check/cluster-rebuild.ts';
+import { TRAITS, type Version } from '../../store/versions.ts';
+import { FIRST_WITHOUT_V2, rebuildSteps, snapshotSteps } from '../../check/cluster-rebuild.ts';
 import { pathBetween } from './order.ts';
-
-const FIRST_WITHOUT_V2 = VERSIONS.find((version) => !TRAITS[version].usesV2Store)!;
 
 export interface Situation {
   /** Input path, for use in suggested commands. */
@@ -34,7 +32,7 @@ export function adviceOn(kind: ObstacleKind, situation: Situation): string {
   const versions: Version[] =
     kind === 'membership' || kind === 'marked-removed' ? [to, FIRST_WITHOUT_V2] : [to];
   const fixed = versions.find((version) => situation.canFix(version));
-  if (isMigratable && fixed === undefined) ways.push(rebuildSteps(to));
+  if (isMigratable && fixed === undefined) ways.push(`${ways[0] ? 'or ' : ''}${rebuildSteps(to)}`);
   else if (isMigratable)
     ways.push(
       `when it is stopped: ${migrateCommand({ ...situation, to: fixed! })}${kind === 'v2-content' ? ' --force, which discards the v2 data' : ''}`,
@@ -58,7 +56,7 @@ function whileItRuns(kind: ObstacleKind, situation: Situation): string | undefin
       return 'while the cluster runs: etcdctl downgrade cancel';
     case 'v2-request':
     case 'non-utf8-entry':
-      return `start etcd ${TRAITS[from].usesV2Store ? FIRST_WITHOUT_V2 : from} with --snapshot-count=1, write a key, then start it as before`;
+      return snapshotSteps(from);
     case 'v2-content':
       return 'save what is needed with an etcdctl of 3.5 and delete it, then start etcd 3.5 with --snapshot-count=1 and write a key';
     case 'learners':

@@ -13,6 +13,7 @@ export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbo
     const hint = findings[at + 1]?.hint === finding.hint ? null : finding.hint;
     text += findingLines({ ...finding, hint }, path, { hasCode: isVerbose });
   }
+  if (result.verdict === 'ready') text += labeledLine('covers', describeCoverage(result));
   if (isVerbose) text += labeledLine('checked', checked.join(', '));
   if (notChecked.length > 0) text += wrapped('  not checked: ', notChecked.join(', '));
   return text + stepLines(nextStep(result));
@@ -29,6 +30,14 @@ function describeInput(result: UpgradeCheckResult): string {
   ]
     .flat()
     .join(', ');
+}
+
+function describeCoverage({ kind, to, checked, memberCount }: UpgradeCheckResult): string {
+  const files =
+    kind === 'backup' || kind === 'database' ? `a restore of this ${kind}` : "this member's files";
+  const settings = checked.includes('settings') ? ' and settings' : '';
+  const peers = (memberCount ?? 1) > 1 ? 'the other members or ' : '';
+  return `the start of etcd ${to} from ${files}${settings}; not ${peers}the clients`;
 }
 
 function nextStep({ verdict, kind, memberCount }: UpgradeCheckResult): string {
