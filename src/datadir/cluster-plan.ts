@@ -6,7 +6,7 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { UsageError } from '../errors.ts';
-import { clusterId, memberId } from '../format/ids.ts';
+import { clusterId, isMemberCalled, memberId } from '../format/ids.ts';
 import type { Member } from '../format/proto/member-json.ts';
 import type { ConfState } from '../format/proto/raftpb.ts';
 import { parseUrls } from '../format/urls.ts';
@@ -22,7 +22,7 @@ export interface ClusterOptions {
   token: string;
   /** The member whose data directory is written. If undefined, a data directory is written for every member. */
   local: { name: string; peerUrls: string } | undefined;
-  /** Names of the non-voting members. */
+  /** Names, ids or peer URLs of the non-voting members. */
   learners: readonly string[];
   /** Resolves a host name. It is called only if the advertised URLs differ as text from those in `initialCluster`. */
   resolve?: ((host: string) => Promise<string>) | undefined;
@@ -49,14 +49,16 @@ export async function planCluster(options: ClusterOptions): Promise<RestoredClus
   }
   assertUnique(urls);
   if (urls.size === 0) throw refused('initial cluster unset and no discovery URL found');
-  for (const name of learners) {
-    if (!urls.has(name)) throw refused(`learner ${quote(name)} is not in the initial cluster configuration`);
-  }
 
   const members = [...urls].map(([name, peerUrls]): Member => {
     const id = memberId({ peerUrls, token });
-    return { id, name, peerUrls, isLearner: learners.includes(name), clientUrls: [] };
+    return { id, name, peerUrls, isLearner: false, clientUrls: [] };
   });
+  for (const text of learners) {
+    const learner = members.find((member) => isMemberCalled(member, text));
+    if (!learner) throw refused(`learner ${quote(text)} is not in the initial cluster configuration`);
+    learner.isLearner = true;
+  }
   members.sort((a, b) => (a.id < b.id ? -1 : 1));
   if (members.every((member) => member.isLearner))
     throw refused('every member is a learner: at least one must vote');

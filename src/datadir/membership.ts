@@ -75,6 +75,24 @@ export function currentCluster(member: MemberState): V2Store {
 export const listLearners = (members: readonly Member[]): Member[] =>
   members.filter((member) => member.isLearner);
 
+/**
+ * Returns the members that were added, and have not started according to any list. A member gets its name at its first
+ * start, or from a restore. Each list can lag, so a name in any of them counts. Only a list in `recording` can show that a
+ * start is missing, and only if it has recorded another one.
+ */
+export function listUnstarted({
+  recording,
+  others,
+}: Record<'recording' | 'others', ReadonlyArray<readonly Member[]>>): Member[] {
+  const hasRun = ({ clientUrls }: Member): boolean => clientUrls.length > 0;
+  const named = [...recording, ...others].flat().filter((member) => member.name !== '' || hasRun(member));
+  const isNamed = ({ id, peerUrls }: Member): boolean =>
+    named.some((other) => other.id === id || other.peerUrls.some((url) => peerUrls.includes(url)));
+  const candidates = recording.filter((list) => list.some(hasRun)).flat();
+  const unstarted = candidates.filter((member) => member.peerUrls.length > 0 && !isNamed(member));
+  return [...new Map(unstarted.map((member) => [member.id, member])).values()];
+}
+
 function correctRows(rows: readonly Member[], members: readonly Member[]): Member[] {
   const right = new Map(members.map((listed) => [listed.id, listed]));
   const kept = rows.filter(({ id }) => right.has(id));

@@ -41,3 +41,11 @@ export function formatId(id: bigint): string {
 export function parseId(text: string): bigint | undefined {
   return /^(?:0|[1-9a-f][0-9a-f]{0,15})$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }
+
+/** Returns whether a text from the operator is the name, the id or a peer URL of a member. A text `id` is in hex. */
+export function isMemberCalled(
+  { id, name, peerUrls }: { id: bigint | string; name: string; peerUrls: readonly string[] },
+  text: string,
+): boolean {
+  return text !== '' && [name, typeof id === 'string' ? id : formatId(id), ...peerUrls].includes(text);
+}

@@ -19,6 +19,8 @@ export interface Traits {
   storesTerm: boolean;
   /** Whether the small buckets, such as `members` and `cluster`, match the consistent index. */
   keepsBucketsCurrent: boolean;
+  /** Whether every release writes the start of a member to its row. etcd 3.5.19 never updated a row. */
+  updatesMemberRows: boolean;
   /** Whether bucket `meta` holds the storage version. */
   hasStorageVersion: boolean;
   /** Whether a cluster of this version stores the remaining TTL of leases. */
@@ -42,6 +44,7 @@ export const TRAITS: Readonly<Record<Version, Traits>> = {
     release: '3.5.35',
     storesTerm: false,
     keepsBucketsCurrent: false,
+    updatesMemberRows: true,
     hasStorageVersion: false,
     storesCheckpoints: false,
     usesV2Store: true,
@@ -55,6 +58,7 @@ export const TRAITS: Readonly<Record<Version, Traits>> = {
     release: '3.5.35',
     storesTerm: true,
     keepsBucketsCurrent: true,
+    updatesMemberRows: false,
     hasStorageVersion: false,
     storesCheckpoints: false,
     usesV2Store: true,
@@ -68,6 +72,7 @@ export const TRAITS: Readonly<Record<Version, Traits>> = {
     release: '3.6.16',
     storesTerm: true,
     keepsBucketsCurrent: true,
+    updatesMemberRows: true,
     hasStorageVersion: true,
     storesCheckpoints: true,
     usesV2Store: false,
@@ -81,6 +86,7 @@ export const TRAITS: Readonly<Record<Version, Traits>> = {
     release: '3.7.3',
     storesTerm: true,
     keepsBucketsCurrent: true,
+    updatesMemberRows: true,
     hasStorageVersion: true,
     storesCheckpoints: true,
     usesV2Store: false,

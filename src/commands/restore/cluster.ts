@@ -8,7 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { isHostName, option, sh } from '../../base/text/shell.ts';
 import { RefusedError, UsageError } from '../../errors.ts';
-import { formatId } from '../../format/ids.ts';
+import { formatId, isMemberCalled, parseId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import {
   DEFAULT_CLUSTER,
@@ -19,7 +19,7 @@ import {
   type RestoredCluster,
 } from '../../datadir/cluster-plan.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
-import type { OldMembers } from './old-members.ts';
+import { type OldMembers, withoutMembers } from './old-members.ts';
 import type { RestoreRequest } from './request.ts';
 import type { MemberTarget, RestoreTarget } from './target.ts';
 
@@ -111,15 +111,21 @@ function isDirectoryName(name: string): boolean {
  * not update the rows when it promoted or removed a member.
  */
 export function deriveInitialCluster(
-  { members: rows, confState }: Pick<SchemaState, 'members' | 'confState'>,
+  {
+    members: rows,
+    confState,
+    unstarted = [],
+  }: Pick<SchemaState, 'members' | 'confState'> & { unstarted?: readonly Member[] },
   { learner: learners = [], repeat, until }: RestoreRequest,
   old: readonly OldMembers[] = [],
 ): string {
-  const members = rows.map((row) => (confState?.voters.includes(row.id) ? asVoter(row) : row));
+  const members = withoutMembers(rows, unstarted).map((row) =>
+    confState?.voters.includes(row.id) ? asVoter(row) : row,
+  );
   const inRaft = [...(confState?.voters ?? []), ...(confState?.learners ?? [])];
   // After `etcdutl snapshot restore`, the configuration still lists the members of the cluster before.
   const isRaftKnown = members.some(({ id }) => inRaft.includes(id));
-  const rowless = isRaftKnown ? inRaft.filter((id) => members.every((member) => member.id !== id)) : [];
+  const rowless = isRaftKnown ? inRaft.filter((id) => rows.every((member) => member.id !== id)) : [];
   const problems = rowless.map((id) => `member ${formatId(id)} may be missing`);
   for (const member of members) {
     const { id, name, peerUrls, isLearner } = member;
@@ -129,7 +135,8 @@ export function deriveInitialCluster(
     if (peerUrls.length === 0) problems.push(`${label} has no peer URL`);
     if (peerUrls.some(hasInvalidHost))
       problems.push(`${label} has a peer URL whose host is not a name or an address`);
-    if (isLearner && !learners.includes(name)) problems.push(`${label} is listed as a learner`);
+    if (isLearner && !learners.some((text) => isMemberCalled(member, text)))
+      problems.push(`${label} is listed as a learner`);
     if (isRaftKnown && !inRaft.includes(id)) problems.push(`${label} may have been removed`);
   }
   if (members.length === 0) problems.push('it lists no member');
@@ -152,6 +159,18 @@ export function deriveInitialCluster(
   ];
   const message = `cannot take the members from the input: ${problems.join('; ')}`;
   throw new UsageError('restore.membership', message, { steps });
+}
+
+/** Returns whether `--learner` may have an id, which only the input can resolve. */
+export const hasLearnerId = ({ learner = [] }: RestoreRequest): boolean =>
+  learner.some((text) => parseId(text) !== undefined);
+
+/** Returns the learners with a name or a URL in place of each id of the input, because a restore changes the ids. */
+export function resolveLearners({ learner = [] }: RestoreRequest, members: readonly Member[]): string[] {
+  return learner.map((text) => {
+    const member = members.find(({ id }) => id === parseId(text));
+    return member?.name || member?.peerUrls[0] || text;
+  });
 }
 
 /** The row of a promoted learner can still be that from before its first start, which has no name. */

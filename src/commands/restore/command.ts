@@ -36,7 +36,7 @@ const FLAGS = {
     writes: 'plain',
     text: 'Restore every member to <name>.etcd in this directory',
   },
-  learner: { kind: 'list', text: 'Make this member a learner; may be repeated' },
+  learner: { kind: 'list', text: 'Make this member (name, id or peer URL) a learner; may be repeated' },
   'target-version': SHARED_FLAGS['target-version'],
   'dry-run': SHARED_FLAGS['dry-run'],
   'skip-hash-check': SHARED_FLAGS['skip-hash-check'],

@@ -38,6 +38,8 @@ interface Data {
 interface Restored extends Data {
   /** The members in the backup. A member with the same name keeps its client URLs. */
   oldMembers: readonly Member[];
+  /** Peer URLs of old members that had not started. They can have started since, so an installation asks them. */
+  omittedUrls?: readonly string[];
   clusterId: bigint;
   token: string;
   isTokenRandom: boolean;
@@ -140,8 +142,9 @@ function installSteps(restored: Restored): NextStep[] {
   type Place = (typeof places)[number];
   const commandAt = ({ host, service }: Place, words: ShellText): ShellText =>
     service ? sh`etcdkit member ${[words, service.flags]}` : overSsh(host, sh`etcdkit member ${words}`);
+  const peers = (restored.omittedUrls ?? []).map((url) => option('peer', url));
   const installAt = (place: Place): ShellText =>
-    commandAt(place, sh`install ${argument(place.service ? place.member.dataDir! : copyName)}`);
+    commandAt(place, sh`install ${[argument(place.service ? place.member.dataDir! : copyName), peers]}`);
   const [first, ...others] = places as [Place, ...Place[]];
   if (others.length === 0)
     return [step('stop any other old member, and install the directory', [installAt(first)])];

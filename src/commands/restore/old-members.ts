@@ -11,13 +11,18 @@ import type { Context } from '../../context.ts';
 import { openDamagedInput } from '../../input/damaged-input.ts';
 import type { OpenedInput } from '../../input/input.ts';
 import { readFinalCluster, readWal } from '../../datadir/reader.ts';
+import { listUnstarted } from '../../datadir/membership.ts';
 import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
+import { TRAITS } from '../../store/versions.ts';
+import type { SnapshotFacts } from './source.ts';
 
 export interface OldMembers {
   path: string;
   members: Member[];
+  /** The rows of the database. Absent if `members` are those rows, and not raft's members. */
+  rows?: Member[];
   /** Removed members, including those that only the rows of the database still list. */
   removedMembers: bigint[];
   /** Index of the last WAL entry. */
@@ -66,7 +71,13 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
     const rowIds = schema.members.map(({ id }) => id);
     const staleIds = rowIds.filter((id) => members.every((member) => member.id !== id));
     const { lastIndex } = wal;
-    found.push({ path, members, removedMembers: [...cluster.removedMembers, ...staleIds], lastIndex });
+    found.push({
+      path,
+      members,
+      rows: schema.members,
+      removedMembers: [...cluster.removedMembers, ...staleIds],
+      lastIndex,
+    });
   }
   return found;
 }
@@ -106,3 +117,18 @@ export function isBehind(
     backup.members.some((other) => other.id === id && other.peerUrls.join() === peerUrls.join());
   return old.members.every(isKnown) && backup.members.every(({ id }) => !old.removedMembers.includes(id));
 }
+
+/** Returns the members that were added, and whose start neither the input nor an old directory has recorded. */
+export function findUnstarted(
+  { members, facts: { state, version } }: { members?: readonly Member[] | undefined; facts: SnapshotFacts },
+  old: readonly OldMembers[] = [],
+): Member[] {
+  const own = members ?? (TRAITS[version].updatesMemberRows ? state.members : []);
+  return listUnstarted({
+    recording: [own, ...old.filter(({ rows }) => rows).map((directory) => directory.members)],
+    others: [state.members, ...old.flatMap((directory) => [directory.members, directory.rows ?? []])],
+  });
+}
+
+export const withoutMembers = (members: readonly Member[], omitted: readonly Member[]): Member[] =>
+  members.filter(({ id }) => omitted.every((other) => other.id !== id));

@@ -33,6 +33,8 @@ import { type Bump, hasKubernetesData, planBump } from './bump.ts';
 import {
   hasOwnDefaults,
   deriveInitialCluster,
+  hasLearnerId,
+  resolveLearners,
   isWholeCluster,
   type Local,
   type NewCluster,
@@ -57,8 +59,11 @@ import {
   listOldDirectories,
   type OldMembers,
   type OldPaths,
+  findUnstarted,
   readOldMembers,
+  withoutMembers,
 } from './old-members.ts';
+import type { Member } from '../../format/proto/member-json.ts';
 import type { RestoreSource } from './restore-source.ts';
 import {
   type HostService,
@@ -83,6 +88,8 @@ import { logChanges, logPaths } from './upstream-log.ts';
 interface Start extends NewCluster {
   source: RestoreSource;
   oldMembers: OldMembers[];
+  /** The old members that were added and have not started. `oldMembers` omits them. */
+  unstarted: Member[];
 }
 
 /** All decisions, made before anything is written. */
@@ -207,7 +214,7 @@ async function restoreRecovered(input: OpenedInput, options: RestoreRequest): Pr
   const warnings = [
     ...recovery.report.warnings,
     ...describeLosses(recovery.report),
-    ...describePeers(source.members?.length ?? 0),
+    ...describePeers(withoutMembers(source.members ?? [], findUnstarted(source)).length),
     ...report.warnings,
   ];
   // The notes and warnings already say what this recovery has done.
@@ -264,18 +271,17 @@ async function restoreSource(
   context: Context,
 ): Promise<RestoreResult> {
   const { path, facts, members } = source;
-  const oldMembers = (await readOldMembers(listOldDirectories(options), context)).filter(
-    (old) => !isBehind(old, facts.state),
-  );
+  const directories = await readOldMembers(listOldDirectories(options), context);
+  const unstarted = findUnstarted(source, directories);
+  const oldMembers = directories
+    .filter((old) => !isBehind(old, facts.state))
+    .map((old) => ({ ...old, members: withoutMembers(old.members, unstarted) }));
   const listed = members ? { members, confState: undefined } : facts.state;
-  const planned =
-    given ??
-    (await planTargets(
-      path,
-      { ...options, initialCluster: deriveInitialCluster(listed, options, oldMembers) },
-      context,
-    ));
-  const plan = await makePlan({ ...planned, source, oldMembers }, options, context);
+  const request = { ...options, learner: resolveLearners(options, listed.members) };
+  if (takesMembers(options))
+    request.initialCluster = deriveInitialCluster({ ...listed, unstarted }, options, oldMembers);
+  const planned = given ?? (await planTargets(path, request, context));
+  const plan = await makePlan({ ...planned, source, oldMembers, unstarted }, options, context);
   const result = options.dryRun ? await rehearsePlan(plan) : await build(plan, options, context);
   if (!options.dryRun) logPaths('restored', path, plan.locals, options, context);
   const report = summarize(plan, result, options, began);
@@ -292,7 +298,9 @@ async function planGivenTargets(
   options: RestoreRequest,
   context: Context,
 ): Promise<NewCluster | undefined> {
-  return takesMembers(options) ? undefined : await planTargets(path, options, context);
+  return takesMembers(options) || hasLearnerId(options)
+    ? undefined
+    : await planTargets(path, options, context);
 }
 
 function assertNoCorruptAlarm(path: string, { state }: SnapshotFacts): void {
@@ -456,6 +464,9 @@ function summarize(
     snapshot: facts,
     token: plan.token,
     oldMembers: options.isDatabaseOnly ? [] : plan.oldMembers,
+    omittedUrls: (options.isDatabaseOnly ? [] : plan.unstarted)
+      .flatMap(({ peerUrls }) => peerUrls)
+      .filter((url) => cluster.members.every(({ peerUrls }) => !peerUrls.includes(url))),
     services: options.services,
     choices: {
       isAllMembers: 'allMembers' in options.target,

@@ -139,6 +139,8 @@ interface Facts extends Pick<
   bump: Bump | undefined;
   choices: Choices;
   oldMembers: readonly OldMembers[];
+  /** Peer URLs of the members that are left out, because they have not started. */
+  omittedUrls: readonly string[];
   services: readonly HostService[] | undefined;
   snapshot: { state: SchemaState; version: Version; revision: number };
   result: DatabaseResult;
@@ -223,7 +225,9 @@ function isDowngrading({
 }
 
 function listNotes(facts: Facts): string[] {
-  const notes: string[] = [];
+  const notes = facts.omittedUrls.map(
+    (url) => `the member at ${url} is left out: it was added, and had not started when the input was written`,
+  );
   for (const { memberId, alarm } of facts.snapshot.state.alarms) {
     notes.push(
       `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; after the start, this prints the commands that clear it: etcdkit doctor`,

@@ -6,6 +6,7 @@ import { kindOfPath } from '../../format/datadir.ts';
 import { CONF_CHANGE_TYPE } from '../../format/proto/raftpb.ts';
 import { parseSnapIndex } from '../../input/member-files.ts';
 import type { EntrySpan, WalEntry } from '../../datadir/effective-wal.ts';
+import { listUnstarted } from '../../datadir/membership.ts';
 import type { PlacedState } from '../../replay/comparison.ts';
 import { distinct, type Loss, namedKeys } from '../../replay/losses.ts';
 import { type SchemaState, schemaTraitsOf } from '../../store/schema/state.ts';
@@ -207,6 +208,18 @@ function* auditVoters(ends: Ends): Iterable<LossOrLimit> {
   if (limit) yield { limit };
 }
 
+/** A voter that has not started has no writes. This stays a limit, because the files may be older than its start. */
+function describeOtherVoters(counted: readonly ScannedWal[], schema: SchemaState): string {
+  const recording = schemaTraitsOf(schema).updatesMemberRows ? [schema.members] : [];
+  const ids = [
+    ...listUnstarted({ recording, others: [] }).map(({ id }) => id),
+    ...counted.map(({ wal }) => wal.reader.metadata?.nodeId),
+  ];
+  return schema.members.every(({ id, isLearner }) => isLearner || ids.includes(id))
+    ? 'the other voters had not started yet'
+    : 'the other voters may have later writes';
+}
+
 function findMissingMajority(ends: Ends): string | undefined {
   const { wals, intact, committed, isReached } = ends;
   const { schema, index } = committed;
@@ -216,7 +229,7 @@ function findMissingMajority(ends: Ends): string | undefined {
   if (isMajority(behind, schema))
     return 'some directories are old copies, because most voters lack a committed entry';
   const counted = countedWals(ends);
-  if (!isMajority(counted, schema)) return 'the other voters may have later writes';
+  if (!isMajority(counted, schema)) return describeOtherVoters(counted, schema);
   const cut = counted.filter(({ wal }) => wal.reader.end!.verdict === 'end');
   const whole = counted.filter((scan) => !cut.includes(scan));
   if (!isMajority(whole, schema)) return `${cut[0]!.name} has no preallocated space, so it may be truncated`;

@@ -9,6 +9,8 @@ import { plainContext } from '../../../src/context.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import type { RestoreResult } from '../../../src/commands/restore/result.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
+import { findUnstarted, type OldMembers } from '../../../src/commands/restore/old-members.ts';
+import type { SnapshotFacts } from '../../../src/commands/restore/source.ts';
 import { deriveInitialCluster } from '../../../src/commands/restore/cluster.ts';
 import { planNextSteps } from '../../../src/commands/restore/next-steps.ts';
 import { put } from '../../store/apply/state-machine.ts';
@@ -139,6 +141,51 @@ describe('the members of an input', () => {
         hint,
       });
     });
+  }
+});
+
+describe('a member without a name', () => {
+  const a = { ...memberNamed('a', 1), clientUrls: ['http://10.0.0.1:2379'] };
+  const [added, named] = [memberNamed('', 2), memberNamed('b', 2)];
+  const find = (version: string, rows: Member[], members?: Member[], old: OldMembers[] = []): Member[] =>
+    findUnstarted({ members, facts: { version, state: { members: rows } } as SnapshotFacts }, old);
+
+  test('is left out, and raft does not miss it', () => {
+    const members = [a, added];
+    const confState = {
+      voters: [1n, 2n],
+      learners: [],
+      votersOutgoing: [],
+      learnersNext: [],
+      autoLeave: false,
+    };
+    const input = { members, confState, unstarted: find('3.6', members) };
+    assert.equal(deriveInitialCluster(input, { target: { allMembers: 'out' } }), 'a=http://10.0.0.1:2380');
+  });
+
+  test('is kept if the WAL, the rows of a restore, or an old directory have its name', () => {
+    assert.deepEqual(find('3.6', [a, added], [a, named]), []);
+    assert.deepEqual(find('3.4', [a, named], [a, added]), []);
+    const old = { path: 'old', members: [a, named], removedMembers: [], lastIndex: 0 };
+    assert.deepEqual(find('3.6', [a, added], undefined, [old]), []);
+  });
+
+  test('is kept if only rows that record no starts list it', () => {
+    assert.deepEqual(find('3.5', [a, added]), []);
+    assert.deepEqual(find('3.6', [memberNamed('a', 1), added]), []);
+    assert.deepEqual(find('3.5', [a, added], [a, added]), [added]);
+  });
+});
+
+test('--learner takes a name, a peer URL, or the id in the input', async (t) => {
+  const initialCluster = 'm=http://10.0.0.1:2380,n=http://10.0.0.2:2380';
+  for (const text of ['m', 'http://10.0.0.1:2380', '1']) {
+    const { members } = await rehearse(t, [POD], { initialCluster, learner: [text] });
+    assert.deepEqual(
+      members.flatMap(({ name, learner }) => (learner ? name : [])),
+      ['m'],
+      text,
+    );
   }
 });
 

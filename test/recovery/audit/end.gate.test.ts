@@ -204,6 +204,24 @@ test('accepts a result with a CORRUPT alarm on which two members agree, and warn
   assert.match(warnings.join(), /alarm CORRUPT is active in the result/);
 });
 
+test('expects no later writes of a voter that had not started', async (t) => {
+  for (const [name, reason] of [
+    ['', /had not started yet/],
+    ['b', /may have later writes/],
+  ] as const) {
+    const member = await started(t);
+    const context = encodeMember({
+      id: 7n,
+      name,
+      peerUrls: ['http://b:2380'],
+      isLearner: false,
+      clientUrls: [],
+    });
+    member.applier.apply(member.append(confChange.encode({ nodeId: 7n, context }), ENTRY_TYPE.confChange));
+    assert.match(JSON.stringify((await plan(await member.directory())).limits), reason);
+  }
+});
+
 test('does not count a learner whose row has lost that flag', async (t) => {
   const member = await SimulatedMember.open(t, 7n);
   const context = encodeMember({ ...MEMBER, id: 7n, isLearner: false });
