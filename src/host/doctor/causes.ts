@@ -311,6 +311,11 @@ const CLUSTER = {
     advice: `${ASK_OTHERS} If their data is lost for good, build a new cluster from this member, as in "etcdkit runbook quorum-lost".`,
     avoid: 'Do not use --force-new-cluster: members that still run would exit as removed.',
   },
+  'never-started': {
+    summary: 'a voter was added and has never started, but it counts for the quorum',
+    advice:
+      'Start etcd at that URL. If the member is a mistake, remove it with etcdkit ctl --host member remove ID, or without a quorum as in "etcdkit runbook quorum-lost".',
+  },
   'peer-down': {
     summary: 'another member does not serve, or cannot be reached from here',
     advice: 'Run etcdkit doctor on its host. Stop no other member meanwhile.',
@@ -333,3 +338,7 @@ export type CauseId = keyof typeof ALL;
 
 export const CAUSES: Readonly<Record<CauseId, CauseText>> = ALL;
 export const CAUSE_IDS = Object.keys(CAUSES) as CauseId[];
+
+/** Returns a cause with its evidence, as one clause. */
+export const describeFault = ({ id, proof }: { id: CauseId; proof: readonly string[] }): string =>
+  `${CAUSES[id].summary} (${proof.join('; ')})`;

@@ -9,6 +9,7 @@ import {
   entryOfPeer,
   findBetterCopy,
   hasLeader,
+  hasNeverStarted,
   isAwaited,
   isExpectedData,
   nameOfMember,
@@ -58,6 +59,23 @@ function proveLostQuorum({ facts, members, absent, quorum }: ClusterModel): stri
     ]
   );
 }
+
+/** Returns a line for each other voter that has never started. */
+const proveNeverStarted = (model: ClusterModel): string[] =>
+  model.absent
+    .filter((member) => hasNeverStarted(member, model))
+    .map(({ id, peerUrls }) => `member ${id} was added at ${peerUrls.join(', ')}, and has never started`);
+
+/** Returns the evidence that only such voters are missing from the quorum. */
+const proveQuorumNeverMet =
+  (isOnlyCopy: boolean): Prove =>
+  (model) => {
+    const [unstarted, lost] = [proveNeverStarted(model), proveLostQuorum(model)];
+    const isAlone = unstarted.length === model.members.length - 1;
+    return (
+      unstarted.length === model.absent.length && isAlone === isOnlyCopy && lost && [...unstarted, ...lost]
+    );
+  };
 
 function proveBadJoin(model: ClusterModel): string[] | false {
   const { facts, members, entry, peers, data } = model;
@@ -179,6 +197,8 @@ const TABLE: readonly Row[] = [
       proveLostQuorum(model),
   ],
   ['isolated', (model) => model.facts.peers.some(({ status }) => status?.reads) && proveLostQuorum(model)],
+  ['never-started', proveQuorumNeverMet(true), 'rebuild'],
+  ['never-started', proveQuorumNeverMet(false)],
   ['no-quorum', proveLostQuorum],
   [
     'corrupt-alarm',
@@ -244,7 +264,8 @@ const LAST_ROWS: readonly Row[] = [
 ];
 
 /** Returns a line for each other member that has started, and does not serve. */
-function provePeersDown({ facts, members, entry, peers }: ClusterModel): string[] {
+function provePeersDown(model: ClusterModel): string[] {
+  const { facts, members, entry, peers } = model;
   // A firewall in front of the client ports would hide those of all members.
   const areClientPortsOpen = peers.some(({ status }) => status);
   const faultOf = ({ reach, status, problem }: PeerFacts): string | undefined => {
@@ -252,7 +273,7 @@ function provePeersDown({ facts, members, entry, peers }: ClusterModel): string[
     return problem ?? (status?.role === 'none' ? 'it has no leader' : undefined);
   };
   return members
-    .filter((one) => one !== entry && (one.hasStarted || !one.isLearner))
+    .filter((one) => one !== entry && (one.hasStarted || !one.isLearner) && !hasNeverStarted(one, model))
     .flatMap((member) => {
       const peer = facts.peers.find(({ url }) => member.peerUrls.includes(url));
       const fault = peer && faultOf(peer);
@@ -263,6 +284,7 @@ function provePeersDown({ facts, members, entry, peers }: ClusterModel): string[
 /** The warnings about a cluster that serves. */
 const WARNINGS: readonly Row[] = [
   ['peer-down', provePeersDown],
+  ['never-started', proveNeverStarted],
   ['stop-leftovers', ({ facts }) => listLeftovers(facts.host).map((path) => `${path} still exists`)],
   ['near-quota', (model) => isNearQuota(model) && describeQuota(model)],
   ['learner', ({ entry }) => entry?.isLearner && ['it has no vote, and serves only serializable reads']],

@@ -2,7 +2,14 @@
 import { CAUSES } from './causes.ts';
 import { decide, type ProvenFault } from './decide.ts';
 import type { DoctorFacts, MemberStatus, PeerFacts } from './facts.ts';
-import { canLoseVoter, type ClusterModel, modelOf, nameOfMember, votersIn } from './model.ts';
+import {
+  canLoseVoter,
+  type ClusterModel,
+  hasNeverStarted,
+  modelOf,
+  nameOfMember,
+  votersIn,
+} from './model.ts';
 import type { Cause, DoctorReport, MemberRow } from './report.ts';
 import { adviceFor, describeSteps } from './steps.ts';
 
@@ -56,16 +63,17 @@ function ownRow({ facts, entry }: ClusterModel): MemberRow {
   };
 }
 
-function peerRow(peer: PeerFacts, { members }: ClusterModel): MemberRow {
+function peerRow(peer: PeerFacts, model: ClusterModel): MemberRow {
   const { url, reach, status, problem, clusterId } = peer;
-  const entry = [...peer.members, ...members].find(({ peerUrls }) => peerUrls.includes(url));
+  const entry = [...peer.members, ...model.members].find(({ peerUrls }) => peerUrls.includes(url));
   const state = { answers: 'running', untrusted: 'untrusted', expired: 'untrusted', silent: 'no answer' }[
     reach
   ];
   return {
     name: entry ? nameOfMember(entry) : url,
     isHere: false,
-    state: roleOf(status, entry?.isLearner) ?? state,
+    state:
+      roleOf(status, entry?.isLearner) ?? (entry && hasNeverStarted(entry, model) ? 'never started' : state),
     problem,
     clusterId,
     revision: status?.revision,

@@ -89,6 +89,8 @@ const STORE = z.object({
   clusterId: z.optional(id),
   members: z.array(LISTED_MEMBER),
   removedIds: z.array(id),
+  /** The members whose rows have a name, if the database is readable. After a restore, only the rows have names. */
+  namedIds: z.optional(z.array(id)),
   damage: z.optional(
     z.object({ id: z.enum(['database-damaged', 'wal-damaged', 'entries-lost']), proof: texts }),
   ),

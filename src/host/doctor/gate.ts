@@ -1,7 +1,7 @@
 /** Decides whether an action is safe. `doctor` asks before it prints one, and the `member` commands before they run one. */
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
-import { CAUSES } from './causes.ts';
+import { describeFault } from './causes.ts';
 import { listMissingJoinSettings } from './join.ts';
 import {
   areAllEqual,
@@ -24,6 +24,7 @@ export type GatedAction =
   | 'install'
   | 'replace'
   | 'rescue'
+  | 'rebuild'
   | 'update-url'
   | 'shrink'
   | 'disarm';
@@ -66,7 +67,10 @@ export const NEEDS = {
     if (model.data === 'none') return !joins && 'it has no data';
     if (model.data === 'foreign')
       return `its data is not of the cluster that runs on ${nameOfPeer(model.peers[0]!)}`;
-    if (model.data !== 'own' || store.damage) return 'its data is not fit for this cluster';
+    if (model.data === 'removed') return `the cluster has removed its member ${store.memberId}`;
+    if (model.data === 'copied')
+      return `its data is that of member ${store.memberId}, not of ${model.entry!.id}`;
+    if (store.damage) return describeFault(store.damage);
     if (isExpectedData(model.facts)) return false;
     if (store.members.length === 1 && !store.hasKeys) return 'it would serve alone, without keys';
     return store.wal === 'unused' && 'its data is a restore, which begins a new cluster';
@@ -113,7 +117,7 @@ export const NEEDS = {
 
   hostIsReady({ facts: { settings, host, local }, serving }) {
     const fault = local.find(({ level }) => level === 'cause' || level === 'latent');
-    if (fault) return CAUSES[fault.id].summary;
+    if (fault) return describeFault(fault);
     if (!settings.listens) return `etcd does not listen on ${settings.peerUrls.join(', ')}`;
     const neededBytes = 2 * SEGMENT_SIZE + Math.max(0, ...serving.map(({ status }) => status.sizeBytes));
     return host.freeBytes < neededBytes && `the new data needs ${humanizeBytes(neededBytes)} of free disk`;
@@ -198,6 +202,7 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
     'othersUnblamed',
   ],
   rescue: ['onlyCopy', 'hasKeys'],
+  rebuild: ['observed', 'saved', 'oneHistory', 'onlyCopy', 'trustedPaths'],
   'update-url': ['leader', 'oneHistory', 'onlyCopy', 'hasNewUrl'],
   shrink: ['leader', 'oneHistory'],
   disarm: ['leader', 'oneHistory', 'allAgree'],
@@ -205,11 +210,10 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
 
 const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
 const CHOOSE = 'Decide which data is right, as in "etcdkit runbook corrupt-member".';
-const CHECK_AGAIN = 'Correct that, and run etcdkit doctor again.';
 
 /** The way forward after each refusal. */
 export const NEED_ADVICE: Record<NeedName, string> = {
-  observed: 'Correct that and try again, or take the steps by hand in "etcdkit runbook".',
+  observed: 'The steps by hand are in "etcdkit runbook".',
   saved: 'Save its data first, as etcdkit doctor shows.',
   oneHistory: `${ASK_OTHERS} ${CHOOSE}`,
   onlyCopy: 'Find out which copy is the current one, and keep the other one stopped.',
@@ -223,8 +227,8 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   trustedPaths:
     'Check the paths in that file. If they are right, let only root change the file and the directories above it.',
   supported: 'Replace it by hand, as in "etcdkit runbook corrupt-member".',
-  hostIsReady: CHECK_AGAIN,
-  canJoin: CHECK_AGAIN,
+  hostIsReady: 'Correct that, and run etcdkit doctor again.',
+  canJoin: 'Once that has changed, run etcdkit doctor again.',
   joins:
     'Set that in its Compose file, in place of any flag of that name. Recreate it with "docker compose up --no-start SERVICE", and try again.',
   othersUnblamed: `${CHOOSE} Then name a member that has it in etcdkit member replace --copy-from NAME.`,

@@ -219,9 +219,8 @@ function findUnobserved(
   const holders = [...machine.portHolders, ...machine.lockHolders];
   if (holders.some(({ pid }) => pid === undefined))
     return 'the process on its ports is hidden; run this as root';
-  return !isRunning && holders.some(({ isMember }) => isMember)
-    ? 'another etcd has its ports or its database'
-    : undefined;
+  const other = isRunning ? undefined : holders.find(({ isMember }) => isMember);
+  return other && `another etcd (pid ${other.pid}) has its ports or its database`;
 }
 
 /** Returns why the settings or the data of this host cannot be changed with certainty. */

@@ -41,7 +41,7 @@ export const entryOfPeer = ({ url, members }: PeerFacts): ListedMember | undefin
   members.find(({ peerUrls }) => peerUrls.includes(url));
 
 export const nameOfPeer = (peer: PeerFacts): string => entryOfPeer(peer)?.name || peer.url;
-export const nameOfMember = ({ name, id }: ListedMember): string => name || id;
+export const nameOfMember = ({ name, peerUrls, id }: ListedMember): string => name || peerUrls[0] || id;
 export const hasLeader = ({ status }: Responder): boolean => (status?.role ?? 'none') !== 'none';
 export const votersIn = (members: ListedMember[]): ListedMember[] => members.filter((one) => !one.isLearner);
 export const haveCommonUrl = (a: readonly string[], b: readonly string[]): boolean =>
@@ -78,6 +78,27 @@ export function canLoseVoter({ facts, data, entry, serving, quorum }: Membership
 /** Returns whether the cluster waits for the first start of this host, and so may have no leader. */
 export const isAwaited = ({ entry, absent, peers }: Membership): boolean =>
   entry?.name === '' && !entry.hasStarted && peers.length > 0 && absent.length === 0;
+
+/**
+ * Returns whether another member was added, has never started, and is silent. Only running members can show that, and
+ * only if no quorum can have recorded a start without them.
+ */
+export function hasNeverStarted(
+  member: ListedMember,
+  { facts, peers, entry, absent, quorum }: Membership,
+): boolean {
+  const isSeen = (facts.status !== undefined || peers.length > 0) && absent.length < quorum;
+  const entries = [facts.store, ...peers].flatMap(({ members }) =>
+    members.filter(({ id }) => id === member.id),
+  );
+  const hasName = entries.some(({ name, hasStarted }) => name !== '' || hasStarted);
+  const isSilent = facts.peers.every(
+    ({ url, reach }) => reach === 'silent' || !member.peerUrls.includes(url),
+  );
+  return (
+    member !== entry && isSeen && isSilent && !hasName && facts.store.namedIds?.includes(member.id) === false
+  );
+}
 
 /** Returns whether the data is of the cluster that ran until the recorded stop, or that `member install` has checked. */
 export const isExpectedData = ({ host, store }: DoctorFacts): boolean =>

@@ -13,7 +13,7 @@ import { type GatedAction, NEED_ADVICE } from './gate.ts';
 import { type ClusterModel, nameOfMember, statusesOf } from './model.ts';
 import type { RemedyStep } from './report.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
-import { selectorOf } from '../host.ts';
+import { isRancher, selectorOf } from '../host.ts';
 
 const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
 
@@ -26,6 +26,7 @@ const REFUSED: Record<GatedAction, string> = {
   install: 'The restore cannot be finished now',
   replace: 'This member cannot be replaced now',
   rescue: 'This member is not the one to recover from',
+  rebuild: 'No new cluster can be built from this member now',
   'update-url': 'Its new URL cannot be registered now',
   shrink: 'A compaction is not the remedy now',
   disarm: 'It is not safe to clear the alarm',
@@ -119,6 +120,23 @@ function rescueSteps(model: ClusterModel): RemedyStep[] {
   ];
 }
 
+/** Returns the steps for the only member that has ever started. Without a quorum, it cannot remove the others. */
+function rebuildSteps(model: ClusterModel): RemedyStep[] {
+  const { facts, entry, absent } = model;
+  const { host, time } = facts;
+  const [folder, flags] = [`restored-${time}`, hostFlags(facts)];
+  const walDir = host.walDir === undefined ? '' : option('source-wal-dir', host.walDir);
+  const restore = sh`etcdkit restore ${[argument(host.dataDir), walDir, sh`--keep-tail`, option('all-members', folder), flags]}`;
+  const choice = step(
+    `If etcd is meant to run at ${joinWithAnd(absent.map(nameOfMember))}, start it there with initial-cluster-state existing. That brings the quorum back, so skip the rest.`,
+  );
+  const text = 'If no etcd has ever run there, restore this member alone, with all its writes';
+  if (!host.control || isRancher(host))
+    return [choice, ...stopSteps(model), step(`${text}. The output has the next steps`, restore)];
+  const install = sh`etcdkit member install ${[argument(join(folder, `${entry?.name}.etcd`)), flags]}`;
+  return [choice, step(text, sh`etcdkit ${[sh`member stop`, flags]}`, restore, install)];
+}
+
 function updateUrlSteps({ facts, entry, serving }: ClusterModel): RemedyStep[] {
   const others = serving.map(({ status }) => status.clientUrl);
   const urls = option('peer-urls', facts.settings.peerUrls.join());
@@ -149,6 +167,7 @@ const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => Reme
   install: installSteps,
   replace: replaceSteps,
   rescue: rescueSteps,
+  rebuild: rebuildSteps,
   'update-url': updateUrlSteps,
   shrink: shrinkSteps,
   disarm: (model) => [

@@ -10,7 +10,7 @@ import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
 import { type DoctorFacts, parseFacts } from '../../../src/host/doctor/facts.ts';
 import { NEEDS, type NeedName } from '../../../src/host/doctor/gate.ts';
 import { LAWS, modelOf } from '../../../src/host/doctor/model.ts';
-import { findRefusal, planReplacement } from '../../../src/commands/member/replace-plan.ts';
+import { findRefusal, findSource, planReplacement } from '../../../src/commands/member/replace-plan.ts';
 import { projectRoot } from '../../support/project.ts';
 import { diagnosisText } from '../../support/doctor-facts.ts';
 
@@ -77,6 +77,27 @@ test('lets no text of the facts become a command, or a part of one', () => {
       assert.doesNotMatch(line.replaceAll(/'[^']*'/g, ''), /boom/, name);
     }
   }
+});
+
+const factsOf = (state: string): DoctorFacts =>
+  structuredClone(STATES.find(({ name }) => name === state)!.facts);
+
+test('does not take a restored member, or one that answers, for one that has never started', () => {
+  const [restored, answering] = [factsOf('systemd-never-started'), factsOf('systemd-never-started')];
+  restored.store.namedIds = restored.store.members.map(({ id }) => id);
+  for (const peer of answering.peers) peer.reach = 'untrusted';
+  assert.deepEqual(
+    [restored, answering].map((facts) => diagnose(facts).cause?.id),
+    ['no-quorum', 'peer-untrusted'],
+  );
+});
+
+test('--copy-from takes the name, the id or the peer URL of a member', () => {
+  const model = modelOf(factsOf('systemd-wiped-member'));
+  const source = model.serving[0]!;
+  const { name, id } = model.members.find(({ peerUrls }) => peerUrls.includes(source.url))!;
+  for (const copyFrom of [name, id, source.url]) assert.equal(findSource(model, { copyFrom }), source);
+  assert.equal(findSource(model, {}), undefined);
 });
 
 test('rejects facts of another shape without quoting them', () => {

@@ -54,6 +54,7 @@ export function storeOf(seen: Observation, local: readonly LocalFault[]): StoreF
     clusterId: idText(data.clusterId ?? own.peerAnswer?.clusterId),
     members: members.map(toListedMember),
     removedIds: removedMembers.filter((id) => members.every((one) => one.id !== id)).map(formatId),
+    namedIds: data.schema?.members.flatMap(({ id, name }) => (name === '' ? [] : formatId(id))),
     revision,
     index: data.schema?.consistentIndex ?? 0,
     term: version && TRAITS[version].storesTerm ? term : 0,
