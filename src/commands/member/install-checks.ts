@@ -4,25 +4,28 @@ import { dirname, join, resolve } from 'node:path';
 import { isDirectory, isFile, listNames, resolveLinks } from '../../base/fs/directory.ts';
 import { isWithin } from '../../base/fs/staging.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
+import { Pacer } from '../../base/work/pacer.ts';
 import { describeUnusableKeys, type KubeNeeds } from '../../check/kube-needs.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
 import { RefusedError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, RANDOM_TOKEN_NAME, WAL_DIRECTORY } from '../../format/datadir.ts';
-import { formatId } from '../../format/ids.ts';
+import { formatId, isMemberCalled } from '../../format/ids.ts';
 import type { Keyring } from '../../format/kube/encryption.ts';
 import type { Member } from '../../format/proto/member-json.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import type { ApiServerKeys } from '../../host/api-server-files.ts';
-import { CAUSES } from '../../host/doctor/causes.ts';
-import type { DoctorFacts, PeerFacts } from '../../host/doctor/facts.ts';
+import { CAUSES, describeFault } from '../../host/doctor/causes.ts';
+import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import { isUnusedRestore, KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
 import { REFUSED_CONNECTION } from '../../host/doctor/gather/probes.ts';
-import { entryOfPeer, haveCommonUrl } from '../../host/doctor/model.ts';
+import { haveCommonUrl } from '../../host/doctor/model.ts';
 import type { DataPlace, Host } from '../../host/host.ts';
 import { findMountPoint } from '../../host/mounts.ts';
 import { Root } from '../../host/root.ts';
 import type { Context } from '../../context.ts';
+import { listUnstarted } from '../../datadir/membership.ts';
+import { readFinalCluster } from '../../datadir/reader.ts';
 import { findMemberDir, memberDatabasePath } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { hasMemberData, type MemberSummary, readMemberSummary } from '../../datadir/summary.ts';
@@ -166,8 +169,9 @@ export function assertHostFits(facts: DoctorFacts, { own, others, obstacles }: R
   const fault = local.find(
     ({ id, level }) => (level === 'cause' || level === 'latent') && !FAULTS_OF_DATA.includes(id),
   );
-  if (fault) throw refuse(CAUSES[fault.id].summary, ASK_DOCTOR);
-  if (settings.isForced) throw refuse(CAUSES['force-new-cluster'].summary, ASK_DOCTOR);
+  if (fault) throw refuse(describeFault(fault), ASK_DOCTOR);
+  if (settings.isForced)
+    throw refuse(`${CAUSES['force-new-cluster'].summary} in ${facts.host.settingsPlace}`, ASK_DOCTOR);
   const isReachable = others.length === 0 || haveCommonUrl(own.peerUrls, settings.peerUrls);
   if (!mayHaveName(own, settings.name) || !isReachable)
     throw refuse(
@@ -264,21 +268,40 @@ export function assertRevisionHolds(old: OldData | undefined, { revision }: Rest
   );
 }
 
-/** Throws unless each old and new peer is stopped, runs the restored cluster, or is named as gone. */
+/** The members of the old data, and those of them that were added and have not started. */
+type OldCluster = Record<'members' | 'unstarted', readonly Member[]>;
+
+/** Reads the WAL too, because the rows of the database can lack the start of a member. */
+export async function readOldCluster(
+  place: DataPlace,
+  restored: RestoredDirectory,
+  { signal }: Context,
+): Promise<OldCluster> {
+  const old = findOldData(place);
+  const schema = old && readMemberSummary(old).schema;
+  if (!schema) return { members: [], unstarted: [] };
+  const raft = await readFinalCluster(schema, old, new Pacer({ signal }));
+  const recording = [raft?.members ?? []];
+  return {
+    members: [...recording.flat(), ...schema.members],
+    unstarted: listUnstarted({ recording, others: [schema.members, restored.others] }),
+  };
+}
+
+/** Throws unless each old and new peer is stopped, runs the restored cluster, is named as gone, or is silent and unstarted. */
 export function assertPeersReady(
   facts: DoctorFacts,
   restored: RestoredDirectory,
-  gone: readonly string[],
+  { gone, unstarted, ...old }: OldCluster & { gone: readonly string[] },
 ): void {
-  const known = [...restored.others, ...facts.store.members];
-  const namePeer = (peer: PeerFacts): string =>
-    entryOfPeer(peer)?.name || known.find(({ peerUrls }) => peerUrls.includes(peer.url))?.name || peer.url;
+  const known = [...restored.others, ...facts.store.members, ...old.members];
   for (const peer of facts.peers) {
     const { url, reach, clusterId, members, problem } = peer;
-    const name = namePeer(peer);
+    const entries = [...members, ...known].filter(({ peerUrls }) => peerUrls.includes(url));
+    const name = entries.find((entry) => entry.name !== '')?.name ?? url;
     if (clusterId !== undefined && clusterId !== restored.clusterId)
       throw refuse(
-        `${name} runs the old cluster, or one of another restore`,
+        `${name} runs the old cluster, or one of another restore: ${url} answers for cluster ${clusterId}`,
         'Run etcdkit member stop on its host. All hosts must install the directories of one restore.',
       );
     // Raft panics if a member has lost entries that it has acknowledged.
@@ -289,7 +312,10 @@ export function assertPeersReady(
         'Run etcdkit member replace.',
       );
     const isKnown = reach === 'answers' || problem === REFUSED_CONNECTION;
-    if (!isKnown && !gone.includes(name) && !gone.includes(url))
+    const isGone = gone.some((text) => text === url || entries.some((entry) => isMemberCalled(entry, text)));
+    const hasNeverRun =
+      reach === 'silent' && name === url && unstarted.some((one) => isMemberCalled(one, url));
+    if (!isKnown && !isGone && !hasNeverRun)
       throw refuse(
         `${name} may still run the old cluster: ${problem}`,
         'Run etcdkit member stop on its host. If that host is gone for good, name it with --gone.',

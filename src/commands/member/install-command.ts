@@ -10,7 +10,7 @@ const FLAGS = {
   ...PLAN_FLAGS,
   'data-dir': { kind: 'text', text: 'Install into this directory, and manage no service' },
   'no-lock': SHARED_FLAGS['no-lock'],
-  gone: { kind: 'list', text: 'Go on although this member does not answer, because its host is gone' },
+  gone: { kind: 'list', text: 'Go on without this member (name, id or peer URL), whose host is gone' },
   'allow-lower-revision': { kind: 'boolean', text: 'Go on although clients can see the revision fall' },
   'allow-missing-keys': {
     kind: 'boolean',

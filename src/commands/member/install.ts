@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { isDirectory, isFile } from '../../base/fs/directory.ts';
 import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { ToolError, UsageError } from '../../errors.ts';
-import { formatId } from '../../format/ids.ts';
+import { isMemberCalled } from '../../format/ids.ts';
 import {
   type ApiServerKeys,
   describeOtherCa,
@@ -39,6 +39,7 @@ import {
   assertUnwritten,
   isInstalled,
   nothingRestored,
+  readOldCluster,
   readOldData,
   readRestoredDirectory,
   type RestoredDirectory,
@@ -153,7 +154,7 @@ class Installation {
     assertUnwritten(facts.host, restored, Math.max(0, ...revisions));
     if (!isUnfinished && !facts.isRunning) throw nothingRestored('has been stopped since');
     this.#steps = (await isStarted(member)) ? [] : [START_STEP];
-    if (!facts.isRunning) assertPeersReady(facts, restored, this.#options.gone ?? []);
+    if (!facts.isRunning) await this.#assertPeersReady();
     if (this.#steps.length > 0) {
       assertHostFits(facts, restored);
       member.assertAllowed('start');
@@ -178,9 +179,10 @@ class Installation {
       await actions[step.id]();
     }
     const report = describePlan(member, this.#steps);
-    // A restored etcd knows the others only by their ids until they have started.
-    const names = new Map(this.#restored.others.map(({ id, name }) => [formatId(id), name]));
-    return { ...report, absentNames: report.absentNames.map((name) => names.get(name) ?? name) };
+    // A restored etcd knows the others only by their URLs until they have started.
+    const nameOf = (text: string): string =>
+      this.#restored.others.find((other) => isMemberCalled(other, text))?.name ?? text;
+    return { ...report, absentNames: report.absentNames.map(nameOf) };
   }
 
   /** Records the restore, so that `doctor` can print the command that finishes it. */
@@ -205,11 +207,16 @@ class Installation {
     });
   }
 
+  async #assertPeersReady(): Promise<void> {
+    const { host, model } = this.#member;
+    const old = await readOldCluster(dataPlaceOf(host), this.#restored, this.#context);
+    assertPeersReady(model.facts, this.#restored, { ...old, gone: this.#options.gone ?? [] });
+  }
+
   async #assertReplaceable(): Promise<void> {
-    const { facts } = this.#member.model;
     const place = dataPlaceOf(this.#member.host);
     assertNotOfSameCluster(place, this.#restored);
-    assertPeersReady(facts, this.#restored, this.#options.gone ?? []);
+    await this.#assertPeersReady();
     if (!this.#options.allowLowerRevision)
       assertRevisionHolds(await readOldData(place, this.#context), this.#restored);
   }

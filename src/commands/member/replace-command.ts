@@ -8,7 +8,10 @@ import { replacePlanText, replaceText } from './plan-text.ts';
 const FLAGS = {
   ...PLAN_FLAGS,
   compare: GATHER_FLAGS.compare,
-  'copy-from': { kind: 'text', text: 'Take the data of this member, even if writes of this host are lost' },
+  'copy-from': {
+    kind: 'text',
+    text: 'Take the data of this member (name, id or peer URL), even at a loss of writes',
+  },
   standby: { kind: 'boolean', text: 'Leave the new member a learner, without a vote' },
 } as const satisfies Flags;
 

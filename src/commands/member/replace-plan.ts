@@ -1,7 +1,15 @@
 /** Plans `member replace` from the model of the cluster. The plan needs no saved state, so a second run continues the first. */
 import { UsageError } from '../../errors.ts';
+import { isMemberCalled } from '../../format/ids.ts';
 import { findUnmetNeed, type UnmetNeed, WAIVABLE_NEEDS } from '../../host/doctor/gate.ts';
-import { type ClusterModel, hasLeader, isAwaited, nameOfPeer } from '../../host/doctor/model.ts';
+import {
+  type ClusterModel,
+  entryOfPeer,
+  hasLeader,
+  isAwaited,
+  nameOfPeer,
+  type ServingPeer,
+} from '../../host/doctor/model.ts';
 import type { MemberReplaceOptions } from './types.ts';
 
 export type ReplaceStepId =
@@ -35,6 +43,12 @@ export function isSound(
   return serves && data === 'own' && !facts.store.damage && !facts.store.isUnsaved && !isDoubted;
 }
 
+/** Returns the serving voter that `copyFrom` names. */
+export const findSource = (
+  { serving }: ClusterModel,
+  { copyFrom = '' }: ReplaceChoices,
+): ServingPeer | undefined => serving.find((peer) => isMemberCalled(entryOfPeer(peer)!, copyFrom));
+
 /** By default, a cluster admits one learner at a time. Beside another one, the member joins with a vote. */
 export const joinsAsLearner = ({ members, entry }: ClusterModel): boolean =>
   members.every((member) => !member.isLearner || member === entry);
@@ -51,7 +65,7 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
     remove: !isAdded && entry !== undefined,
     'move-aside': !hasJoined(model),
     add: !isAdded,
-    'move-leader': !hasJoined(model) && model.serving.some((peer) => nameOfPeer(peer) === choices.copyFrom),
+    'move-leader': !hasJoined(model) && findSource(model, choices) !== undefined,
     start: !hasJoined(model) || !facts.isRunning,
     'restart-api': facts.isOnlyEndpoint && facts.host.kind === 'kubeadm' && facts.host.root === '/',
     promote: isLearner && !choices.standby,
@@ -68,7 +82,7 @@ export function findRefusal(model: ClusterModel, choices: ReplaceChoices): Unmet
   if (needsChange && planReplacement(model, choices).length === 0) return undefined;
   if (copyFrom === undefined || (unmet && !WAIVABLE_NEEDS.includes(unmet.need))) return unmet;
   const names = model.serving.map(nameOfPeer);
-  if (names.includes(copyFrom) || isAwaited(model)) return undefined;
+  if (findSource(model, choices) || isAwaited(model)) return undefined;
   throw new UsageError('usage', `${copyFrom} is not a voter that serves in the cluster of this host`, {
     hint: `name one of: ${names.join(', ')}`,
   });

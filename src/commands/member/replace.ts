@@ -28,7 +28,14 @@ import { editSettings } from '../../host/edit.ts';
 import type { Context } from '../../context.ts';
 import { readForEdit, writeFiles } from './host-files.ts';
 import { carryOut, gateRefusal, LocalMember } from './local-member.ts';
-import { findRefusal, isSound, joinsAsLearner, planReplacement, type ReplaceStepId } from './replace-plan.ts';
+import {
+  findRefusal,
+  findSource,
+  isSound,
+  joinsAsLearner,
+  planReplacement,
+  type ReplaceStepId,
+} from './replace-plan.ts';
 import type { MemberReplaceOptions, MemberReplacePlan, MemberReplaceResult } from './types.ts';
 
 /** Longest time for which the cluster runs without a member that could still return. An election takes a few seconds. */
@@ -252,8 +259,7 @@ class Replacement {
   /** A new member gets its data from the leader. */
   #moveLeader(): Promise<void> {
     return this.#member.waitFor(async () => {
-      const { serving } = await this.#member.look({ isQuick: true });
-      const source = serving.find((peer) => nameOfPeer(peer) === this.#options.copyFrom);
+      const source = findSource(await this.#member.look({ isQuick: true }), this.#options);
       if (source?.status.role === 'leader') return undefined;
       const reason = `${this.#options.copyFrom} is not the leader yet`;
       if (!source) return reason;

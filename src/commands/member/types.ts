@@ -47,7 +47,7 @@ export interface MemberControlPlan {
   state: 'installed' | 'stopped' | 'waiting' | 'running' | 'serving';
   /** Revision of the member. */
   revision: number | null;
-  /** Names of the other voters that do not answer. */
+  /** Names of the other voters that do not answer, or the peer URL of one without a name. */
   absentNames: string[];
   /** The steps in order. Empty if there is nothing to do. */
   steps: MemberStep[];
@@ -75,7 +75,7 @@ export interface MemberInstallOptions extends MemberChangeOptions<MemberControlP
   dataDir?: string | undefined;
   /** Continues if that directory offers no file locks. Its etcd must be stopped. */
   noLock?: boolean | undefined;
-  /** Names or peer URLs of the members whose hosts are gone for good. */
+  /** Names, ids or peer URLs of the members whose hosts are gone for good. */
   gone?: readonly string[] | undefined;
   /** Continues although clients can see the revision fall. */
   allowLowerRevision?: boolean | undefined;

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import {
+  assertHostFits,
+  assertPeersReady,
+  type RestoredDirectory,
+} from '../../../src/commands/member/install-checks.ts';
+import { type DoctorFacts, parseFacts, type PeerFacts } from '../../../src/host/doctor/facts.ts';
+import { projectRoot } from '../../support/project.ts';
+
+const PEER_URL = 'https://10.0.0.2:2380';
+const ADDED = { id: 0xb2n, name: '', peerUrls: [PEER_URL], isLearner: false, clientUrls: [] };
+const RESTORED = { clusterId: '1', memberId: '2', others: [] } as unknown as RestoredDirectory;
+
+const readFacts = (name: string): DoctorFacts =>
+  parseFacts(readFileSync(join(projectRoot(), `test/host/doctor/states/${name}.json`), 'utf8'), name);
+
+function check(answer: Partial<PeerFacts>, old: Partial<Parameters<typeof assertPeersReady>[2]>): void {
+  const peer: PeerFacts = { url: PEER_URL, reach: 'silent', problem: 'no answer', members: [], ...answer };
+  const facts = { ...readFacts('single-stopped'), peers: [peer] };
+  assertPeersReady(facts, RESTORED, { members: [ADDED], unstarted: [], gone: [], ...old });
+}
+
+test('accepts the silence of a member that has never started, but no answer at its URL', () => {
+  const old = { unstarted: [ADDED] };
+  check({}, old);
+  assert.throws(() => check({ reach: 'untrusted' }, old), /may still run the old cluster/);
+  assert.throws(() => check({ reach: 'answers', clusterId: 'c3' }, old), /answers for cluster c3/);
+});
+
+test('--gone takes the name, the id or the peer URL of a member', () => {
+  const members = [{ ...ADDED, name: 'second' }];
+  for (const text of ['second', 'b2', PEER_URL]) check({}, { members, gone: [text] });
+  for (const text of ['', 'third'])
+    assert.throws(() => check({}, { members: [...members, ADDED], gone: [text] }), /second may still run/);
+});
+
+test('gives the proof of a fault of the host', () => {
+  const facts = readFacts('systemd-bad-flag');
+  assert.throws(() => assertHostFits(facts, RESTORED), /have an error \(.*no-such-flag/);
+});
