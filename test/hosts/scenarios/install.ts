@@ -4,7 +4,7 @@ import { shellQuote } from '../../../src/base/text/shell.ts';
 import { commandsIn } from '../../support/pages.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Host } from '../host.ts';
-import type { Operator } from '../operator.ts';
+import { assertManualStep, commandsOf, type Operator } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { EXIT_REFUSED, expectSuccess } from './replace.ts';
 
@@ -140,6 +140,30 @@ export const lostQuorum: Scenario = {
     const [stopCommand, restoreCommand] = commandsIn('quorumLost');
     await expectSuccess(operator, h1, `${stopCommand} --yes`);
     await restoreAsPrinted(cluster, operator, restoreCommand!.replace('/var/lib/etcd', '"$DATA_DIR"'));
+  },
+};
+
+export const neverStarted: Scenario = {
+  name: 'never-started',
+  title: 'returns the quorum to a single member after the addition of one that never starts',
+  async run(cluster, operator) {
+    const { h1, h2, h3 } = cluster;
+    const wrongUrl = 'https://192.0.2.1:2380';
+    const listing = await h1.run(`ctl member list -w simple | awk -F ', ' '{ print $3 "=" $4 }' | sort`);
+    const members = listing.trim().split('\n');
+    await saveBackup(cluster);
+    await stop(operator, h2, h3);
+    await restoreAsPrinted(cluster, operator, restoreOf(`backup.db --initial-cluster ${members[0]}`));
+    await cluster.writeKeys(h1);
+    await h1.run(`ctl member add second --peer-urls ${wrongUrl}`);
+    await h1.waitUntil(`eval '! is_serving'`);
+    const report = await operator.expectCause(h1, 'never-started');
+    assert.ok(report.cause!.proof[0]!.includes(wrongUrl));
+    assertManualStep(report);
+    for (const command of commandsOf(report)) await confirm(operator, h1, command);
+    await operator.expectHealthy(h1);
+    await saveBackup(cluster);
+    await restoreAsPrinted(cluster, operator, restoreOf(`backup.db --initial-cluster ${members.join()}`));
   },
 };
 
