@@ -220,6 +220,7 @@ export function hostConnectionOf(
     (fault?.kind === 'invalid' && fault.reason) ||
     (fault?.kind === 'missing' && 'it does not exist') ||
     (settings.mistyped?.includes('listen-client-urls') && 'listen-client-urls has the wrong type') ||
+    (host.dataOnlyHint !== undefined && 'its etcd does not run') ||
     settings.fileFault;
   if (obstacle)
     throw new ToolError(

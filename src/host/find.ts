@@ -1,13 +1,15 @@
 /** Finds the etcd of a host. If there are several, it lists them instead of guessing. */
 import { dirname, join, relative, resolve } from 'node:path';
-import { isDirectory, isThere, resolveLinks } from '../base/fs/directory.ts';
+import { isDirectory, resolveLinks } from '../base/fs/directory.ts';
 import { isLockedByOther } from '../base/fs/lock.ts';
 import { identityIfVisible, isSameFile, findWriterPids } from '../base/fs/open-file-holders.ts';
+import { argument, sh } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { memberDatabasePath } from '../datadir/paths.ts';
-import { dataDirOf, findMisleadingLink, type Host } from './host.ts';
+import { dataDirOf, findMisleadingLink, type Host, runsInContainer } from './host.ts';
 import { findProgram } from './program.ts';
-import { readContainers } from './readers/container.ts';
+import { isSidecar, readContainers } from './readers/container.ts';
+import { findOtherInstallation, readDistributions } from './readers/distribution.ts';
 import { readMemberProcess, readProcesses } from './readers/process.ts';
 import { readRancherServers } from './readers/rancher.ts';
 import { apiServerOf, readStaticPods, readStoppedPod } from './readers/static-pod.ts';
@@ -19,54 +21,21 @@ import { settingText } from './settings/launch.ts';
 export interface HostOptions {
   /** Directory below which the files of the host lie. Defaults to `/`. */
   root?: string | undefined;
-  /** Selects one of several installations, by its kind, its data directory, the path that defines it, or its container. */
+  /** Selects one of several installations, by its kind, its data directory, the path that defines it, its container, or its service of Compose. */
   installation?: string | undefined;
 }
 
-/** Installations that have tools of their own: a path that shows each, its description, and the tool. */
-const OTHERS: ReadonlyArray<readonly [path: string, what: string, hint: string]> = [
-  [
-    '/etc/kubernetes/manifests/etcd-pod.yaml',
-    'OpenShift',
-    'use oc get clusteroperator etcd, and cluster-restore.sh for a restore',
-  ],
-  ['/var/lib/k0s', 'k0s', 'use k0s status and k0s etcd member-list, and k0s restore for a restore'],
-  [
-    '/system/secrets/etcd',
-    'Talos',
-    'use talosctl etcd status, and talosctl bootstrap --recover-from for a restore',
-  ],
-  [
-    '/opt/bitnami/etcd',
-    'the etcd image of Bitnami',
-    'read the log of the container, and use ETCD_START_FROM_SNAPSHOT for a restore',
-  ],
-  ['/var/lib/rancher/k3s/server/db/state.db', 'k3s with SQLite, not etcd', 'use journalctl -u k3s'],
-  [
-    '/var/lib/rancher/k3s/server',
-    'k3s without a configuration of etcd',
-    'use journalctl -u k3s; a server that joins another one gets its data at its next start',
-  ],
-  [
-    '/var/lib/rancher/rke2/server',
-    'RKE2 without a configuration of etcd',
-    'use journalctl -u rke2-server; a server that joins another one gets its data at its next start',
-  ],
-];
+/** Returns the installations that systemd, the kubelet or a container engine starts. Throws `io.` errors. */
+export const listServices = (root: Root): Host[] => readServices(root).services;
 
-/** Returns the error `host.none` with the tool of an installation that is not read. Throws `io.` errors. */
-export function findOtherInstallation(root: Root): ToolError | undefined {
-  const other = OTHERS.find(([marker]) => isThere(root.resolve(marker)));
-  return other && new ToolError('host.none', `this host runs ${other[1]}`, { hint: other[2] });
-}
-
-/** Returns the installations that systemd, the kubelet or Docker starts. Throws `io.` errors. */
-export function listServices(root: Root): Host[] {
+/** `areIdle` is true if the services are only leftovers, such as the unit of a package. */
+function readServices(root: Root): { services: Host[]; areIdle: boolean } {
   const units = readUnits(root);
-  const containers = readContainers(root);
   const native = listNativeServices(root, units);
-  if (native.length > 0) return [...native, ...containers.filter(({ isInUse }) => isInUse)];
-  return containers.length > 0 ? containers : units;
+  const containers = readContainers(root).filter((one, _, all) => !isSidecar(one, [...native, ...all]));
+  const used = [...native, ...containers.filter(({ isInUse }) => isInUse)];
+  if (native.length > 0) return { services: used, areIdle: false };
+  return { services: containers.length > 0 ? containers : units, areIdle: used.length === 0 };
 }
 
 /** Returns the static pods, and the units that are in use or have data. */
@@ -108,8 +77,39 @@ function runsOutsideRoot(host: Host): boolean {
 /** Returns whether `HostOptions.installation` selects the host. */
 export const matchesInstallation = (host: Host, installation: string | undefined): boolean =>
   installation === undefined ||
-  [host.kind, host.source].includes(installation) ||
+  [host.kind, host.source, host.compose?.service].includes(installation) ||
   [host.source, dataDirOf(host)].includes(resolve(installation));
+
+/** Returns the selected services, or else the running members, or else the data of a distribution. */
+function listHosts(root: Root, installation: string | undefined): Host[] {
+  const select = (hosts: Host[]): Host[] => hosts.filter((host) => matchesInstallation(host, installation));
+  const { services: all, areIdle } = readServices(root);
+  const services = select(all);
+  // Among several containers, a process would hide the stopped ones.
+  const isChoice = services.length > 1 && services.some(runsInContainer);
+  const vague = isChoice ? undefined : services.find(({ unresolved }) => unresolved !== undefined);
+  if (services.length > 0 && !vague && !areIdle) return services;
+  const processes = readProcesses(root);
+  const others = select(processes.length > 0 ? processes : readDistributions(root));
+  // A process can be the first start of an idle unit.
+  const isOfService = (host: Host): boolean => services.some((one) => dataDirOf(one) === dataDirOf(host));
+  if (vague && others.length === 0) throw unresolvedError(`${vague.source} ${vague.unresolved}`, vague);
+  return vague || !others.every(isOfService) ? others : services;
+}
+
+/**
+ * Returns all members of the host, or else its only etcd. Several definitions of the same data are not several
+ * members. Throws like {@link findHost}.
+ */
+export function findMembers({ root: path, installation }: HostOptions): Host[] {
+  const root = openRoot(path);
+  const hosts = listHosts(root, installation);
+  const known = hosts.filter((host) => !host.unresolved && !host.manifestFault && !host.settings.fileFault);
+  const areMembers = hosts.length > 1 && new Set(known.map(dataDirOf)).size === hosts.length;
+  return areMembers
+    ? hosts.map((host) => ({ ...host, isSelected: true }))
+    : [pickHost(hosts, { root, installation, isClient: false })];
+}
 
 /**
  * Returns the etcd of the host. With `isClient`, stopped manifests with the same data count as one, because nothing will
@@ -117,15 +117,13 @@ export const matchesInstallation = (host: Host, installation: string | undefined
  */
 export function findHost({ root: path, installation }: HostOptions = {}, { isClient = false } = {}): Host {
   const root = openRoot(path);
-  const isSelected = (host: Host): boolean => matchesInstallation(host, installation);
-  const services = listServices(root).filter(isSelected);
-  const other = services.length === 0 && installation === undefined && findOtherInstallation(root);
-  if (other) throw other;
-  // Among several containers, a process would hide the stopped ones.
-  const isChoice = services.length > 1 && services.some(({ kind }) => kind === 'docker');
-  const vague = isChoice ? undefined : services.find(({ unresolved }) => unresolved !== undefined);
-  const hosts = services.length > 0 && !vague ? services : readProcesses(root).filter(isSelected);
-  if (vague && hosts.length === 0) throw unresolvedError(`${vague.source} ${vague.unresolved}`);
+  return pickHost(listHosts(root, installation), { root, installation, isClient });
+}
+
+function pickHost(
+  hosts: Host[],
+  { root, installation, isClient }: { root: Root; installation: string | undefined; isClient: boolean },
+): Host {
   const [first, ...rest] = hosts;
   if (first?.kind === 'process' && first.settings.fileFault !== undefined && rest.length === 0)
     throw new ToolError(
@@ -147,12 +145,14 @@ export function findHost({ root: path, installation }: HostOptions = {}, { isCli
         hint: 'without --installation, they are listed; for a data directory alone, run: etcdkit verify DIR',
       },
     );
-  if (hosts.length === 0) throw noEtcd(root);
+  if (hosts.length === 0) throw findOtherInstallation(root) ?? noEtcd(root);
   const stateOf = (host: Host): string =>
     host.manifestFault?.kind === 'invalid'
       ? host.manifestFault.reason
       : (host.unresolved ?? `data in ${dataDirOf(host)}`);
-  const lines = hosts.map((host) => `  --installation ${host.source}   (${host.kind}, ${stateOf(host)})`);
+  const lines = hosts.map(
+    (host) => `  --installation ${argument(host.source)}   (${host.kind}, ${stateOf(host)})`,
+  );
   throw new ToolError('host.several', `this host has ${hosts.length} installations of etcd`, {
     hint: ['select one:', ...lines].join('\n'),
   });
@@ -174,9 +174,11 @@ export function assertDataReachable(host: Host): void {
   );
 }
 
-function unresolvedError(reason: string): ToolError {
+function unresolvedError(reason: string, host?: Host): ToolError {
+  const hasData = host && isDirectory(`${dataDirOf(host)}/member`);
+  const verify = sh`etcdkit verify ${hasData ? argument(dataDirOf(host)) : sh`DIR`}`;
   return new ToolError('host.unresolved', `${reason}, and no running etcd shows its settings`, {
-    hint: 'read the log of etcd, and check its data alone: etcdkit verify DIR',
+    hint: `read the log of etcd, and check its data alone: ${verify}`,
   });
 }
 

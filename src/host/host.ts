@@ -1,16 +1,18 @@
 /** One installation of etcd. Every path in it is a path on this machine, so it includes the root and any volume. */
 import { statSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
-import { isDirectory, isFile, isReadDenied, listNames } from '../base/fs/directory.ts';
+import { isFile } from '../base/fs/directory.ts';
+import type { Owner } from '../base/fs/disk.ts';
 import { identityIfVisible, isSameFile } from '../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
 import { memberDatabasePath } from '../datadir/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
-import { type Account, linkAt, type Root } from './root.ts';
+import type { ContainerEngine } from './docker.ts';
+import { type Account, linkAt, listVisibleNames, type Root } from './root.ts';
 import type { ServeFlag } from './settings/flags.ts';
 import { type EtcdSettings, settingText } from './settings/launch.ts';
 
-export type HostKind = 'kubeadm' | 'k3s' | 'rke2' | 'systemd' | 'docker' | 'process';
+export type HostKind = 'kubeadm' | 'k3s' | 'rke2' | 'systemd' | ContainerEngine | 'process' | 'distribution';
 
 /** A directory of the host, and the path at which etcd sees it. */
 export interface Mount {
@@ -77,8 +79,14 @@ export type ServiceControl =
       /** The parked manifests that have a successor. */
       outdatedManifests?: string[] | undefined;
     }
-  /** `policy` is the current restart policy. `isStopped` is false for a container that has failed. */
-  | { kind: 'container'; name: string; policy: string; isStopped: boolean };
+  /** `policy` is the current restart policy. `isStopped` is false for a container that has failed. `engine` defaults to Docker. */
+  | {
+      kind: 'container';
+      engine?: ContainerEngine | undefined;
+      name: string;
+      policy: string;
+      isStopped: boolean;
+    };
 
 /** Returns the path of the record that a `member` command keeps from a stop until the next start. */
 export function stopRecordPath(root: Root, control: ServiceControl): string {
@@ -97,7 +105,7 @@ export interface Service {
 export interface Host {
   kind: HostKind;
   root: Root;
-  /** The file that defines etcd, or the name of its container. */
+  /** The file that defines etcd, or the name of its container or its distribution. */
   source: string;
   settings: EtcdSettings;
   view: ProcessView;
@@ -116,7 +124,13 @@ export interface Host {
   service: Service | undefined;
   /** The reason why a container has no `service`. */
   unmanaged?: string | undefined;
-  log: { podDirectory: string } | { unit: string } | { containerId: string } | undefined;
+  log:
+    | { podDirectory: string }
+    | { unit: string }
+    | { engine: ContainerEngine; containerId: string }
+    | undefined;
+  /** The service of Compose, its files, and the command that creates its container again. */
+  compose?: { service: string; files: string[]; recreate: string } | undefined;
   network?: ContainerNetwork | undefined;
   manifestFault?: ManifestFault | undefined;
   /** A sentence for each configuration file of k3s or RKE2 that does not parse. */
@@ -125,6 +139,8 @@ export interface Host {
   isSelected?: boolean;
   /** The reason why only a running process shows the settings, such as `takes NODE from the kubelet`. */
   unresolved?: string | undefined;
+  /** Set if etcd does not run, and only its data directory is known. It names the tools that show more. */
+  dataOnlyHint?: string | undefined;
 }
 
 /** The file system as etcd sees it. */
@@ -165,6 +181,16 @@ export const etcdDataDirOf = (settings: EtcdSettings): string =>
 
 export const dataDirOf = ({ view, settings }: Host): string => localPathIn(view, etcdDataDirOf(settings));
 
+/** Returns the data directories at a folder of etcd, or else directly in it, as etcd sees them. */
+export function listDataDirs(view: ProcessView, folder: string): string[] {
+  const hasMember = (path: string): boolean =>
+    listVisibleNames(localPathIn(view, posix.join(path, MEMBER_DIRECTORY))).includes(SNAP_DIRECTORY);
+  if (hasMember(folder)) return [folder];
+  return listVisibleNames(localPathIn(view, folder))
+    .map((name) => posix.join(folder, name))
+    .filter(hasMember);
+}
+
 /** Returns the time of the last write to the database in a data directory, or 0 if none is visible. */
 export function writtenMsOf(dataDir: string): number {
   const database = memberDatabasePath(join(dataDir, MEMBER_DIRECTORY));
@@ -197,9 +223,13 @@ export function listMemberPaths({ dataDir, walDir }: DataPlace): string[] {
   return [...directories, ...imageFiles.filter(isFile)];
 }
 
+/** Returns the owner of etcd's files, unless that is root or unknown. */
+export const ownerOf = ({ account }: Host): Owner | undefined =>
+  account?.uid ? { uid: account.uid, gid: account.gids[0]! } : undefined;
+
 /** Returns the value of `--installation` that selects an etcd. A stop moves a manifest, but not the data. */
 export const selectorOf = (host: Pick<Host, 'kind' | 'source'> & { dataDir: string }): string =>
-  host.kind === 'docker' ? host.source : host.dataDir;
+  runsInContainer(host) ? host.source : host.dataDir;
 
 /** Returns why the `member` commands cannot stop and start this etcd. */
 export function describeUnmanaged(host: Host): string | undefined {
@@ -207,12 +237,15 @@ export function describeUnmanaged(host: Host): string | undefined {
   return isRancher(host) ? `${host.kind} manages its own members` : undefined;
 }
 
+export const runsInContainer = ({ kind }: Pick<Host, 'kind'>): boolean =>
+  kind === 'docker' || kind === 'podman';
+
 /** Returns whether the host's own program manages the membership, the settings and the restore. */
 export const isRancher = ({ kind }: Pick<Host, 'kind'>): boolean => kind === 'k3s' || kind === 'rke2';
 
-/** Returns whether only the data directory is known, until k3s or RKE2 writes the settings again at its next start. */
+/** Returns whether only the data directory is known. k3s and RKE2 write the settings again at their next start. */
 export const lacksSettings = (host: Host): boolean =>
-  isRancher(host) && host.settings.fileFault !== undefined;
+  host.dataOnlyHint !== undefined || (isRancher(host) && host.settings.fileFault !== undefined);
 
 /** Returns whether a package owns a unit file, so that its next upgrade would undo an edit. */
 export const isPackagedUnit = (path: string): boolean => /\/lib\/systemd\/system\//.test(path);
@@ -222,7 +255,8 @@ export function settingsPlace(host: Host): string {
   const { kind, root, service, settings } = host;
   if (isRancher(host)) return `etcd-arg in ${root.resolve(`/etc/rancher/${kind}/config.yaml`)}`;
   if (settings.file !== undefined) return settings.file;
-  if (kind === 'docker') return `the Compose file or the docker run of ${host.source}`;
+  if (host.compose) return `the service ${host.compose.service} in ${host.compose.files.join(' or ')}`;
+  if (runsInContainer(host)) return `the ${kind} run of ${host.source}`;
   if (!service) return 'the command that starts etcd';
   const editable = service.files.map(({ path }) => path).filter((path) => !isPackagedUnit(path));
   return editable.join(' or ') || 'a drop-in of its unit';
@@ -249,11 +283,8 @@ export function findMisleadingLink({ view, settings }: Host): { path: string; ta
   const walDir = settingText(settings, 'wal-dir');
   const ownWal = join(member, WAL_DIRECTORY);
   const snapDir = join(member, SNAP_DIRECTORY);
-  const filesIn = (inside: string): string[] => {
-    const path = localPathIn(view, inside);
-    const isVisible = identityIfVisible(path) && isDirectory(path) && !isReadDenied(path);
-    return isVisible ? listNames(path).map((name) => join(inside, name)) : [];
-  };
+  const filesIn = (inside: string): string[] =>
+    listVisibleNames(localPathIn(view, inside)).map((name) => join(inside, name));
   const files = [snapDir, walDir || ownWal].flatMap(filesIn);
   for (const inside of [member, snapDir, ...(walDir ? [] : [ownWal]), ...files]) {
     const path = join(localPathIn(view, dirname(inside)), basename(inside));

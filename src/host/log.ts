@@ -93,7 +93,7 @@ async function textsOf(
   const tail = file && tailOf(file);
   if (tail) return [{ text: tail }];
   if (!log) return [];
-  if ('containerId' in log) return [{ text: readContainerLog(log.containerId, JOURNAL_LINES) }];
+  if ('containerId' in log) return [{ text: readContainerLog(log.engine, log.containerId, JOURNAL_LINES) }];
   if ('unit' in log) return [{ text: await readJournal(root, log.unit, { timeoutMs }) }];
   const pods = root.list(log.podDirectory).filter((name) => name.startsWith('kube-system_etcd-'));
   const folders = pods.map((name) => join(log.podDirectory, name, 'etcd'));

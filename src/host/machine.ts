@@ -27,7 +27,7 @@ import {
   type TcpSocket,
 } from './processes.ts';
 import { readProgramVersion } from './program.ts';
-import { readMemberProcess } from './readers/process.ts';
+import { findContainerProcess, readMemberProcess } from './readers/process.ts';
 import { usesServerData } from './readers/rancher.ts';
 import { apiServerOf } from './readers/static-pod.ts';
 import { linkAt, Root } from './root.ts';
@@ -153,9 +153,6 @@ export async function readMachine(host: Host): Promise<MachineFacts | undefined>
     callerUrls: host.network ? [] : callersOf(host, sockets),
   };
 }
-
-const findContainerProcess = (id: string): number | undefined =>
-  listPids().find((pid) => readProcessFile(`/proc/${pid}/cgroup`)?.includes(id) && readRunningHost(pid));
 
 function findPortHolders(
   url: string,

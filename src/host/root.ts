@@ -1,8 +1,9 @@
 /** The file system of a host, which may be mounted below a directory. Links never lead out of that directory. */
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { isDirectory, listNames } from '../base/fs/directory.ts';
+import { isDirectory, isReadDenied, listNames } from '../base/fs/directory.ts';
 import { ioError } from '../base/fs/io-error.ts';
+import { identityIfVisible } from '../base/fs/open-file-holders.ts';
 import { ToolError } from '../errors.ts';
 
 /** Linux follows as many links in one path. */
@@ -136,4 +137,10 @@ function readIfThere(path: string): string | undefined {
     if (['ENOENT', 'ENOTDIR', 'EISDIR'].includes((error as NodeJS.ErrnoException).code!)) return undefined;
     throw ioError(error, { operation: 'open', path });
   }
+}
+
+/** Returns the names in a directory, or none if it is missing or hidden. */
+export function listVisibleNames(path: string): string[] {
+  const isListable = identityIfVisible(path) && isDirectory(path) && !isReadDenied(path);
+  return isListable ? listNames(path) : [];
 }

@@ -46,7 +46,7 @@ export function readUpgradeSubject(question: UpgradeQuestion): UpgradeSubject {
   if (host) assertDataReachable(host);
   const data = { path: question.path ?? dataDirOf(host!), walDir: host && settingPath(host, 'wal-dir') };
   if (configFile !== undefined) return { ...data, config: judgeFile(configFile, to, root) };
-  return host
+  return host && !host.dataOnlyHint
     ? {
         ...data,
         source: host.source,

@@ -71,7 +71,10 @@ export const CONNECTION_FLAGS = {
 /** Flags that select the etcd of a host. */
 export const HOST_FLAGS = {
   root: { kind: 'text', text: "Read the host's files below this directory (env ETCDKIT_ROOT)" },
-  installation: { kind: 'text', text: 'Select one of several etcds, by kind, path or container' },
+  installation: {
+    kind: 'text',
+    text: 'Select one of several etcds, by kind, path, container or Compose service',
+  },
 } as const satisfies Flags;
 
 /** The same for commands that write to a cluster. They use the host only on request. */

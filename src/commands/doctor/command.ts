@@ -23,7 +23,8 @@ export const doctorCommand = defineOperation({
   name: 'doctor',
   summary: 'Explain why etcd is down on this host, and what to type next',
   detail: [
-    'Finds the etcd of kubeadm, systemd, Docker, k3s or RKE2, or a running process. Checks its settings, certificates, ports, disk and data, and asks the other members.',
+    'Finds the etcd of kubeadm, systemd, Docker, podman, k3s or RKE2, or a running process. Checks its settings, certificates, ports, disk and data, and asks the other members.',
+    'If the host has several members, it shows the state of each, and diagnoses the one to repair first.',
     'Prints the first cause, its proof, a table of the members, and the commands that are safe now. Changes nothing. Run it as root.',
     'Exits with 0 if etcd is healthy, with 3 if a cause was found, and with 1 if it is undecided or there is no etcd.',
   ],

@@ -1,13 +1,14 @@
 /** Gathers and diagnoses the facts of this host, or replays recorded ones. */
 import { openFile, readAt } from '../../base/fs/source.ts';
+import { plural } from '../../base/text/humanize.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { diagnose, type Diagnosis } from '../../host/doctor/diagnosis.ts';
 import { type DoctorFacts, parseFacts } from '../../host/doctor/facts.ts';
 import { gatherFacts, type GatherOptions } from '../../host/doctor/gather.ts';
 import { modelOf } from '../../host/doctor/model.ts';
-import { assertDataReachable, findHost, type HostOptions } from '../../host/find.ts';
-import type { ClientFiles, Host } from '../../host/host.ts';
+import { assertDataReachable, findHost, findMembers, type HostOptions } from '../../host/find.ts';
+import { type ClientFiles, type Host, selectorOf } from '../../host/host.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { listDivergingChanges } from '../../datadir/divergence.ts';
@@ -49,8 +50,9 @@ export function readDiagnosisOptions(
 }
 
 /** Returns the etcd of the host, with the caller's client. Throws `host.` errors, and `io.` errors for hidden settings. */
-export function findDiagnosedHost(options: DiagnosisOptions): Host {
-  const host = findHost(options);
+export const findDiagnosedHost = (options: DiagnosisOptions): Host => prepareHost(findHost(options), options);
+
+function prepareHost(host: Host, options: DiagnosisOptions): Host {
   assertDataReachable(host);
   if (host.root.isForeign && options.peerUrls.length > 0)
     throw new UsageError(
@@ -63,8 +65,29 @@ export function findDiagnosedHost(options: DiagnosisOptions): Host {
   return options.client ? { ...host, clients: [...host.clients, options.client] } : host;
 }
 
+/** Diagnoses each member of the host, and returns the diagnosis of the one to repair first. */
 export async function diagnoseHost(options: DiagnosisOptions, context: Context): Promise<Diagnosis> {
-  const host = findDiagnosedHost(options);
+  const all: Diagnosis[] = [];
+  for (const host of findMembers(options))
+    all.push(await diagnoseMember(prepareHost(host, options), options, context));
+  const worst = all.toSorted((a, b) => urgencyOf(b) - urgencyOf(a))[0]!;
+  if (all.length === 1) return worst;
+  const installations = all.map((one) => ({ name: selectorOf(one.facts.host), state: stateOf(one) }));
+  return { ...worst, facts: { ...worst.facts, installations } };
+}
+
+/** A member that is down comes first, because the others can fail for lack of it. */
+function urgencyOf({ verdict, cause, warnings, facts }: Diagnosis): number {
+  if (verdict === 'HEALTHY') return warnings.length > 0 ? 1 : 0;
+  return (facts.isRunning ? 2 : 4) + (cause ? 1 : 0);
+}
+
+function stateOf({ verdict, cause, warnings }: Diagnosis): string {
+  if (cause) return cause.summary;
+  return warnings.length > 0 ? `${verdict}, with ${plural(warnings.length, 'warning')}` : verdict;
+}
+
+async function diagnoseMember(host: Host, options: DiagnosisOptions, context: Context): Promise<Diagnosis> {
   const facts = await gatherFacts(host, options, context);
   const { notice: _, ...quiet } = context;
   const model = modelOf(facts);

@@ -34,6 +34,7 @@ export function toDoctorResult(diagnosis: Diagnosis): DoctorResult {
       revision: row.revision ?? null,
       hashKv: row.hash ?? null,
     })),
+    installations: facts.installations ?? [],
     memberCount: diagnosis.memberCount || null,
     running: facts.isRunning || (facts.unobserved === undefined ? false : null),
     lastError: facts.lastError ?? null,

@@ -80,6 +80,10 @@ export function doctorText(result: DoctorResult, { isReplay = false } = {}): str
   return [
     wrapped('', headline(result)),
     labelled('replay', isReplay ? [replay] : []),
+    labelled(
+      'all here',
+      result.installations.map(({ name, state }) => `${name}: ${state}`),
+    ),
     hostLines(result, facts),
     labelled('proof', cause?.proof ?? []),
     labelled('last error', verdict === 'undecided' ? [lastError] : []),

@@ -34,6 +34,8 @@ export interface DoctorResult {
   steps: DoctorStep[];
   /** This member, and then its peers. */
   members: DoctorMember[];
+  /** All members of this host, if it has several, and none was selected. The other fields describe the most urgent one. */
+  installations: DoctorInstallation[];
   /** Number of members in the cluster. */
   memberCount: number | null;
   /** Whether etcd runs. Null if its process could not be observed. */
@@ -64,6 +66,14 @@ export interface DoctorStep {
   text: string;
   /** Shell commands, each of which needs the success of the one before. Without any, the step is done by hand. */
   commands: string[];
+}
+
+/** One of several members on this host. */
+export interface DoctorInstallation {
+  /** The value of `installation` that selects it. */
+  name: string;
+  /** Its cause or its verdict in words. The wording may change. */
+  state: string;
 }
 
 /** A member as this host sees it. */

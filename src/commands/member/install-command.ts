@@ -22,7 +22,7 @@ export const memberInstallCommand = defineOperation({
   name: 'member install',
   summary: 'Put a restored directory into service on this host',
   detail: [
-    'Takes a directory from restore --all-members. Works for a static pod, a systemd unit and a Docker container. Run it as root, after member stop on all other hosts.',
+    'Takes a directory from restore --all-members. Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root, after member stop on all other hosts.',
     'It refuses with 4 if the directory is damaged, is of another member or has a lower revision, if the disk lacks room, if a peer may run another cluster, or if the API server of kubeadm cannot decrypt its objects.',
     'The old data is kept as member.old-TIME. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for. A second run finishes an interrupted one. It refuses a directory whose cluster has taken writes since.',
     'With --data-dir, it only exchanges the data, as in the volume of a StatefulSet. DIR can then be - for a tar stream.',

@@ -2,10 +2,11 @@
  * `member install`: puts a restored directory into service on this host. etcd cannot start while the data is exchanged,
  * not even after a reboot, so it founds no empty cluster. The old data is kept. A second run only finishes an unfinished one.
  */
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isDirectory, isFile } from '../../base/fs/directory.ts';
 import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { ToolError, UsageError } from '../../errors.ts';
+import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { isMemberCalled } from '../../format/ids.ts';
 import {
   type ApiServerKeys,
@@ -224,9 +225,12 @@ class Installation {
   async #copy(): Promise<void> {
     const member = this.#member;
     member.makeDataDirectory();
-    // Without a known user, the owner of the data directory is the best guess.
+    // Without a known user, the owner of the old data is the best guess.
     const place = member.trustedPlace();
-    const disk = ownedDisk(this.#context.disk, member.owner ?? readOwner(place.dataDir));
+    const disk = ownedDisk(
+      this.#context.disk,
+      member.owner ?? readOwner(join(place.dataDir, MEMBER_DIRECTORY)),
+    );
     await copyBeside(this.#restored.memberDir, place, { ...this.#context, disk });
   }
 

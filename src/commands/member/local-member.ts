@@ -10,7 +10,7 @@ import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { findUntrustedPath } from '../../host/access.ts';
 import { findKubectl, listApiServers, probeApiServer, restartApiServer } from '../../host/api-server.ts';
 import type { StopRecord } from '../../host/doctor/facts.ts';
-import { findUnmetNeed, type GatedAction, NEED_ADVICE, type UnmetNeed } from '../../host/doctor/gate.ts';
+import { adviceForNeed, findUnmetNeed, type GatedAction, type UnmetNeed } from '../../host/doctor/gate.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
 import { type ClusterModel, modelOf } from '../../host/doctor/model.ts';
 import {
@@ -18,6 +18,7 @@ import {
   type DataPlace,
   dataPlaceOf,
   type Host,
+  ownerOf,
   selectorOf,
   stopRecordPath,
 } from '../../host/host.ts';
@@ -50,8 +51,8 @@ export const refusal = (verb: string, reason: string, hint: string): RefusedErro
   new RefusedError('member.refused', `cannot ${verb} this member: ${reason}`, { hint });
 
 /** Returns the error `member.refused` for a need of the gate. */
-export const gateRefusal = (verb: string, { need, reason }: UnmetNeed): RefusedError =>
-  refusal(verb, reason, NEED_ADVICE[need]);
+export const gateRefusal = (verb: string, { need, reason }: UnmetNeed, model?: ClusterModel): RefusedError =>
+  refusal(verb, reason, adviceForNeed(need, model?.facts.host));
 
 export interface MemberOperation<Plan> {
   /** Keeps other `member` commands out until the result is disposed. */
@@ -161,7 +162,7 @@ export class LocalMember {
   /** Throws `member.refused` if the gate forbids the action, by the last {@link look}. */
   assertAllowed(action: GatedAction): void {
     const unmet = findUnmetNeed(action, this.model);
-    if (unmet) throw gateRefusal(action, unmet);
+    if (unmet) throw gateRefusal(action, unmet, this.model);
   }
 
   /** Throws `member.refused` if another user may have chosen a path in the current settings, and could not change it. */
@@ -303,8 +304,7 @@ export class LocalMember {
 
   /** The owner of etcd's files, unless that is root or unknown. */
   get owner(): { uid: number; gid: number } | undefined {
-    const { account } = this.host;
-    return account?.uid ? { uid: account.uid, gid: account.gids[0]! } : undefined;
+    return ownerOf(this.host);
   }
 
   /** Creates a missing data directory. The user of etcd need not be allowed to do that. */

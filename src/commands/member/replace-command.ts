@@ -19,7 +19,7 @@ export const memberReplaceCommand = defineOperation({
   name: 'member replace',
   summary: "Replace this host's member with a copy from the healthy others",
   detail: [
-    'Works for a static pod, a systemd unit and a Docker container. Run it as root.',
+    'Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root.',
     'It refuses with 4 unless all other voters serve, agree and are a quorum, and unless they have every write of this member. It checks that again after it has stopped etcd.',
     'The old data is kept as member.old-TIME, and a second run continues an interrupted one. A member that serves is left alone, except with --copy-from. If the cluster has users, set ETCDCTL_USER and ETCDCTL_PASSWORD.',
   ],

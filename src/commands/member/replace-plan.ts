@@ -1,4 +1,5 @@
 /** Plans `member replace` from the model of the cluster. The plan needs no saved state, so a second run continues the first. */
+import { runsInContainer } from '../../host/host.ts';
 import { UsageError } from '../../errors.ts';
 import { isMemberCalled } from '../../format/ids.ts';
 import { findUnmetNeed, type UnmetNeed, WAIVABLE_NEEDS } from '../../host/doctor/gate.ts';
@@ -61,7 +62,7 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
   const isLearner = isAdded ? entry!.isLearner : joinsAsLearner(model);
   const isNeeded: Record<ReplaceStepId, boolean> = {
     stop: !hasJoined(model),
-    'set-join': !hasJoined(model) && facts.host.kind !== 'docker',
+    'set-join': !hasJoined(model) && !runsInContainer(facts.host),
     remove: !isAdded && entry !== undefined,
     'move-aside': !hasJoined(model),
     add: !isAdded,

@@ -91,7 +91,7 @@ class Replacement {
     const ids = planReplacement(model, this.#options);
     // A member that seems sound may only not have been compared, so the others must be fit in any case.
     const unmet = findRefusal(model, this.#options);
-    if (unmet) throw gateRefusal('replace', unmet);
+    if (unmet) throw gateRefusal('replace', unmet, model);
     // Only the full look of a plan can show damage to the data that a second run starts.
     if (ids[0] === 'start') this.#member.assertAllowed('start');
     if (ids.length > 0) await this.#assertRights();
@@ -209,7 +209,7 @@ class Replacement {
       // No election brings back a member that is down, and the cluster may have no quorum meanwhile.
       const mayPass = TRANSIENT_NEEDS.includes(unmet.need) && model.absent.length === 0 && Date.now() < endMs;
       if (mayPass) return unmet.reason;
-      throw gateRefusal('replace', unmet);
+      throw gateRefusal('replace', unmet, model);
     });
     return planReplacement(this.#member.model, this.#options).filter((id) => id !== 'stop');
   }

@@ -8,7 +8,7 @@ export const memberStartCommand = defineOperation({
   name: 'member start',
   summary: "Start this host's member, as after member stop",
   detail: [
-    'Works for a static pod, a systemd unit and a Docker container. Run it as root.',
+    'Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root.',
     'It refuses with 4 if the data is missing, damaged, or not that of the running peers. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for.',
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },

@@ -8,7 +8,7 @@ export const memberStopCommand = defineOperation({
   name: 'member stop',
   summary: "Stop this host's member, also for the next reboot",
   detail: [
-    'Works for a static pod, a systemd unit and a Docker container. Run it as root.',
+    'Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root.',
     'On kubeadm, it also stops the API server, the controller manager and the scheduler. It goes on even if the cluster loses its quorum, as before a restore. member start and member install undo it.',
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },

@@ -59,7 +59,7 @@ const FLAGS = {
   quick: SHARED_FLAGS.quick,
   owner: {
     kind: 'text',
-    text: 'Set the owner, uid:gid or name (default: that of the input member or directory)',
+    text: 'Set the owner, uid:gid or name (default: that of the old data or the directory)',
   },
   ...HOST_FLAGS,
   verbose: SHARED_FLAGS.verbose,

@@ -3,18 +3,20 @@ import { join } from 'node:path';
 import { isDirectory, resolveLinks } from '../../base/fs/directory.ts';
 import { option } from '../../base/text/shell.ts';
 import { RefusedError, ToolError } from '../../errors.ts';
-import { findOtherInstallation, listServices, matchesInstallation, openRoot } from '../../host/find.ts';
+import { listServices, matchesInstallation, openRoot } from '../../host/find.ts';
 import {
   dataDirOf,
   describeUnmanaged,
   type Host,
   hostWalDirOf,
+  ownerOf,
   selectorOf,
   settingPath,
 } from '../../host/host.ts';
 import { advertisedUrlsOf, movedUrlsOf, peerListenUrlsOf } from '../../host/listeners.ts';
 import { listInterfaces, readHostVersion } from '../../host/machine.ts';
 import { findUnmounted, describeMissingMount } from '../../host/mounts.ts';
+import { findOtherInstallation } from '../../host/readers/distribution.ts';
 import {
   hasRancherUnit,
   RANCHER_UNITS,
@@ -41,7 +43,7 @@ export async function prepareHost(
   // One container selects the other members in its network too.
   const networks = selected
     .flatMap(({ network }) => network?.names ?? [])
-    .filter((name) => name !== 'bridge');
+    .filter((name) => name !== 'bridge' && name !== 'podman');
   const hosts = all.filter(
     (host) => selected.includes(host) || host.network?.names.some((name) => networks.includes(name)),
   );
@@ -80,7 +82,9 @@ export async function prepareHost(
   if (root.isForeign) return [];
   const other = hosts.length === 0 && ifReadable(() => findOtherInstallation(root));
   if (other) context.notice?.(`${other.message}, which the printed steps do not fit: ${other.hint}`);
-  const known = hosts.filter(({ unresolved, settings }) => !unresolved && settings.values.size > 0);
+  const known = hosts.filter(
+    (host) => !host.unresolved && !host.dataOnlyHint && host.settings.values.size > 0,
+  );
   return await Promise.all(known.map((host) => describeService(host, { isSelected: all.length > 1 })));
 }
 
@@ -106,7 +110,12 @@ function assertWalInPlace(
   host: Host,
   { dataDir, walDir }: { dataDir?: string | undefined; walDir?: string | undefined },
 ): void {
-  if (dataDir === undefined || host.unresolved || resolveLinks(dataDir) !== resolveLinks(dataDirOf(host)))
+  if (
+    dataDir === undefined ||
+    host.unresolved ||
+    host.dataOnlyHint ||
+    resolveLinks(dataDir) !== resolveLinks(dataDirOf(host))
+  )
     return;
   const wanted = hostWalDirOf(host);
   if (resolveLinks(walDir || join(dataDir, 'member/wal')) === resolveLinks(wanted)) return;
@@ -168,6 +177,7 @@ async function describeService(host: Host, { isSelected }: { isSelected: boolean
     name: settingText(settings, 'name'),
     peerUrls: listPeerUrls(host),
     dataDir,
+    owner: ownerOf(host),
     walDir: settingPath(host, 'wal-dir'),
     version: await readKnownVersion(host),
   };

@@ -60,7 +60,7 @@ export interface RestoreOptions extends RunOptions, HostOptions {
   preserveLayout?: boolean | undefined;
   /** Checks only the SHA-256 and the meta pages. It needs `preserveLayout`. */
   quick?: boolean | undefined;
-  /** Owner of the created files, as `uid:gid` or a name. Defaults to that of the input member or the directory. */
+  /** Owner of the created files, as `uid:gid` or a name. Defaults to that of the old data or the directory. */
   owner?: string | undefined;
   /** Runs all checks without creating the target. */
   dryRun?: boolean | undefined;
@@ -124,6 +124,8 @@ export interface HostService {
   /** The advertised peer URLs, if the settings have any. */
   peerUrls?: readonly string[] | undefined;
   dataDir: string;
+  /** The user of etcd, unless that is root or unknown. */
+  owner?: Owner | undefined;
   /** Set if the WAL has a directory of its own. */
   walDir: string | undefined;
   /** The version that it starts, if that is known. */

@@ -2,7 +2,7 @@
  * `snapshot restore`: creates the member directories of a new cluster from a backup. The input is checked while it is
  * read. All files are staged and verified, then committed with the database last. A failed run leaves nothing.
  */
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { isDirectory } from '../../base/fs/directory.ts';
 import { type Disk, type Owner, writeSynced } from '../../base/fs/disk.ts';
 import { isSameFile } from '../../base/fs/open-file-holders.ts';
@@ -282,7 +282,8 @@ async function restoreSource(
     request.initialCluster = deriveInitialCluster({ ...listed, unstarted }, options, oldMembers);
   const planned = given ?? (await planTargets(path, request, context));
   const plan = await makePlan({ ...planned, source, oldMembers, unstarted }, options, context);
-  const result = options.dryRun ? await rehearsePlan(plan) : await build(plan, options, context);
+  const owner = options.owner ?? readOldOwner(plan, options);
+  const result = options.dryRun ? await rehearsePlan(plan) : await build(plan, { ...options, owner }, context);
   if (!options.dryRun) logPaths('restored', path, plan.locals, options, context);
   const report = summarize(plan, result, options, began);
   for (const key of result.zeroedKeys)
@@ -290,6 +291,17 @@ async function restoreSource(
       `key ${showBytes(key)} is partly overwritten with zeros; delete it, or take it from an older backup`,
     );
   return report;
+}
+
+/** Returns the owner of the directory that new targets replace, or else the user of the etcd that has one as its data. */
+function readOldOwner(
+  { locals }: Plan,
+  { oldDataDir = [], services = [] }: RestoreRequest,
+): Owner | undefined {
+  const targets = locals.map(({ target }) => resolve(target.dataDir));
+  if (process.getuid?.() !== 0 || targets.some(isDirectory)) return undefined;
+  const old = oldDataDir.find(isDirectory);
+  return (old && readOwner(old)) || services.find(({ dataDir }) => targets.includes(dataDir))?.owner;
 }
 
 /** Like {@link planTargets}. Returns undefined if the input has to name the members. */

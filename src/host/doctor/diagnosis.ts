@@ -38,10 +38,20 @@ export function diagnose(facts: DoctorFacts): Diagnosis {
     memberCount: model.members.length,
     notChecked: [
       ...(facts.unobserved === undefined ? [] : [`the state of etcd is unknown: ${facts.unobserved}`]),
+      ...describeUnread(facts),
       ...describeUncompared(model),
     ],
     facts,
   };
+}
+
+function describeUnread({ host: { dataDir, dataOnlyHint }, peers }: DoctorFacts): string[] {
+  if (dataOnlyHint === undefined) return [];
+  const isRejected = peers.some(({ url, reach }) => url.startsWith('https:') && reach !== 'answers');
+  return [
+    `only ${dataDir} was checked, because no running etcd shows its settings; ${dataOnlyHint}`,
+    ...(isRejected ? ['the other members were asked without a certificate, so they may be healthy'] : []),
+  ];
 }
 
 function roleOf(status: MemberStatus | undefined, isLearner: boolean | undefined): string | undefined {

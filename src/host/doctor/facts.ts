@@ -140,7 +140,13 @@ const CONTROL = z.discriminatedUnion('kind', [
     isParked: flag,
     hasDirectory: flag,
   }),
-  z.object({ kind: z.literal('container'), name: text, policy: text, isStopped: flag }),
+  z.object({
+    kind: z.literal('container'),
+    engine: z.optional(z.enum(['docker', 'podman'])),
+    name: text,
+    policy: text,
+    isStopped: flag,
+  }),
 ]);
 
 /** The record that a `member` command keeps from a stop until the next start. */
@@ -158,7 +164,7 @@ const STOP_RECORD = z.object({
 });
 
 const HOST = z.object({
-  kind: z.enum(['kubeadm', 'k3s', 'rke2', 'systemd', 'docker', 'process']),
+  kind: z.enum(['kubeadm', 'k3s', 'rke2', 'systemd', 'docker', 'podman', 'process', 'distribution']),
   root: text,
   /** Whether a command needs `--installation` to find this etcd. */
   isSelected: flag,
@@ -166,6 +172,11 @@ const HOST = z.object({
   settingsPlace: text,
   dataDir: text,
   walDir: z.optional(text),
+  backupDir: z.optional(text),
+  /** The command with which Compose creates the container again. */
+  recreate: z.optional(text),
+  /** Set if only the data directory is known. It names the tools that show more. */
+  dataOnlyHint: z.optional(text),
   control: z.optional(CONTROL),
   stop: z.optional(z.extend(STOP_RECORD, { path: text })),
   /** The units that etcd depends on, and that are not active. */
@@ -196,6 +207,8 @@ const FACTS = z.object({
   /** Time of the observation, such as `20270104T041624`. */
   time: text.check(z.regex(/^\d{8}T\d{6}$/)),
   host: HOST,
+  /** All members of the host, if it has several, and none was selected. */
+  installations: z.optional(z.array(z.object({ name: text, state: text }))),
   settings: SETTINGS,
   isRunning: flag,
   /** The reason why the process or the files of etcd could not be observed. */

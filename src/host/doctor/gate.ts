@@ -1,7 +1,9 @@
 /** Decides whether an action is safe. `doctor` asks before it prints one, and the `member` commands before they run one. */
 import { humanizeBytes, plural } from '../../base/text/humanize.ts';
 import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
+import { runsInContainer } from '../host.ts';
 import { describeFault } from './causes.ts';
+import type { DoctorFacts } from './facts.ts';
 import { listMissingJoinSettings } from './join.ts';
 import {
   areAllEqual,
@@ -138,7 +140,7 @@ export const NEEDS = {
 
   /** Only a new container can have other settings, and its definition belongs to the operator. */
   joins(model) {
-    const missing = model.facts.host.kind === 'docker' ? listMissingJoinSettings(model) : [];
+    const missing = runsInContainer(model.facts.host) ? listMissingJoinSettings(model) : [];
     return missing.length > 0 && `its container needs ${missing.join(' and ')}`;
   },
 
@@ -230,7 +232,7 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   hostIsReady: 'Correct that, and run etcdkit doctor again.',
   canJoin: 'Once that has changed, run etcdkit doctor again.',
   joins:
-    'Set that in its Compose file, in place of any flag of that name. Recreate it with "docker compose up --no-start SERVICE", and try again.',
+    'Set that in the definition of its container, in place of any flag of that name. Create the container again without starting it, and try again.',
   othersUnblamed: `${CHOOSE} Then name a member that has it in etcdkit member replace --copy-from NAME.`,
   nothingLost:
     'If the others have the right data, name one of them in etcdkit member replace --copy-from NAME. If this member has it, build a new cluster from it, as in "etcdkit runbook quorum-lost".',
@@ -239,6 +241,16 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
   allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
 };
+
+/** Returns the advice for an unmet need, with what is known of the host. */
+export function adviceForNeed(need: NeedName, host: DoctorFacts['host'] | undefined): string {
+  const { recreate, settingsPlace, backupDir } = host ?? {};
+  if (need === 'joins' && recreate !== undefined)
+    return `Set that for ${settingsPlace}, in place of any flag of that name. Run "${recreate}", and try again.`;
+  const backups =
+    need === 'hasKeys' && backupDir !== undefined ? ` This host has backups in ${backupDir}.` : '';
+  return NEED_ADVICE[need] + backups;
+}
 
 export interface UnmetNeed {
   need: NeedName;

@@ -11,6 +11,7 @@ import { formatId, parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../context.ts';
 import { findUntrustedPath } from '../access.ts';
+import { findBackupDir } from '../backups.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editSettings } from '../edit.ts';
 import {
@@ -18,6 +19,8 @@ import {
   dataPlaceOf,
   describeUnmanaged,
   type Host,
+  runsInContainer,
+  lacksSettings,
   settingPath,
   settingsPlace,
   stopRecordPath,
@@ -123,7 +126,9 @@ function factsOf(seen: Observation, { peerUrls, isCompareAsked }: GatherOptions)
   const discovered = peers.filter(({ reach }) => reach === 'answers').map(({ url }) => url);
   const isNamed = discovered.some((url) => seen.namedUrls.includes(url));
   const clientUrl =
-    own.status && !host.settings.fileFault ? hostConnectionOf(host, seen.pairs).endpoint : undefined;
+    own.status && !host.settings.fileFault && !lacksSettings(host)
+      ? hostConnectionOf(host, seen.pairs).endpoint
+      : undefined;
   return {
     time: compactTime(seen.nowMs),
     host: hostFactsOf(seen),
@@ -155,6 +160,9 @@ function hostFactsOf(seen: Observation): DoctorFacts['host'] {
     source: host.source,
     settingsPlace: settingsPlace(seen.editedHost ?? host),
     ...dataPlaceOf(host),
+    backupDir: findBackupDir(host),
+    recreate: host.compose?.recreate,
+    dataOnlyHint: host.dataOnlyHint,
     control: host.service?.control,
     stop: readStopRecord(seen),
     inactiveUnits: inactiveUnits.map(({ name, hasFailed }) => ({ name, hasFailed })),
@@ -180,7 +188,8 @@ function settingsOf(seen: Observation): DoctorFacts['settings'] {
   const peerUrls = newPeerUrlsOf(seen);
   const state = settingText(settings, 'initial-cluster-state');
   const initial = initialMembersOf(settings);
-  const name = settingText(settings, 'name');
+  const stored = seen.data.schema?.members.find(({ id }) => id === seen.data.memberId);
+  const name = seen.host.dataOnlyHint ? stored?.name || 'unknown' : settingText(settings, 'name');
   return {
     name,
     peerUrls,
@@ -235,7 +244,7 @@ function findObstacle(host: Host): string | undefined {
   const changes = (['initial-cluster', 'initial-cluster-state'] as const).map(
     (name) => [name, 'new-value'] as const,
   );
-  if (host.kind !== 'docker' && !editSettings(host, new Map(changes)))
+  if (!runsInContainer(host) && !editSettings(host, new Map(changes)))
     return `the settings in ${settingsPlace(host)} cannot be edited with certainty`;
   const walDir = settingPath(host, 'wal-dir');
   // etcd builds a new WAL beside wal-dir, and renames it.

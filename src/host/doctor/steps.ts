@@ -9,7 +9,7 @@ import { startCommands, stopCommands } from '../service.ts';
 import { type CauseId, CAUSES } from './causes.ts';
 import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
-import { type GatedAction, NEED_ADVICE } from './gate.ts';
+import { adviceForNeed, type GatedAction } from './gate.ts';
 import { type ClusterModel, nameOfMember, statusesOf } from './model.ts';
 import type { RemedyStep } from './report.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
@@ -108,14 +108,15 @@ function replaceSteps({ facts, entry }: ClusterModel): RemedyStep[] {
 function rescueSteps(model: ClusterModel): RemedyStep[] {
   const { host, store, time, unobserved } = model.facts;
   const recover = recoverCommand(host.dataDir, store.wal === 'absent' ? undefined : host.walDir);
+  const backups = host.backupDir === undefined ? [] : [argument(host.backupDir)];
   return [
     step(
       'Damage can hide other members. If this member has peers, name one with --peer instead of going on.',
     ),
     ...(unobserved === undefined ? stopSteps(model) : []),
     step(
-      'Save what is left. Add any backups to the command. Its output has the next steps',
-      sh`${recover} -o ${argument(`rescued-${time}.db`)}`,
+      `Save what is left. Add any ${backups.length > 0 ? 'other ' : ''}backups to the command. Its output has the next steps`,
+      sh`${[recover, backups]} -o ${argument(`rescued-${time}.db`)}`,
     ),
   ];
 }
@@ -283,7 +284,9 @@ function describeStep(planned: PlannedStep, model: ClusterModel): RemedyStep[] {
   if (planned.do === 'fix') return fixSteps(planned.fix, model.facts);
   if (planned.do === 'advise') return [step(adviceFor(planned.id, model))];
   if (planned.do === 'refuse')
-    return [step(`${REFUSED[planned.action]}: ${planned.reason}. ${NEED_ADVICE[planned.need]}`)];
+    return [
+      step(`${REFUSED[planned.action]}: ${planned.reason}. ${adviceForNeed(planned.need, model.facts.host)}`),
+    ];
   return ACTIONS[planned.do](model);
 }
 

@@ -1,31 +1,39 @@
-/** Reads etcd from the containers of Docker, whether they run or not. */
+/** Reads etcd from the containers of Docker and podman, whether they run or not. */
 import { BlockList, isIPv4 } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { posix } from 'node:path';
 import { isFile } from '../../base/fs/directory.ts';
+import { isLockedByOther } from '../../base/fs/lock.ts';
+import { argument, sh } from '../../base/text/shell.ts';
+import { memberDatabasePath } from '../../datadir/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
 import {
   type DockerContainer,
   type DockerEndpoint,
   type DockerVolume,
+  type ContainerEngine,
+  CONTAINER_ENGINES,
   inspectContainers,
   inspectVolumes,
 } from '../docker.ts';
 import {
   type ContainerNetwork,
+  dataDirOf,
   etcdDataDirOf,
   type Host,
+  listDataDirs,
   localPathIn,
   type Mount,
   mountOf,
   type ProcessView,
-  type Service,
+  type ServiceControl,
   stopRecordPath,
   unmountedPaths,
 } from '../host.ts';
 import type { Account, Root } from '../root.ts';
 import { type EtcdSettings, type Launch, readLaunch, startsMember } from '../settings/launch.ts';
-import { isEtcdProgram, launcherOfUnit } from './unit.ts';
+import { findContainerProcess, type ProcessLaunch, readProcessLaunch } from './process.ts';
+import { findEtcdCommand, isEtcdProgram, launcherOfUnit } from './unit.ts';
 
 /** The exit codes after `docker stop`. */
 const STOP_CODES = [0, 137, 143];
@@ -42,7 +50,10 @@ const BITNAMI_DEFAULTS = {
 
 /** The observations from which the installations are derived. */
 export interface DockerState {
+  engine: ContainerEngine;
   containers: readonly DockerContainer[];
+  /** The launch of the running member in a container, by the id of that container. */
+  running: ReadonlyMap<string, ProcessLaunch | undefined>;
   volumes: readonly DockerVolume[];
   interfaces: ReadonlyArray<Pick<NetworkInterfaceInfo, 'address' | 'cidr'>>;
 }
@@ -50,33 +61,64 @@ export interface DockerState {
 /** `isInUse` is false for a stopped container that nothing would start, such as the rest of a `docker run`. */
 type ContainerHost = Host & { isInUse: boolean };
 
-type ContainerLaunch = Launch & { isBitnami?: boolean; unresolved?: string };
+interface ContainerLaunch extends Launch {
+  workingDirectory?: string;
+  isBitnami?: boolean;
+  /** The origin of the settings, if the engine does not show them: the process, a volume with data, or nothing. */
+  origin?: 'process' | 'volume' | 'unknown';
+}
 
-/** Returns the containers that start a member. The engine knows nothing about the files below another root. */
+type EngineState = DockerState & { root: Root };
+
+/** Returns the containers that start a member. An engine knows nothing about the files below another root. */
 export function readContainers(root: Root): ContainerHost[] {
-  const containers = root.path === '/' ? inspectContainers() : [];
-  const names = containers.filter(launchOf).flatMap(({ Mounts }) => Mounts.flatMap(({ Name }) => Name ?? []));
   const interfaces = Object.values(networkInterfaces()).flatMap((list = []) => list);
-  return containerHostsOf({ containers, volumes: inspectVolumes(names), interfaces }, root);
+  return (root.path === '/' ? CONTAINER_ENGINES : []).flatMap((engine) => {
+    const containers = inspectContainers(engine);
+    const names = containers.flatMap(({ Mounts }) => Mounts.flatMap(({ Name }) => Name ?? []));
+    const running = new Map(
+      containers.map(({ Id, State }) => {
+        const pid = State.Pid === 0 ? undefined : findContainerProcess(Id);
+        return [Id, pid === undefined ? undefined : readProcessLaunch(pid)];
+      }),
+    );
+    const volumes = inspectVolumes(engine, [...new Set(names)]);
+    return containerHostsOf({ engine, containers, running, volumes, interfaces }, root);
+  });
 }
 
 export function containerHostsOf(state: DockerState, root: Root): ContainerHost[] {
   return state.containers
     .flatMap((container) => {
-      const launch = launchOf(container);
+      const launch = launchOf(container, { ...state, root });
       return launch ? hostOf(container, launch, { ...state, root }) : [];
     })
     .sort((a, b) => a.source.localeCompare(b.source));
 }
 
-const nameOf = ({ Name }: DockerContainer): string => Name.slice(1);
+/** Returns whether a container only shares the volume of another etcd, as a job for backups does. */
+export function isSidecar(host: Host, all: readonly Host[]): boolean {
+  const { dataOnlyHint, log } = host;
+  if (dataOnlyHint === undefined || !log || !('containerId' in log)) return false;
+  const dataDir = dataDirOf(host);
+  const isOwner = (other: Host): boolean => other.dataOnlyHint === undefined && dataDirOf(other) === dataDir;
+  if (all.some(isOwner)) return true;
+  // Its script may have started etcd since the engine was asked.
+  return isLockedByOther(memberDatabasePath(`${dataDir}/member`)) && !findContainerProcess(log.containerId);
+}
+
+const nameOf = ({ Name }: DockerContainer): string => Name.replace(/^\//, '');
 const labelOf = ({ Config }: DockerContainer, name: string): string | undefined => Config.Labels?.[name];
 
 /** Returns undefined unless the container starts a member. A container of Kubernetes belongs to its pod. */
-function launchOf(container: DockerContainer): ContainerLaunch | undefined {
+function launchOf(container: DockerContainer, state: EngineState): ContainerLaunch | undefined {
   const isOneOff = labelOf(container, 'com.docker.compose.oneoff') === 'True';
   if (isOneOff || labelOf(container, 'io.kubernetes.pod.name')) return undefined;
-  const words = [container.Path, ...(container.Args ?? [])];
+  // podman repeats a program without arguments as its argument.
+  const words = [
+    container.Path,
+    ...(container.Args ?? []).filter((word, at) => at > 0 || word !== container.Path),
+  ];
   const pairs = (container.Config.Env ?? []).map((one) => one.split(/=(.*)/s, 2) as [string, string]);
   const environment = Object.fromEntries(pairs);
   const isBitnami = container.Path.startsWith(BITNAMI_SCRIPTS) && words.at(-1) === `${BITNAMI_SCRIPTS}run.sh`;
@@ -88,51 +130,77 @@ function launchOf(container: DockerContainer): ContainerLaunch | undefined {
   }
   // An entry point such as tini takes the program as an argument. A later word is an argument of another program.
   const at = words.findIndex(isEtcdProgram);
-  if (at === 0 || (at > 0 && /(?:init|tini|entrypoint[\w.-]*|\benv)$/.test(container.Path))) {
-    const args = words.slice(at + 1);
+  const isDirect = at === 0 || (at > 0 && /(?:init|tini|\benv)$/.test(container.Path));
+  const running = state.running.get(container.Id);
+  const { command, isPlain } = findEtcdCommand(words);
+  if (running && !isDirect && !(isPlain && command.length > 0)) return { ...running, origin: 'process' };
+  const isPassedOn = at > 0 && /entrypoint[\w.-]*$/.test(container.Path);
+  const [program, ...args] = isDirect || isPassedOn ? words.slice(at) : isPlain ? command : [];
+  if (program !== undefined) {
     const isQuery = args.some((word) => /^--?(?:version|help|h)$/.test(word));
     return startsMember(args) && !isQuery ? { args, environment } : undefined;
   }
+  const dataDir = findDataInVolumes(container, state);
+  if (dataDir !== undefined) return { args: [`--data-dir=${dataDir}`], environment: {}, origin: 'volume' };
   const isShell = /(?:^|\/)(?:ba|a|da)?sh$/.test(container.Path) && SHELL_WITH_ETCD.test(words.at(-1)!);
-  return isShell ? { args: [], environment, unresolved: 'starts etcd through a shell' } : undefined;
+  return isShell ? { args: [], environment, origin: 'unknown' } : undefined;
 }
 
-function hostOf(
-  container: DockerContainer,
-  launch: ContainerLaunch,
-  state: DockerState & { root: Root },
-): ContainerHost {
-  const { root } = state;
+/** Returns the only data directory that a container can write to, if it mentions etcd, or if etcdkit has stopped it. */
+function findDataInVolumes(container: DockerContainer, state: EngineState): string | undefined {
+  const { Name, Path, Args, Config, Mounts } = container;
+  const isMeant =
+    /etcd(?!ctl|utl|kit)/i.test(JSON.stringify([Name, Path, Args, Config.Image, Config.Env, Mounts])) ||
+    isFile(stopRecordPath(state.root, controlOf(container, state.engine)));
+  if (!isMeant) return undefined;
+  const { view } = viewOf(container, state);
+  const found = Mounts.filter(({ RW }) => RW).flatMap(({ Destination }) => listDataDirs(view, Destination));
+  return found.length === 1 ? found[0] : undefined;
+}
+
+function hostOf(container: DockerContainer, launch: ContainerLaunch, state: EngineState): ContainerHost {
+  const { root, engine } = state;
+  const { origin, isBitnami, workingDirectory } = launch;
   const { Id, Config, HostConfig, State } = container;
-  const { view, transient } = viewOf(container, state);
+  const { view, transient } = viewOf(container, state, workingDirectory);
+  const source = nameOf(container);
   const settings = readLaunch(launch, (file) => localPathIn(view, file));
   const release = /:v?(\d+\.\d+\.\d+)[^/]*$/.exec(Config.Image)?.[1] ?? launch.environment['APP_VERSION'];
   const hidden = pathsIn(settings).find((path) => transient.includes(mountOf(view, path)!));
   const host: Host = {
-    kind: 'docker',
+    kind: engine,
     root,
-    source: nameOf(container),
+    source,
     settings,
     view,
     version: parseVersion(release ?? ''),
     release,
-    account: accountOf(container),
+    // A script can change the user.
+    account: origin ? undefined : accountOf(container),
     clients: [],
     service: undefined,
-    log: { containerId: Id },
+    log: { engine, containerId: Id },
+    compose: composeOf(container, engine),
+    dataOnlyHint: origin === 'volume' ? `use ${sh`${argument(engine)} logs ${argument(source)}`}` : undefined,
     network: HostConfig.NetworkMode === 'host' ? undefined : networkOf(container, state),
-    unresolved:
-      launch.unresolved ?? (hidden && State.Pid === 0 ? `shows ${hidden} only while it runs` : undefined),
+    unresolved: [
+      origin === 'unknown' && 'starts etcd through a shell',
+      hidden && State.Pid === 0 && `shows ${hidden} only while it runs`,
+    ].find((reason) => typeof reason === 'string'),
   };
   const launcher = launcherOfUnit(root);
+  // podman-compose names a unit that need not exist.
+  const unit = host.compose ? undefined : labelOf(container, 'PODMAN_SYSTEMD_UNIT');
   const unmanaged = [
     unmountedPaths(host, ['data-dir', 'wal-dir'])[0],
-    hidden && `Docker shows ${hidden} only while the container runs`,
-    HostConfig.AutoRemove && 'Docker removes its container at a stop',
+    hidden && `${engine} shows ${hidden} only while the container runs`,
+    HostConfig.AutoRemove && `${engine} removes its container at a stop`,
     labelOf(container, 'com.docker.swarm.task.id') && 'Swarm manages its container',
-    launcher?.program.startsWith('docker') && `${launcher.source} manages its container`,
+    unit && `${unit} manages its container`,
+    launcher?.program.startsWith(engine) && `${launcher.source} manages its container`,
   ].find((reason) => typeof reason === 'string');
-  const service = serviceOf(container, launch);
+  const override = isBitnami ? "the entry point of Bitnami's image" : origin && 'a script as its entry point';
+  const service = { control: controlOf(container, engine), override, files: [] };
   const isInUse =
     State.Pid > 0 ||
     service.control.policy !== 'no' ||
@@ -150,7 +218,8 @@ function pathsIn(settings: EtcdSettings): string[] {
 /** Returns the files of a container. The `transient` mounts are visible only while it runs. */
 function viewOf(
   { Mounts, State, Config, GraphDriver }: DockerContainer,
-  { volumes, root }: DockerState & { root: Root },
+  { volumes, root }: EngineState,
+  workingDirectory = Config.WorkingDir || '/',
 ): { view: ProcessView; transient: Mount[] } {
   const { UpperDir, LowerDir } = GraphDriver?.Data ?? {};
   const processRoot = `/proc/${State.Pid}/root`;
@@ -166,7 +235,7 @@ function viewOf(
     if (Driver !== 'local' || (Options?.device && !device)) transient.push(mount);
     return mount;
   });
-  return { view: { root, workingDirectory: Config.WorkingDir || '/', mounts: [...mounts, own] }, transient };
+  return { view: { root, workingDirectory, mounts: [...mounts, own] }, transient };
 }
 
 /** Returns undefined for a user that only the image knows by its name, and if the engine remaps the ids. */
@@ -177,22 +246,36 @@ function accountOf({ Config, HostConfig, HostsPath }: DockerContainer): Account 
   return [uid, ...gids].every(Number.isInteger) && !isRemapped ? { uid: uid!, gids } : undefined;
 }
 
-function serviceOf(
+function controlOf(
   container: DockerContainer,
-  { isBitnami }: ContainerLaunch,
-): Service & { control: { kind: 'container' } } {
+  engine: ContainerEngine,
+): ServiceControl & { kind: 'container' } {
   const { State, HostConfig } = container;
   const { Name, MaximumRetryCount } = HostConfig.RestartPolicy;
   return {
-    control: {
-      kind: 'container',
-      name: nameOf(container),
-      policy: `${Name || 'no'}${MaximumRetryCount > 0 ? `:${MaximumRetryCount}` : ''}`,
-      isStopped: ['created', 'exited'].includes(State.Status) && STOP_CODES.includes(State.ExitCode),
-    },
-    override: isBitnami ? "the entry point of Bitnami's image" : undefined,
-    files: [],
+    kind: 'container',
+    engine,
+    name: nameOf(container),
+    policy: `${Name || 'no'}${MaximumRetryCount > 0 ? `:${MaximumRetryCount}` : ''}`,
+    isStopped: ['created', 'exited', 'stopped'].includes(State.Status) && STOP_CODES.includes(State.ExitCode),
   };
+}
+
+function composeOf(container: DockerContainer, engine: ContainerEngine): Host['compose'] {
+  const [project, service, names, folder = '/', version] = [
+    'project',
+    'service',
+    'project.config_files',
+    'project.working_dir',
+    'version',
+  ].map((name) => labelOf(container, `com.docker.compose.${name}`));
+  if (!project || !service || !names) return undefined;
+  const files = names.split(',').map((name) => posix.resolve(folder, name));
+  const isPlugin = engine === 'docker' && !version?.startsWith('1.');
+  const program = isPlugin ? sh`docker compose` : argument(`${engine}-compose`);
+  const flags = files.map((file) => sh`-f ${argument(file)}`);
+  const recreate = sh`${program} -p ${argument(project)} ${flags} up --no-start ${argument(service)}`;
+  return { service, files, recreate };
 }
 
 const endpointsOf = ({ NetworkSettings }: DockerContainer): Array<[string, DockerEndpoint]> =>

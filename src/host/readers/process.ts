@@ -5,7 +5,7 @@ import { identityIfVisible } from '../../base/fs/open-file-holders.ts';
 import { etcdDataDirOf, type Host, localPathIn, type ProcessView } from '../host.ts';
 import { hasMemberOpen, listPids, readProcessFile, readProcessLink } from '../processes.ts';
 import { Root } from '../root.ts';
-import { readLaunch, startsMember } from '../settings/launch.ts';
+import { type Launch, readLaunch, startsMember } from '../settings/launch.ts';
 import { isEtcdProgram } from './unit.ts';
 
 /** Returns the running members. */
@@ -13,9 +13,14 @@ export function readProcesses(root: Root): Host[] {
   return listPids(root.resolve('/proc')).flatMap((pid) => readMemberProcess(root, pid) ?? []);
 }
 
+/** Returns the member among the processes of a container. */
+export const findContainerProcess = (id: string): number | undefined =>
+  listPids().find((pid) => readProcessFile(`/proc/${pid}/cgroup`)?.includes(id) && readProcessLaunch(pid));
+
+export type ProcessLaunch = Launch & { workingDirectory: string };
+
 /** Returns undefined if the process is not a member, or its environment is hidden. */
-export function readMemberProcess(root: Root, pid: number): Host | undefined {
-  const source = root.resolve(`/proc/${pid}`);
+export function readProcessLaunch(pid: number, source = `/proc/${pid}`): ProcessLaunch | undefined {
   const wordsIn = (name: string): string[] | undefined =>
     readProcessFile(`${source}/${name}`)?.split('\0').slice(0, -1);
   const words = wordsIn('cmdline') ?? [];
@@ -29,13 +34,21 @@ export function readMemberProcess(root: Root, pid: number): Host | undefined {
     string,
     string
   >;
-  const workingDirectory = readProcessLink(`${source}/cwd`) ?? '/';
+  return { args, environment, workingDirectory: readProcessLink(`${source}/cwd`) ?? '/' };
+}
+
+/** Returns undefined if the process is not a member, or its environment is hidden. */
+export function readMemberProcess(root: Root, pid: number): Host | undefined {
+  const source = root.resolve(`/proc/${pid}`);
+  const launch = readProcessLaunch(pid, source);
+  if (!launch) return undefined;
+  const { workingDirectory } = launch;
   const viewFor = (path: string): ProcessView => ({
     root: rootOf(root, source, resolve(workingDirectory, path)),
     workingDirectory,
     mounts: [],
   });
-  const settings = readLaunch({ args, environment }, (file) => localPathIn(viewFor(file), file));
+  const settings = readLaunch(launch, (file) => localPathIn(viewFor(file), file));
   const view = viewFor(etcdDataDirOf(settings));
   return {
     kind: 'process',

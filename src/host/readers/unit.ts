@@ -318,15 +318,21 @@ export function expandWords(
   });
 }
 
-/**
- * Returns etcd and its arguments, or nothing if the line starts another program. `isPlain` is false if a shell may change
- * the arguments, the variables or the directory.
- */
-function commandOf(
+/** Returns the `ExecStart` lines of a unit. */
+export const readStartLines = (root: Root, name: string): string[] =>
+  directivesOf(root, name, filesOf(root, name)).get('ExecStart') ?? [];
+
+const commandOf = (
   line: string,
   environment: Readonly<Record<string, string>>,
-): { command: string[]; isPlain: boolean } {
-  const words = expandWords(wordsOf(line.replace(/^[-@:+!]+/, '')), environment);
+): ReturnType<typeof findEtcdCommand> =>
+  findEtcdCommand(expandWords(wordsOf(line.replace(/^[-@:+!]+/, '')), environment));
+
+/**
+ * Returns etcd and its arguments, or nothing if the words start another program. `isPlain` is false if a shell may change
+ * the arguments, the variables or the directory.
+ */
+export function findEtcdCommand(words: readonly string[]): { command: string[]; isPlain: boolean } {
   const isShell = /^(?:ba)?sh$/.test(basename(words[0] ?? '')) && words[1] === '-c';
   const script = isShell ? (words[2] ?? '').replace(SHELL_START, '').replace(REDIRECTIONS, '') : '';
   const command = isShell ? wordsOf(script) : words;

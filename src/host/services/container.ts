@@ -1,22 +1,28 @@
-/** Controls a container of Docker. A hold turns its restart policy off, and the record of the stop keeps that policy. */
+/**
+ * Controls a container. A hold turns Docker's restart policy off, and the record of the stop keeps that policy. podman has
+ * no daemon that would restart a stopped container, and cannot change a policy before version 5.1.
+ */
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
 
 type Control = ControlOf<'container'>;
 
-const stop = ({ name }: Control): ShellText[] => [sh`docker stop ${argument(name)}`];
+const run = ({ engine = 'docker', name }: Control, words: ShellText): ShellText =>
+  sh`${argument(engine)} ${words} ${argument(name)}`;
+
+const setPolicy = (control: Control, policy: string | undefined): ShellText[] =>
+  policy === undefined || control.engine === 'podman'
+    ? []
+    : [run(control, sh`update --restart ${argument(policy)}`)];
 
 export const CONTAINER_SERVICE: ServiceKind<Control> = {
-  stop,
+  stop: (control) => [run(control, sh`stop`)],
 
-  hold: (control) => [sh`docker update --restart no ${argument(control.name)}`, ...stop(control)],
+  hold: (control) => [...setPolicy(control, 'no'), run(control, sh`stop`)],
 
-  start({ name, policy }, service) {
+  start(control, service) {
     // A container that was created again during the stop has a policy of its own.
-    const saved = policy === 'no' ? service.stop?.policy : undefined;
-    return [
-      ...(saved === undefined ? [] : [sh`docker update --restart ${argument(saved)} ${argument(name)}`]),
-      sh`docker start ${argument(name)}`,
-    ];
+    const saved = control.policy === 'no' ? service.stop?.policy : undefined;
+    return [...setPolicy(control, saved), run(control, sh`start`)];
   },
 };

@@ -1,11 +1,11 @@
 /** Reads the member directories near the data directory. They can hold this member's current data, or name its former peers. */
 import { basename, dirname, join } from 'node:path';
-import { isDirectory, isReadDenied, listNames } from '../../../base/fs/directory.ts';
 import { identityIfVisible, isSameFile } from '../../../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../../format/datadir.ts';
 import { memberDatabasePath } from '../../../datadir/paths.ts';
 import { type MemberSummary, readMemberSummary } from '../../../datadir/summary.ts';
 import { dataDirOf, type Host } from '../../host.ts';
+import { listVisibleNames } from '../../root.ts';
 
 /** The directories in which kubeadm and the packages of etcd put the data directory. */
 const USUAL_PARENTS = ['/var/lib', '/var/lib/etcd'];
@@ -24,10 +24,7 @@ export interface NearbyMember {
   isGivenUp: boolean;
 }
 
-function childrenOf(path: string): string[] {
-  const isListable = identityIfVisible(path) && isDirectory(path) && !isReadDenied(path);
-  return isListable ? listNames(path).map((name) => join(path, name)) : [];
-}
+const childrenOf = (path: string): string[] => listVisibleNames(path).map((name) => join(path, name));
 
 /** Returns the other member directories beside, above and in the data directory, and in the usual places. */
 export function listNearbyMemberDirs(host: Host): string[] {

@@ -11,7 +11,7 @@ import {
   type FilePermission,
   statIfVisible,
 } from '../../access.ts';
-import { dataDirOf, type Host, hostWalDirOf } from '../../host.ts';
+import { dataDirOf, type Host, hostWalDirOf, runsInContainer } from '../../host.ts';
 import { type Account, linkAt, type UntrustedLink } from '../../root.ts';
 import type { LocalFix } from '../facts.ts';
 import type { Observation } from '../gather/observation.ts';
@@ -51,7 +51,7 @@ function listDenials({ host, pairs }: Observation, account: Account): Denial[] {
   const needs: Array<readonly [Denial['part'], FilePermission[], string[]]> = [
     ['parent', ['x'], parents.filter((path) => !directories.includes(path))],
     // A new volume belongs to root, and etcd must create its directory there.
-    ['parent', ['w'], host.kind === 'docker' && !statIfVisible(dataDir) ? [dirname(dataDir)] : []],
+    ['parent', ['w'], runsInContainer(host) && !statIfVisible(dataDir) ? [dirname(dataDir)] : []],
     ['data', ['r', 'w', 'x'], directories],
     [
       'data',

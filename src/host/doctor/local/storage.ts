@@ -11,7 +11,7 @@ import { groupMemberFiles } from '../../../datadir/file-sizes.ts';
 import { findStrayEntry, memberDatabasePath } from '../../../datadir/paths.ts';
 import { readMemberSummary } from '../../../datadir/summary.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
-import { dataDirOf, dataPlaceOf, type Host, hostWalDirOf, unmountedPaths } from '../../host.ts';
+import { dataDirOf, dataPlaceOf, type Host, hostWalDirOf, runsInContainer, unmountedPaths } from '../../host.ts';
 import { readRunningHost } from '../../machine.ts';
 import { describeMissingMount, findUnmounted } from '../../mounts.ts';
 import { listOpenFiles, readProcessFile } from '../../processes.ts';
@@ -57,7 +57,7 @@ function saveFix(pid: number | undefined): LocalFix | undefined {
 export const checkDataVolume: LocalCheck = ({ host, machine }) => ({
   proof: unmountedPaths(host, ['data-dir', 'wal-dir']),
   fix: saveFix(machine?.pid),
-  level: warningIf(host.kind === 'docker'),
+  level: warningIf(runsInContainer(host)),
 });
 
 /** etcd keeps its database and its last WAL segments open, and serves from them whatever happens to their paths. */
