@@ -2,7 +2,15 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { existsSync, lchownSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  lchownSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -172,10 +180,16 @@ test('restore refuses a peer URL from the backup whose host is a command or an o
   }
 });
 
+test('restore gives the data directory of a unit to its user', NEEDS_ROOT, async (t) => {
+  const root = hostTree(t, { ...PASSWD, ...unit('ETCD_DATA_DIR=/data'), 'b.db': sealed(buildDatabase()) });
+  await outputOf(['restore', 'b.db', '--root=.', '--data-dir=data'], root);
+  assert.equal(statSync(join(root, 'data/member/snap/db')).uid, ETCD_UID);
+});
+
 for (const part of ['member', 'member/wal', 'member/snap', 'member/snap/db']) {
   test(`doctor changes the files behind a link at ${part} only if root owns it`, NEEDS_ROOT, async (t) => {
     const root = hostTree(t, { ...PASSWD, ...unit('ETCD_DATA_DIR=/data'), 'b.db': sealed(buildDatabase()) });
-    await outputOf(['restore', 'b.db', '--root=.', '--data-dir=data'], root);
+    await outputOf(['restore', 'b.db', '--root=.', '--data-dir=data', '--owner=0:0'], root);
     const [link, target] = [join(root, 'data', part), join(root, 'private')];
     renameSync(link, target);
     symlinkSync(relative(dirname(link), target), link);

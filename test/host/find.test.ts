@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync, unlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { hostConnectionOf } from '../../src/host/certificates.ts';
-import { assertDataReachable, findHost } from '../../src/host/find.ts';
+import { assertDataReachable, findHost, findMembers } from '../../src/host/find.ts';
 import { dataDirOf, type Host } from '../../src/host/host.ts';
 import { Root } from '../../src/host/root.ts';
 import { settingText } from '../../src/host/settings/launch.ts';
@@ -358,3 +358,31 @@ for (const part of ['member', 'member/wal', 'member/snap/db'])
     symlinkSync(relative(dirname(path), join(root, 'disk')), path);
     assertDataReachable(findHost({ root }));
   });
+
+const K0S = { 'var/lib/k0s/etcd/member/snap/db': '' };
+
+test('reads a running etcd beside a distribution and an unused unit', (t) => {
+  const process = { 'proc/7/cmdline': '/bin/etcd\0--name=p\0--data-dir=/d\0', 'proc/7/environ': 'A=b\0' };
+  assert.deepEqual(summaryOf(hostIn(t, { ...K0S, ...process, [UNIT]: UNIT_TEXT })), ['process', 'p', '/d']);
+});
+
+for (const [dataDir, files] of [
+  ['/var/lib/k0s/etcd', { [UNIT]: UNIT_TEXT }],
+  ['/var/snap/k8s/common/var/lib/etcd/data', {}],
+  ['/var/lib/etcd', { 'system/secrets/etcd/x': '' }],
+  ['/bitnami/etcd/data', { 'opt/bitnami/etcd/x': '' }],
+] as const)
+  test(`finds only the data of a distribution in ${dataDir}, and no endpoint`, (t) => {
+    const host = hostIn(t, { ...files, [`${dataDir.slice(1)}/member/snap/db`]: '' });
+    assert.deepEqual([host.kind, summaryOf(host)[2]], ['distribution', dataDir]);
+    assert.throws(() => hostConnectionOf(host, []), { code: 'host.unresolved' });
+  });
+
+test('takes installations for several members only if each has data of its own', (t) => {
+  const membersWith = (dataDir: string): Host[] =>
+    findMembers({
+      root: hostTree(t, { [MANIFEST]: POD, ...ENABLED, 'etc/default/etcd': `ETCD_DATA_DIR=${dataDir}` }),
+    });
+  assert.equal(membersWith('/other').length, 2);
+  assert.throws(() => membersWith('/mnt/restored/sub'), { code: 'host.several' });
+});

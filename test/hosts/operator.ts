@@ -21,6 +21,7 @@ export interface Report {
   verdict: keyof typeof EXIT_CODES;
   cause: Cause | null;
   risks: Cause[];
+  installations: { name: string; state: string }[];
   steps: { text: string; commands: string[] }[];
 }
 

@@ -129,7 +129,7 @@ test('ends a service command of a confirmed plan at Ctrl-C', async (t) => {
 });
 
 test('asks Docker again if a hangup has ended the question', async (t) => {
-  const directory = writeProgram(t, `writeReport(inspectVolumes(['data'])[0].Name);`);
+  const directory = writeProgram(t, `writeReport(inspectVolumes('docker', ['data'])[0].Name);`);
   const docker = `#!/bin/sh
     [ -e asked ] || { : >asked; kill -HUP 0; }
     echo '[{"Name": "data"}]'`;

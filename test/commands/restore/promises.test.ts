@@ -211,19 +211,24 @@ test('restore writes private files, and the WAL to --wal-dir', async (t) => {
   assert.equal(statSync(folder.path(FIRST_SEGMENT)).size, 64_000_000);
 });
 
-test('restore takes the owner from --owner, the target or the input member', NEEDS_ROOT, async (t) => {
-  const folder = new Folder(t);
-  mkdirSync(folder.path('empty'));
-  folder.setOwner('empty', 3, 4);
-  folder.setOwner('data', 5, 6);
-  await folder.run(`restore ${ALONE} --owner 1:2`);
-  await folder.run('restore backup.db --data-dir empty');
-  await folder.run('restore data --data-dir copy');
-  assert.deepEqual(
-    ['out', 'empty', 'copy'].flatMap((name) => folder.owners(name)),
-    ['1:2', '3:4', '5:6'],
-  );
-});
+test(
+  'restore takes the owner from --owner, the target, the input member or the old directory',
+  NEEDS_ROOT,
+  async (t) => {
+    const folder = new Folder(t);
+    mkdirSync(folder.path('empty'));
+    folder.setOwner('empty', 3, 4);
+    folder.setOwner('data', 5, 6);
+    await folder.run(`restore ${ALONE} --owner 1:2`);
+    await folder.run('restore backup.db --data-dir empty');
+    await folder.run('restore data --data-dir copy');
+    await folder.run('restore backup.db --data-dir next --old-data-dir data');
+    assert.deepEqual(
+      ['out', 'empty', 'copy', 'next'].flatMap((name) => folder.owners(name)),
+      ['1:2', '3:4', '5:6', '5:6'],
+    );
+  },
+);
 
 test('restore writes nothing in a dry run', async (t) => {
   const folder = new Folder(t);

@@ -333,6 +333,14 @@ describe('the owner', NEEDS_ROOT, () => {
     assert.deepEqual(owners(target.dataDir), ['1234:2345']);
   });
 
+  test('is that of the old directory for all members', async (t) => {
+    const dir = scratch(t);
+    const old = copyFixture(dir, '3.6', 'old');
+    chownSync(old, 1234, 2345);
+    await restore({ allMembers: dir }, plainContext(), { oldDataDir: [old] });
+    assert.deepEqual(owners(join(dir, 'b.etcd')), ['1234:2345']);
+  });
+
   test('can be given', async (t) => {
     const dir = scratch(t);
     const given = { owner: { uid: 42, gid: 43 } };

@@ -61,7 +61,7 @@ for (const name of Object.keys(NEEDS) as NeedName[])
 test('lets no text of the facts become a command, or a part of one', () => {
   const hostile = '     $(boom)\n     boom; `boom`';
   const textFields =
-    /^(?:name|url|problem|unit|manifest|parkedPath|source|settingsPlace|dataDir|walDir|root|clientUrl|path|from|to|certDir|version|obstacle|untrustedPath|unobserved|lastError|duplicateUrl|deadUrl|\d+)$/;
+    /^(?:name|url|problem|unit|manifest|parkedPath|source|settingsPlace|dataDir|walDir|backupDir|recreate|dataOnlyHint|root|clientUrl|path|from|to|certDir|version|obstacle|untrustedPath|unobserved|lastError|duplicateUrl|deadUrl|\d+)$/;
   const isId = (text: string): boolean => /^[\da-f]{12,16}$/.test(text);
   for (const { name, json } of STATES) {
     const changed: unknown = JSON.parse(json, (key, value: unknown) =>
@@ -71,7 +71,7 @@ test('lets no text of the facts become a command, or a part of one', () => {
     for (const line of lines.filter((one) => /^ {5}\S/.test(one))) {
       assert.match(
         line,
-        /^ {5}(?:etcdkit|systemctl|docker|kubeadm|mv|mkdir|cp|flock|sleep|chown|chgrp|chmod) /,
+        /^ {5}(?:etcdkit|systemctl|docker|podman|kubeadm|mv|mkdir|cp|flock|sleep|chown|chgrp|chmod) /,
         name,
       );
       assert.doesNotMatch(line.replaceAll(/'[^']*'/g, ''), /boom/, name);

@@ -2,10 +2,11 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DockerContainer } from '../../../src/host/docker.ts';
-import { dataDirOf, type Host, settingPath } from '../../../src/host/host.ts';
-import { containerHostsOf, type DockerState } from '../../../src/host/readers/container.ts';
+import { matchesInstallation } from '../../../src/host/find.ts';
+import { dataDirOf, type Host, lacksSettings, settingPath } from '../../../src/host/host.ts';
+import { containerHostsOf, type DockerState, isSidecar } from '../../../src/host/readers/container.ts';
 import { Root } from '../../../src/host/root.ts';
-import { startCommands } from '../../../src/host/service.ts';
+import { holdCommands, startCommands, stopCommands } from '../../../src/host/service.ts';
 import { hostTree } from '../../support/host-trees.ts';
 import { scratch } from '../../support/scratch.ts';
 
@@ -52,7 +53,10 @@ function container(name: string, changes: Changes = {}): DockerContainer {
 
 function hostsOf(path: string, containers: DockerContainer[], state: Partial<DockerState> = {}): Host[] {
   const interfaces = [{ address: '172.18.0.1', cidr: '172.18.0.1/16' }];
-  return containerHostsOf({ containers, volumes: [], interfaces, ...state }, new Root(path));
+  return containerHostsOf(
+    { engine: 'docker', running: new Map(), containers, volumes: [], interfaces, ...state },
+    new Root(path),
+  );
 }
 
 test("reads the variables, the volume and the user of Bitnami's image", (t) => {
@@ -138,4 +142,58 @@ test('returns to the recorded restart policy, unless the container has a new one
   const held = { HostConfig: { RestartPolicy: { Name: 'no', MaximumRetryCount: 0 } } };
   assert.deepEqual(startOf(held), ['docker update --restart always a', 'docker start a']);
   assert.deepEqual(startOf({}), ['docker start a']);
+});
+
+const SCRIPT = { Path: '/start.sh', Args: [] };
+
+test('reads a plain line of a shell, also while its container is stopped', (t) => {
+  const root = scratch(t);
+  const Args = ['-c', 'exec etcd --data-dir /data/a'];
+  const [host] = hostsOf(root, [container('a', { ...STOPPED, Path: '/bin/sh', Args })]);
+  assert.deepEqual([dataDirOf(host!), host!.unresolved], [join(root, 'volumes/v/a'), undefined]);
+});
+
+test('takes the settings behind a script from its process, and the rest from the engine', (t) => {
+  const root = scratch(t);
+  const running = new Map([['id-a', { args: ['--name=p'], environment: {}, workingDirectory: '/data' }]]);
+  const [host] = hostsOf(root, [container('a', SCRIPT)], { running });
+  assert.deepEqual(
+    [host!.source, dataDirOf(host!), stopCommands(host!.service!.control)],
+    ['a', join(root, 'volumes/v/p.etcd'), ['docker stop a']],
+  );
+});
+
+test('finds the data behind a stopped script, unless another container owns it', (t) => {
+  const root = hostTree(t, { 'volumes/v/own/member/snap/db': '' });
+  const [script, owner] = hostsOf(root, [
+    container('a', { ...STOPPED, ...SCRIPT }),
+    container('b', { Args: ['--data-dir=/data/own'] }),
+  ]) as [Host, Host];
+  assert.deepEqual([dataDirOf(script), lacksSettings(script)], [join(root, 'volumes/v/own'), true]);
+  assert.deepEqual([isSidecar(script, [script]), isSidecar(script, [script, owner])], [false, true]);
+});
+
+test('controls a container of podman through podman, unless a unit manages it', (t) => {
+  const hostWith = (Labels: Record<string, string>): Host =>
+    hostsOf(scratch(t), [container('a', { Name: 'a', Config: { Labels } })], { engine: 'podman' })[0]!;
+  const { service, root } = hostWith({});
+  assert.deepEqual(holdCommands(service!.control, root, 'stop'), ['podman stop a']);
+  assert.match(hostWith({ PODMAN_SYSTEMD_UNIT: 'db.service' }).unmanaged!, /^db.service manages/);
+});
+
+test('selects a container by its service, and names its Compose file', (t) => {
+  const labels = {
+    project: 'app',
+    service: 'db',
+    'project.config_files': 'c.yml',
+    'project.working_dir': '/app',
+  };
+  const Labels = Object.fromEntries(
+    Object.entries(labels).map(([key, text]) => [`com.docker.compose.${key}`, text]),
+  );
+  const [host] = hostsOf(scratch(t), [container('app-db-1', { Config: { Labels } })]);
+  assert.deepEqual(
+    [matchesInstallation(host!, 'db'), host!.compose?.recreate],
+    [true, 'docker compose -p app -f /app/c.yml up --no-start db'],
+  );
 });

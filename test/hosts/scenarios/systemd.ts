@@ -1,5 +1,6 @@
 /** Scenarios on three hosts with Debian's etcd under systemd. */
 import assert from 'node:assert/strict';
+import { OLD_KEY } from '../cluster.ts';
 import { assertManualStep } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import {
@@ -52,6 +53,26 @@ const expiredCertificates: Scenario = {
       await host.run('issue_certificate 365');
     }
     await operator.follow(...cluster.hosts);
+  },
+};
+
+const distribution: Scenario = {
+  name: 'distribution',
+  title: 'reads a process of k0s beside an unused unit, and its data once it has ended',
+  async run({ h3 }, operator) {
+    const data = '/var/lib/k0s/etcd';
+    await h3.run(`systemctl -q disable --now etcd; mkdir /var/lib/k0s; mv $DATA_DIR ${data}`);
+    await h3.run(
+      `systemd-run -q -u k0s --uid etcd -p EnvironmentFile=$SETTINGS etcd --name h3 --data-dir ${data}`,
+    );
+    await h3.waitUntil('is_serving');
+    assert.deepEqual((await operator.diagnose(h3)).risks, []);
+    await expectSuccess(operator, h3, 'etcdkit backup of-k0s && etcdkit ctl --host member list');
+    await h3.run(`systemctl stop k0s; cp -a ${data} $DATA_DIR.saved`);
+    assert.equal((await operator.diagnose(h3)).verdict, 'undecided');
+    await h3.run(`DATA_DIR=${data} zero_pages ${OLD_KEY}`);
+    assertManualStep(await operator.expectCause(h3, 'database-damaged'));
+    await h3.run('rm -r /var/lib/k0s; mv $DATA_DIR.saved $DATA_DIR; systemctl -q enable --now etcd');
   },
 };
 
@@ -124,6 +145,7 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   slowDisk,
   expiredCertificates,
   powerCut,
+  distribution,
   replaceUnconfirmed,
   replaceWithoutQuorum,
   zeroedPage,

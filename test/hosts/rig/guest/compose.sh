@@ -1,4 +1,5 @@
 # Installs, controls and breaks three members in one project of Compose. These functions run on h1, for MEMBER.
+# With MEMBER=all, etcdkit selects none.
 source /rig/guest/member.sh
 
 MEMBER=${MEMBER:-h1}
@@ -6,6 +7,7 @@ CONTAINER=app_${MEMBER}_1
 DATA_DIR=/var/lib/docker/volumes/app_$MEMBER/_data/data
 SETTINGS=~/app/docker-compose.yml
 SELECTION=(--installation "$CONTAINER")
+[ "$MEMBER" != all ] || SELECTION=()
 ETCD_USER=1001
 
 # Selects this member. Pasted commands run in another shell, and must select it themselves.
@@ -30,6 +32,8 @@ install_project() {
   local name
   mkdir -p /etc/docker ~/app
   echo '{"exec-opts": ["native.cgroupdriver=cgroupfs"]}' >/etc/docker/daemon.json
+  # The hosts have no cgroup controllers.
+  printf '[containers]\npids_limit = 0\n' >/etc/containers/containers.conf
   systemctl -q enable --now containerd docker
   quietly docker load -i /rig/images/etcd.tar
   echo services: >"$SETTINGS"
@@ -57,6 +61,20 @@ END
   compose up --no-start
   chown "$ETCD_USER" /var/lib/docker/volumes/app_*/_data
   compose start
+}
+
+# Imports an image with etcd and a shell into an engine. Its script start.sh runs etcd as a child.
+import_shell_image() {
+  local root library
+  root=$(mktemp -d)
+  install -D /rig/bin/etcd "$root/bin/etcd"
+  install /usr/bin/busybox "$root/bin/sh"
+  printf '#!/bin/sh\netcd --name "$HOSTNAME" "$@" &\ntrap "kill $!; wait; exit" TERM\nwait $!\n' >"$root/start.sh"
+  chmod 755 "$root" "$root/start.sh"
+  for library in $(ldd /rig/bin/etcd | grep -oP '\s\K/[^ ]*'); do
+    install -D "$library" "$root$library"
+  done
+  tar -C "$root" -c . | quietly "$1" import - localhost/shell:latest
 }
 
 ctl() {

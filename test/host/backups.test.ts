@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { findBackupDir } from '../../src/host/backups.ts';
+import { findHost } from '../../src/host/find.ts';
+import { hostTree, UNIT_TEXT } from '../support/host-trees.ts';
+import { projectRoot } from '../support/project.ts';
+
+const JOB = readFileSync(join(projectRoot(), 'packaging/nightly/etcdkit-backup.service'), 'utf8');
+const UNIT = { 'lib/systemd/system/etcd.service': UNIT_TEXT };
+const MOVED_JOB = {
+  'etc/systemd/system/etcdkit-backup.service': JOB.replaceAll('/var/backups/etcd', '/srv/b'),
+};
+const K3S = 'var/lib/rancher/k3s/server/db';
+
+for (const [expected, files] of [
+  ['/srv/b', { ...UNIT, ...MOVED_JOB, 'srv/b/a.db': '', 'var/backups/etcd/a.db': '' }],
+  ['/var/backups/etcd', { ...UNIT, 'var/backups/etcd/a.db': '' }],
+  [`/${K3S}/snapshots`, { [`${K3S}/etcd/config`]: `data-dir: /${K3S}/etcd`, [`${K3S}/snapshots/a`]: '' }],
+  [undefined, { ...UNIT, ...MOVED_JOB }],
+] as const)
+  test(`finds the backups of a host in ${expected ?? 'no missing folder'}`, (t) => {
+    const root = hostTree(t, files);
+    assert.equal(findBackupDir(findHost({ root }))?.slice(root.length), expected);
+  });
