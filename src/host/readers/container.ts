@@ -33,8 +33,10 @@ import {
 import type { Account, Root } from '../root.ts';
 import { type EtcdSettings, type Launch, readLaunch, startsMember } from '../settings/launch.ts';
 import { findContainerProcess, type ProcessLaunch, readProcessLaunch } from './process.ts';
-import { findEtcdCommand, isEtcdProgram, launcherOfUnit } from './unit.ts';
+import { findEtcdCommand, isEtcdProgram, launcherOfUnit, listEnabledUnits } from './unit.ts';
 
+/** This unit starts even a stopped container if its restart policy is `always`. */
+const PODMAN_RESTART_UNIT = 'podman-restart.service';
 /** The exit codes after `docker stop`. */
 const STOP_CODES = [0, 137, 143];
 const SHELL_WITH_ETCD = /(?:^|[\s;&(/])etcd(?:\s+-|\s*$)/;
@@ -191,12 +193,17 @@ function hostOf(container: DockerContainer, launch: ContainerLaunch, state: Engi
   const launcher = launcherOfUnit(root);
   // podman-compose names a unit that need not exist.
   const unit = host.compose ? undefined : labelOf(container, 'PODMAN_SYSTEMD_UNIT');
+  const startsAtBoot =
+    engine === 'podman' &&
+    HostConfig.RestartPolicy.Name === 'always' &&
+    listEnabledUnits(root).includes(PODMAN_RESTART_UNIT);
   const unmanaged = [
     unmountedPaths(host, ['data-dir', 'wal-dir'])[0],
     hidden && `${engine} shows ${hidden} only while the container runs`,
     HostConfig.AutoRemove && `${engine} removes its container at a stop`,
     labelOf(container, 'com.docker.swarm.task.id') && 'Swarm manages its container',
     unit && `${unit} manages its container`,
+    startsAtBoot && `${PODMAN_RESTART_UNIT} is enabled, and would undo a stop at the next boot`,
     launcher?.program.startsWith(engine) && `${launcher.source} manages its container`,
   ].find((reason) => typeof reason === 'string');
   const override = isBitnami ? "the entry point of Bitnami's image" : origin && 'a script as its entry point';

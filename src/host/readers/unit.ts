@@ -31,16 +31,21 @@ const ASSIGNMENT =
 /** Returns whether a word names the program etcd, as in `/opt/bin/etcd-3.6`. */
 export const isEtcdProgram = (word: string): boolean => /^etcd(?:-v?[\d.]+)?$/.test(basename(word));
 
+/** Returns the names of the units that another one wants. */
+export function listEnabledUnits(root: Root): string[] {
+  const [own] = DIRECTORIES as [string];
+  return root
+    .list(own)
+    .filter((name) => name.endsWith('.wants'))
+    .flatMap((name) => root.list(`${own}/${name}`));
+}
+
 /** Returns the units that start a member, and whether each is enabled. */
 export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
   const names = DIRECTORIES.flatMap((directory) => root.list(directory)).filter((name) =>
     /^etcd[^@]*\.service$/.test(name),
   );
-  const [own] = DIRECTORIES as [string];
-  const wanted = root
-    .list(own)
-    .filter((name) => name.endsWith('.wants'))
-    .flatMap((name) => root.list(`${own}/${name}`));
+  const wanted = listEnabledUnits(root);
   const instances = wanted.filter((name) => /^etcd[^@]*@.+\.service$/.test(name));
   const aliases = aliasesOf(root);
   const unitOf = (name: string): string => aliases.get(name) ?? name;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DockerContainer } from '../../../src/host/docker.ts';
@@ -179,6 +180,15 @@ test('controls a container of podman through podman, unless a unit manages it', 
   const { service, root } = hostWith({});
   assert.deepEqual(holdCommands(service!.control, root, 'stop'), ['podman stop a']);
   assert.match(hostWith({ PODMAN_SYSTEMD_UNIT: 'db.service' }).unmanaged!, /^db.service manages/);
+});
+
+test('does not control a container that podman would start at a boot', (t) => {
+  const root = scratch(t);
+  const HostConfig = { RestartPolicy: { Name: 'always', MaximumRetryCount: 0 } };
+  const read = (): Host => hostsOf(root, [container('a', { HostConfig })], { engine: 'podman' })[0]!;
+  assert.equal(read().unmanaged, undefined);
+  mkdirSync(`${root}/etc/systemd/system/default.target.wants/podman-restart.service`, { recursive: true });
+  assert.match(read().unmanaged!, /^podman-restart.service is enabled/);
 });
 
 test('selects a container by its service, and names its Compose file', (t) => {

@@ -11,7 +11,14 @@ import { groupMemberFiles } from '../../../datadir/file-sizes.ts';
 import { findStrayEntry, memberDatabasePath } from '../../../datadir/paths.ts';
 import { readMemberSummary } from '../../../datadir/summary.ts';
 import { EMPTY_STORE_REVISION } from '../../../store/mvcc/newest-revision.ts';
-import { dataDirOf, dataPlaceOf, type Host, hostWalDirOf, runsInContainer, unmountedPaths } from '../../host.ts';
+import {
+  dataDirOf,
+  dataPlaceOf,
+  type Host,
+  hostWalDirOf,
+  runsInContainer,
+  unmountedPaths,
+} from '../../host.ts';
 import { readRunningHost } from '../../machine.ts';
 import { describeMissingMount, findUnmounted } from '../../mounts.ts';
 import { listOpenFiles, readProcessFile } from '../../processes.ts';
