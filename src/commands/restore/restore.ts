@@ -283,7 +283,9 @@ async function restoreSource(
   const planned = given ?? (await planTargets(path, request, context));
   const plan = await makePlan({ ...planned, source, oldMembers, unstarted }, options, context);
   const owner = options.owner ?? readOldOwner(plan, options);
-  const result = options.dryRun ? await rehearsePlan(plan) : await build(plan, { ...options, owner }, context);
+  const result = options.dryRun
+    ? await rehearsePlan(plan)
+    : await build(plan, { ...options, owner }, context);
   if (!options.dryRun) logPaths('restored', path, plan.locals, options, context);
   const report = summarize(plan, result, options, began);
   for (const key of result.zeroedKeys)
