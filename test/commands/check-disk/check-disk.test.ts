@@ -1,17 +1,29 @@
 import assert from 'node:assert/strict';
-import { closeSync, mkdirSync, openSync, readdirSync, statfsSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import fs, { closeSync, mkdirSync, openSync, readdirSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import test, { type TestContext } from 'node:test';
 import { TMPFS_MAGIC } from '../../../src/base/fs/lock.ts';
 import { checkDisk } from '../../../src/commands/check-disk/check-disk.ts';
 import { diskText } from '../../../src/commands/check-disk/print.ts';
 import { type Context, plainContext } from '../../../src/context.ts';
+import { needsLinux } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
-const skip = statfsSync(tmpdir()).type === TMPFS_MAGIC && 'the temporary directory is in memory';
+const EXT4_MAGIC = 0xef53;
 /** Other tests run members on this file system. */
 const OPTIONS = { allowRunning: true, duration: 1000 };
+
+/** Returns a new directory whose file system has this type and this many free blocks. */
+function folderOn(t: TestContext, type = EXT4_MAGIC, bavail = 1e6): string {
+  const { mock } = t.mock.method(fs, 'statfsSync', () => ({ type, bavail, bsize: 4096 }));
+  syncBuiltinESMExports();
+  t.after(() => {
+    mock.restore();
+    syncBuiltinESMExports();
+  });
+  return scratch(t);
+}
 
 /** Returns a context whose clock advances only in a sync, by the milliseconds that `timeOf` returns for it. */
 function withSyncTimes(t: TestContext, timeOf: (index: number) => number): Context {
@@ -21,8 +33,8 @@ function withSyncTimes(t: TestContext, timeOf: (index: number) => number): Conte
   return { ...context, disk: { ...context.disk, dataSync: () => void (now += timeOf(count++)) } };
 }
 
-test('passes a disk with one slow sync in a hundred, and leaves nothing behind', { skip }, async (t) => {
-  const folder = scratch(t);
+test('passes a disk with one slow sync in a hundred, and leaves nothing behind', async (t) => {
+  const folder = folderOn(t);
   const context = withSyncTimes(t, (index) => (index % 100 === 0 ? 101 : 1));
   assert.deepEqual(await checkDisk(folder, OPTIONS, context), {
     path: folder,
@@ -39,24 +51,24 @@ test('passes a disk with one slow sync in a hundred, and leaves nothing behind',
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test('fails a disk with two slow syncs in a hundred', { skip }, async (t) => {
+test('fails a disk with two slow syncs in a hundred', async (t) => {
   const context = withSyncTimes(t, (index) => (index % 50 === 0 ? 11 : 1));
-  const result = await checkDisk(scratch(t), OPTIONS, context);
+  const result = await checkDisk(folderOn(t), OPTIONS, context);
   assert.match(diskText(result), /: TOO SLOW for etcd\n.* took up to 11\.00 ms, and the limit is 10 ms\n/);
 });
 
-test('makes enough writes for a verdict, however short the duration is', { skip }, async (t) => {
-  for (const [syncMs, writeCount] of [
-    [1, 100],
-    [2000, 10],
-  ] as const) {
-    const context = withSyncTimes(t, () => syncMs);
-    assert.equal((await checkDisk(scratch(t), { ...OPTIONS, duration: 1 }, context)).writeCount, writeCount);
-  }
+test('makes enough writes for a verdict, however short the duration is', async (t) => {
+  const folder = folderOn(t);
+  let syncMs = 1;
+  const context = withSyncTimes(t, () => syncMs);
+  const options = { ...OPTIONS, duration: 1 };
+  assert.equal((await checkDisk(folder, options, context)).writeCount, 100);
+  syncMs = 2000;
+  assert.equal((await checkDisk(folder, options, context)).writeCount, 10);
 });
 
-test('removes its file after an interruption', { skip }, async (t) => {
-  const folder = scratch(t);
+test('removes its file after an interruption', async (t) => {
+  const folder = folderOn(t);
   const controller = new AbortController();
   const context = withSyncTimes(t, (index) => {
     if (index === 3) controller.abort();
@@ -68,19 +80,23 @@ test('removes its file after an interruption', { skip }, async (t) => {
   assert.deepEqual(readdirSync(folder), []);
 });
 
-test(
-  'refuses the file system of a running member',
-  { skip: skip || process.platform !== 'linux' },
-  async (t) => {
-    const [member, other] = [scratch(t), scratch(t)];
-    mkdirSync(join(member, 'snap'));
-    const fd = openSync(join(member, 'snap/db'), 'w');
-    t.after(() => closeSync(fd));
-    await assert.rejects(checkDisk(other, {}, plainContext()), { code: 'disk.in-use' });
-    assert.deepEqual(readdirSync(other), []);
-  },
-);
+test('refuses the file system of a running member', needsLinux(), async (t) => {
+  const [member, other] = [scratch(t), folderOn(t)];
+  mkdirSync(join(member, 'snap'));
+  const fd = openSync(join(member, 'snap/db'), 'w');
+  t.after(() => closeSync(fd));
+  await assert.rejects(checkDisk(other, {}, plainContext()), { code: 'disk.in-use' });
+  assert.deepEqual(readdirSync(other), []);
+});
 
-test('refuses a file system in memory', { skip: process.platform !== 'linux' }, async () => {
-  await assert.rejects(checkDisk('/dev/shm', OPTIONS, plainContext()), { code: 'disk.in-memory' });
+test('refuses a file system in memory', async (t) => {
+  await assert.rejects(checkDisk(folderOn(t, TMPFS_MAGIC), OPTIONS, plainContext()), {
+    code: 'disk.in-memory',
+  });
+});
+
+test('refuses a nearly full file system', async (t) => {
+  await assert.rejects(checkDisk(folderOn(t, EXT4_MAGIC, 100), OPTIONS, plainContext()), {
+    code: 'io.no-space',
+  });
 });
