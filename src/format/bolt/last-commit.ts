@@ -1,5 +1,5 @@
 /** Checks the pages that the last commit has written. It reads a few pages for each of them, whatever the size of the file. */
-import { ignoreDamage } from '../../errors.ts';
+import { CorruptError, ignoreDamage } from '../../errors.ts';
 import { type KeyBounds, PageChecker } from './check.ts';
 import { BoltFile } from './file.ts';
 import { withOlderMeta } from './meta.ts';
@@ -23,7 +23,8 @@ class NewPageChecker extends PageChecker {
       const bucket = this.#older.bucket(this.bucket);
       return bucket !== undefined && this.#older.isOnPath(bucket, firstKey, id);
     } catch (error) {
-      // A commit that never finished can have reused the pages of the older tree.
+      // A commit that never finished can have reused the pages of the older tree, but cannot have shortened the file.
+      if (error instanceof CorruptError && error.code === 'io.short-read') throw error;
       return ignoreDamage(error) ?? false;
     }
   }
