@@ -1,8 +1,7 @@
 /** Accounts for every file of a member by its use. It opens no file. */
 import { realpathSync } from 'node:fs';
 import { relative } from 'node:path';
-import { pathExists, treeSize } from '../base/fs/directory.ts';
-import { isWithin } from '../base/fs/staging.ts';
+import { isWithin, pathExists, treeSize } from '../base/fs/directory.ts';
 import { type EntryKind, listDataDir } from '../format/datadir.ts';
 
 /** `unused` is a leftover, or a file that etcd has not written. */

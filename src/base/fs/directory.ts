@@ -9,7 +9,7 @@ import {
   type Stats,
   statSync,
 } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { dirname, join, relative, resolve, sep } from 'node:path';
 import { ioError } from './io-error.ts';
 
 /** Returns the sorted names in a directory, or an empty list if it does not exist. Throws `io.` errors. */
@@ -61,6 +61,11 @@ export function isFile(path: string): boolean {
 export function entrySize(path: string): number {
   const stat = lstatSync(path, { throwIfNoEntry: false });
   return !stat || stat.isDirectory() ? 0 : stat.size;
+}
+
+/** Returns whether `path` is below `directory`. Both must be absolute. */
+export function isWithin(path: string, directory: string): boolean {
+  return path.startsWith(directory.endsWith(sep) ? directory : directory + sep);
 }
 
 /** Returns the size of a file or a directory tree. Does not follow links. */

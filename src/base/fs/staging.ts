@@ -8,7 +8,7 @@
 import { existsSync, fstatSync, lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { ToolError } from '../../errors.ts';
-import { entryAt } from './directory.ts';
+import { entryAt, isWithin } from './directory.ts';
 import { type Disk, type Owner, writeSynced } from './disk.ts';
 import { ioError } from './io-error.ts';
 import { type Lock, lockExclusive, type LockOptions } from './lock.ts';
@@ -364,11 +364,6 @@ export function freeSpace(directory: string): number {
   } catch (error) {
     throw ioError(error, { operation: 'open', path: directory });
   }
-}
-
-/** Returns whether `path` is below `directory`. Both must be absolute. */
-export function isWithin(path: string, directory: string): boolean {
-  return path.startsWith(directory.endsWith(sep) ? directory : directory + sep);
 }
 
 /** Removes a file or a tree, if it exists. Does not follow symbolic links. */

@@ -1,9 +1,8 @@
 /** The files that `backup` stores with the database, and those that a kubeadm host should add. */
 import { readFileSync, type Stats, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { isFile, listNames } from '../../base/fs/directory.ts';
+import { isFile, isWithin, listNames } from '../../base/fs/directory.ts';
 import { ioError } from '../../base/fs/io-error.ts';
-import { isWithin } from '../../base/fs/staging.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { ToolError, UsageError } from '../../errors.ts';

@@ -1,8 +1,7 @@
 /** The conditions of `member install`: the restored directory, this host, the old revision, and the peers. */
 import { readdirSync, statfsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isDirectory, isFile, listNames, resolveLinks } from '../../base/fs/directory.ts';
-import { isWithin } from '../../base/fs/staging.ts';
+import { isDirectory, isFile, isWithin, listNames, resolveLinks } from '../../base/fs/directory.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { describeUnusableKeys, type KubeNeeds } from '../../check/kube-needs.ts';

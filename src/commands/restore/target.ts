@@ -1,9 +1,9 @@
 /** The target directories of a restore, and the checks that they are empty, writable and have enough space. */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { entryAt, nearestExisting } from '../../base/fs/directory.ts';
+import { entryAt, isWithin, nearestExisting } from '../../base/fs/directory.ts';
 import { ioError } from '../../base/fs/io-error.ts';
-import { freeSpace, isWithin } from '../../base/fs/staging.ts';
+import { freeSpace } from '../../base/fs/staging.ts';
 import { isTemporaryName } from '../../base/fs/temporary-name.ts';
 import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';

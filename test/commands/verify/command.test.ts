@@ -9,6 +9,7 @@ import { changeValue, HOUR_MS, writeBackup } from '../../support/backup-series.t
 import { runCommand } from '../../support/command.ts';
 import { fixture } from '../../support/fixtures.ts';
 import { encrypted, IDENTITY, writeFiles } from '../../support/layouts.ts';
+import { NEEDS_LOCKS } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
@@ -97,7 +98,7 @@ test('passes on the limit of the ratio, which applies only beyond a GiB', () => 
   assert.deepEqual(readChecks({ maxRatio: 2 }).limits, { ratioMax: 2 });
 });
 
-test('names the version after migrate, and offers no older one', async (t) => {
+test('names the version after migrate, and offers no older one', NEEDS_LOCKS, async (t) => {
   const directory = scratch(t);
   await runCommand(['restore', BACKUP, '--data-dir', 'd'], { directory });
   await runCommand(['migrate', '--data-dir', 'd', '--target-version', '3.7'], { directory });
