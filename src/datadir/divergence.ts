@@ -53,13 +53,12 @@ function hasPeers(member: MemberState): boolean {
   );
 }
 
-/** Returns whether the v2 store of etcd 3.5 may hold user data at the last applied entry. */
+/** Returns whether the v2 store of etcd 3.5 may hold user data. After a kill, v2 requests can look unapplied. */
 function hasV2Data(member: MemberState): boolean {
   const start = startIndex('3.5', member);
   if (typeof start === 'string') return false;
-  const applied = member.schema.consistentIndex ?? 0;
   return (
     snapAt(start, member)?.store?.examplePath !== undefined ||
-    member.log.customIndexes.some((index) => index > start && index <= applied)
+    member.log.customIndexes.some((index) => index > start)
   );
 }

@@ -1,13 +1,13 @@
 /** Accounts for every file of a member by its use. It opens no file. */
 import { realpathSync } from 'node:fs';
-import { relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { isWithin, pathExists, treeSize } from '../base/fs/directory.ts';
 import { type EntryKind, listDataDir } from '../format/datadir.ts';
 
 /** `unused` is a leftover, or a file that etcd has not written. */
-export type FileUse = 'database' | 'wal' | 'snapshots' | 'unused';
+export type FileUse = 'database' | 'wal' | 'snapshots' | 'received' | 'unused';
 
-/** The files that have one use, or a single unused file or directory. */
+/** The files that have one use, or unused ones with one name or pattern. */
 export interface FileGroup {
   /** A fixed name, or the path of an unused entry from the directory that was listed. */
   name: string;
@@ -22,7 +22,15 @@ const USED: Partial<Record<EntryKind, Pick<FileGroup, 'name' | 'use'>>> = {
   segment: { name: 'WAL', use: 'wal' },
   'next-segment': { name: 'WAL', use: 'wal' },
   snapshot: { name: 'raft snapshots', use: 'snapshots' },
-  'received-database': { name: 'raft snapshots', use: 'snapshots' },
+  'received-database': { name: 'databases from the leader (*.snap.db)', use: 'received' },
+};
+
+/** The leftovers that accumulate, with the shell pattern that names them together. */
+const PATTERNS: Partial<Record<EntryKind, string>> = {
+  'defrag-rest': 'db.tmp*',
+  'receive-rest': 'tmp*',
+  'broken-segment': '*.wal.broken',
+  'broken-snapshot': '*.snap.broken',
 };
 
 /**
@@ -40,8 +48,9 @@ export function groupMemberFiles(directory: string, walDir: string | undefined):
     // A LevelDB is a directory.
     const used = path === databasePath ? USED.database : USED[kind];
     if (!used && leadsTo(path, usedPaths)) continue;
-    const name = used?.name ?? relative(directory, path);
-    const key = used ? name : path;
+    const pattern = PATTERNS[kind];
+    const name = used?.name ?? relative(directory, pattern ? join(dirname(path), pattern) : path);
+    const key = `${used?.use}: ${name}`;
     const group = groups.get(key) ?? { name, use: used?.use ?? 'unused', path, sizeBytes: 0 };
     group.sizeBytes += isDirectory || !used ? treeSize(path) : sizeBytes;
     groups.set(key, group);

@@ -11,6 +11,7 @@ const SIZES = {
   [`data/member/snap/${NAME}.snap`]: 2,
   'data/member/snap/0000000000000009.snap.db': 4,
   'data/member/snap/db.tmp.7': 8,
+  'data/member/snap/db.tmp.8': 3,
   [`data/member/wal/${NAME}.wal`]: 16,
   'data/member/wal/0.tmp': 32,
   [`data/member/wal/${NAME}.wal.broken`]: 64,
@@ -34,10 +35,11 @@ function rowsOf(folder: string, walDir?: string): unknown[] {
 test('counts every file once, and names those that etcd does not use', (t) => {
   assert.deepEqual(rowsOf(scratch(t)), [
     ['member.old', 'unused', 384],
-    [`member/wal/${NAME}.wal.broken`, 'unused', 64],
+    ['member/wal/*.wal.broken', 'unused', 64],
     ['WAL', 'wal', 48],
-    ['member/snap/db.tmp.7', 'unused', 8],
-    ['raft snapshots', 'snapshots', 6],
+    ['member/snap/db.tmp*', 'unused', 11],
+    ['databases from the leader (*.snap.db)', 'received', 4],
+    ['raft snapshots', 'snapshots', 2],
     ['database', 'database', 1],
   ]);
 });

@@ -68,9 +68,9 @@ export function isWithin(path: string, directory: string): boolean {
   return path.startsWith(directory.endsWith(sep) ? directory : directory + sep);
 }
 
-/** Returns the size of a file or a directory tree. Does not follow links. */
+/** Returns the size of a file or a directory tree. Does not follow links. A hidden directory, such as `lost+found`, counts as 0. */
 export function treeSize(path: string): number {
-  if (!isRealDirectory(path)) return entrySize(path);
+  if (!isRealDirectory(path) || isReadDenied(path)) return entrySize(path);
   return listNames(path).reduce((sum, name) => sum + treeSize(join(path, name)), 0);
 }
 

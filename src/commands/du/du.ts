@@ -92,9 +92,9 @@ export interface DuRow extends DuSums {
   name: string;
 }
 
-/** The files of a member that have one use, or a single file or directory that etcd does not use. */
+/** The files of a member that have one use, or some that it does not use. */
 export interface DuFiles {
-  /** `database`, `WAL`, `raft snapshots`, or a path from the input. */
+  /** A name such as `database` or `WAL`. For unused files, their path or pattern from the input. */
   name: string;
   /** Their size. */
   sizeBytes: number;

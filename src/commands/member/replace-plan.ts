@@ -77,11 +77,12 @@ export function planReplacement(model: ClusterModel, choices: ReplaceChoices): R
 /** Returns the unmet need of a replacement, unless the operator has waived it. Throws `usage` for an unknown member. */
 export function findRefusal(model: ClusterModel, choices: ReplaceChoices): UnmetNeed | undefined {
   const { copyFrom } = choices;
-  const unmet = findUnmetNeed(hasJoined(model) ? 'finish-join' : 'replace', model);
+  const waived = copyFrom === undefined ? [] : WAIVABLE_NEEDS;
+  const unmet = findUnmetNeed(hasJoined(model) ? 'finish-join' : 'replace', model, waived);
   // A sound member keeps its container and its files.
   const needsChange = unmet?.need === 'joins' || unmet?.need === 'trustedPaths';
   if (needsChange && planReplacement(model, choices).length === 0) return undefined;
-  if (copyFrom === undefined || (unmet && !WAIVABLE_NEEDS.includes(unmet.need))) return unmet;
+  if (copyFrom === undefined || unmet) return unmet;
   const names = model.serving.map(nameOfPeer);
   if (findSource(model, choices) || isAwaited(model)) return undefined;
   throw new UsageError('usage', `${copyFrom} is not a voter that serves in the cluster of this host`, {

@@ -313,8 +313,7 @@ const CLUSTER = {
   },
   'never-started': {
     summary: 'a voter was added and has never started, but it counts for the quorum',
-    advice:
-      'Start etcd at that URL. If the member is a mistake, remove it with etcdkit ctl --host member remove ID, or without a quorum as in "etcdkit runbook quorum-lost".',
+    advice: 'Start etcd at that URL. If the member is a mistake, remove it.',
   },
   'peer-down': {
     summary: 'another member does not serve, or cannot be reached from here',

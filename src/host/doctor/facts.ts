@@ -38,7 +38,18 @@ const TIMINGS = z.object({
 const USAGE_ROW = z.object({
   name: text,
   sizeBytes: count,
-  use: z.enum(['live', 'history', 'free', 'overhead', 'database', 'wal', 'snapshots', 'unused', 'outside']),
+  use: z.enum([
+    'live',
+    'history',
+    'free',
+    'overhead',
+    'database',
+    'wal',
+    'snapshots',
+    'received',
+    'unused',
+    'outside',
+  ]),
 });
 
 const STATUS = z.object({
@@ -88,6 +99,8 @@ const STORE = z.object({
   memberId: z.optional(id),
   clusterId: z.optional(id),
   members: z.array(LISTED_MEMBER),
+  /** Whether the running member has listed `members`. It does that even without a quorum. */
+  hasLiveMembers: z.optional(flag),
   removedIds: z.array(id),
   /** The members whose rows have a name, if the database is readable. After a restore, only the rows have names. */
   namedIds: z.optional(z.array(id)),

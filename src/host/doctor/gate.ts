@@ -171,7 +171,7 @@ export const NEEDS = {
 
 export type NeedName = keyof typeof NEEDS;
 
-/** The needs that the operator waives with `--copy-from`. They come last, so that the waiver skips no other one. */
+/** The needs that the operator waives with `--copy-from`. */
 export const WAIVABLE_NEEDS: readonly NeedName[] = ['othersUnblamed', 'nothingLost'];
 
 const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
@@ -185,13 +185,14 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
     'onlyCopy',
     'othersServe',
     'othersAgree',
+    // The advice for the later needs leads to a replacement, so these must be known first.
+    ...WAIVABLE_NEEDS,
     'trustedPaths',
     'supported',
     'hostIsReady',
     'version',
     'canJoin',
     'joins',
-    ...WAIVABLE_NEEDS,
   ],
   // The rest of a replacement, once this host has the data of the new member.
   'finish-join': [
@@ -200,8 +201,8 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
     'onlyCopy',
     'othersServe',
     'othersAgree',
-    'supported',
     'othersUnblamed',
+    'supported',
   ],
   rescue: ['onlyCopy', 'hasKeys'],
   rebuild: ['observed', 'saved', 'oneHistory', 'onlyCopy', 'trustedPaths'],
@@ -257,10 +258,14 @@ export interface UnmetNeed {
   reason: string;
 }
 
-/** Returns the first need of the action that is not met. */
-export function findUnmetNeed(action: keyof typeof GATE, model: ClusterModel): UnmetNeed | undefined {
+/** Returns the first need of the action that is neither met nor waived. */
+export function findUnmetNeed(
+  action: keyof typeof GATE,
+  model: ClusterModel,
+  waived: readonly NeedName[] = [],
+): UnmetNeed | undefined {
   for (const need of GATE[action]) {
-    const reason = NEEDS[need](model);
+    const reason = !waived.includes(need) && NEEDS[need](model);
     if (reason) return { need, reason };
   }
   return undefined;

@@ -87,7 +87,8 @@ export function hasNeverStarted(
   member: ListedMember,
   { facts, peers, entry, absent, quorum }: Membership,
 ): boolean {
-  const isSeen = (facts.status !== undefined || peers.length > 0) && absent.length < quorum;
+  const isListed = facts.status !== undefined || facts.store.hasLiveMembers === true || peers.length > 0;
+  const isSeen = isListed && absent.length < quorum;
   const entries = [facts.store, ...peers].flatMap(({ members }) =>
     members.filter(({ id }) => id === member.id),
   );

@@ -11,7 +11,7 @@ const SLOW_SYNCS_MIN = 10;
 /** A rolling restart of three members changes the leader up to twice. */
 const LEADER_CHANGES_MIN = 3;
 /** The leader changes often if it lasts a shorter time on average. */
-const LEADER_SECONDS_MIN = 6 * 3600;
+const LEADER_SECONDS_MIN = 24 * 3600;
 
 const SYNC_NAMES = { WAL: 'WAL syncs', database: 'commits' };
 const UNITS = [

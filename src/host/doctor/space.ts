@@ -1,5 +1,6 @@
 /** Explains what fills a database or a disk, and what shrinks it. All figures come from `du`. */
 import { humanizeBytes } from '../../base/text/humanize.ts';
+import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { isRancher } from '../host.ts';
 import type { DoctorFacts, MemberStatus, UsageRow } from './facts.ts';
 import { type ClusterModel, statusesOf } from './model.ts';
@@ -12,6 +13,8 @@ const QUOTA_SHARE_MAX = 0.8;
 const LIVE_SHARE_MAX = 0.9;
 /** A command that frees a smaller share of a database is not worth its pause. */
 const GAIN_SHARE_MIN = 0.05;
+/** A WAL has at least its current segment, and the next one. */
+const WAL_SHRINKS_FROM_BYTES = 3 * SEGMENT_SIZE;
 
 const REASONS: Record<UsageRow['use'], string> = {
   live: 'mostly live keys, which stay until they are deleted',
@@ -21,15 +24,16 @@ const REASONS: Record<UsageRow['use'], string> = {
   database: 'which shrinks only by a defragmentation',
   wal: 'which has every segment since the last raft snapshot, and at least max-wals of them',
   snapshots: 'of which etcd keeps max-snapshots',
+  received: 'which etcd needs only until it has installed the newest one',
   unused: 'which this member does not use',
   outside: 'which is not data of etcd',
 };
 
-/** Returns a line for each row. The first one also says why it stays. */
+/** Returns a line for each row. The first one also says why it stays, and so does each that is not used. */
 export function describeRows(rows: readonly UsageRow[]): string[] {
   return rows.map(({ name, sizeBytes, use }, at) => {
     const line = `${humanizeBytes(sizeBytes)}: ${name}`;
-    return at === 0 ? `${line}, ${REASONS[use]}` : line;
+    return at === 0 || use === 'unused' ? `${line}, ${REASONS[use]}` : line;
   });
 }
 
@@ -65,8 +69,11 @@ export function findGains({ store }: DoctorFacts, sizeBytes: number): { compact:
 export function describeQuota(model: ClusterModel): string[] {
   const { facts } = model;
   const { sizeBytes, quotaBytes } = findFullest(model)!;
+  const ownBytes = facts.status?.sizeBytes ?? sizeBytes;
+  const isOtherSize = sizeBytes - ownBytes >= GAIN_SHARE_MIN * sizeBytes;
   return [
     `the largest database has ${humanizeBytes(sizeBytes)}, and its quota is ${humanizeBytes(quotaBytes)}`,
+    ...(isOtherSize ? [`that of this member has ${humanizeBytes(ownBytes)}`] : []),
     ...describeUsage(facts),
     ...(findGains(facts, sizeBytes).compact ? [describeCompaction(facts)] : []),
   ];
@@ -107,8 +114,11 @@ const DISK_ADVICE: Partial<Record<UsageRow['use'], (row: UsageRow, facts: Doctor
   outside: () =>
     'Free at least 256 MB outside of the data directory, such as logs or images, or enlarge the volume.',
   unused: ({ name }) => `Move ${name} to another disk if no other program uses it, or enlarge the volume.`,
-  wal: (_, { host }) =>
-    `Enlarge the volume. To keep fewer segments, lower snapshot-count and max-wals in ${host.settingsPlace}.`,
+  wal: ({ sizeBytes }, { host }) =>
+    sizeBytes < WAL_SHRINKS_FROM_BYTES
+      ? 'Enlarge the volume. The WAL cannot be smaller.'
+      : `Enlarge the volume. To keep fewer segments, lower snapshot-count and max-wals in ${host.settingsPlace}.`,
+  received: () => 'Enlarge the volume. While etcd serves, the older of those files can move to another disk.',
   snapshots: (_, { host }) =>
     `Enlarge the volume. To keep fewer of them, lower max-snapshots in ${host.settingsPlace}.`,
   database: ({ sizeBytes }, { store: { usage }, host }) => {
@@ -121,8 +131,11 @@ const DISK_ADVICE: Partial<Record<UsageRow['use'], (row: UsageRow, facts: Doctor
   },
 };
 
-/** Returns the remedy for the largest user of a disk, if that is known. */
+/** Returns the remedy for the largest user of a disk, if that is known. Files that can simply be moved come first. */
 export function adviseOnDisk({ facts }: ClusterModel): string | undefined {
-  const [largest] = facts.local.find(({ usage }) => usage)?.usage ?? [];
+  const rows = facts.local.find(({ usage }) => usage)?.usage ?? [];
+  const isMovable = ({ use, sizeBytes }: UsageRow): boolean =>
+    (use === 'unused' || use === 'outside') && sizeBytes >= SEGMENT_SIZE;
+  const largest = rows.find(isMovable) ?? rows[0];
   return largest && DISK_ADVICE[largest.use]?.(largest, facts);
 }

@@ -10,7 +10,7 @@ import { type CauseId, CAUSES } from './causes.ts';
 import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { adviceForNeed, type GatedAction } from './gate.ts';
-import { type ClusterModel, nameOfMember, statusesOf } from './model.ts';
+import { type ClusterModel, hasNeverStarted, nameOfMember, statusesOf } from './model.ts';
 import type { RemedyStep } from './report.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
 import { isRancher, selectorOf } from '../host.ts';
@@ -129,7 +129,7 @@ function rebuildSteps(model: ClusterModel): RemedyStep[] {
   const walDir = host.walDir === undefined ? '' : option('source-wal-dir', host.walDir);
   const restore = sh`etcdkit restore ${[argument(host.dataDir), walDir, sh`--keep-tail`, option('all-members', folder), flags]}`;
   const choice = step(
-    `If etcd is meant to run at ${joinWithAnd(absent.map(nameOfMember))}, start it there with initial-cluster-state existing. That brings the quorum back, so skip the rest.`,
+    `If etcd is meant to run at ${joinWithAnd(absent.map(nameOfMember))}, start it there with initial-cluster-state existing, and with all members in initial-cluster. That brings the quorum back, so skip the rest.`,
   );
   const text = 'If no etcd has ever run there, restore this member alone, with all its writes';
   if (!host.control || isRancher(host))
@@ -255,10 +255,22 @@ function fixSteps(fix: LocalFix, { host, time }: DoctorFacts): RemedyStep[] {
   }
 }
 
-/** The remedies that depend on a measurement. They replace the fixed ones. */
+/** Only a cluster with a quorum can remove a member. */
+function adviseOnUnstarted(model: ClusterModel): string {
+  const removals = model.absent
+    .filter((member) => hasNeverStarted(member, model))
+    .map(({ id }) => `"${sh`${ctlCommand(model.facts)} member remove ${argument(id)}`}"`);
+  const way = model.facts.status?.reads
+    ? `run ${joinWithAnd(removals)}`
+    : 'follow "etcdkit runbook quorum-lost"';
+  return `Start etcd at that URL. If the member is a mistake, ${way}.`;
+}
+
+/** The remedies that depend on the facts. They replace the fixed ones. */
 const MEASURED_ADVICE: Partial<Record<CauseId, (model: ClusterModel) => string | undefined>> = {
   'disk-full': adviseOnDisk,
   'low-disk': adviseOnDisk,
+  'never-started': adviseOnUnstarted,
   nospace: adviseOnQuota,
   'near-quota': adviseOnQuota,
 };

@@ -73,7 +73,7 @@ const HARMLESS: Record<string, Run> = {
   'fewer than 1 % of slow syncs': { wal: { 4: 2_000_000, 500: 15_000 } },
   'commits that would be too slow only for the WAL': { commits: { 15: 1000 } },
   'a rolling restart': { leaderCount: 3, seconds: 300 },
-  'one leader change a day': { leaderCount: 31, seconds: 30 * 24 * HOUR },
+  'one leader change a week': { leaderCount: 5, seconds: 30 * 24 * HOUR },
 };
 for (const [name, run] of Object.entries(HARMLESS))
   test(`does not warn about ${name}`, () => assert.deepEqual(warningsAfter(run), []));

@@ -53,6 +53,7 @@ export function storeOf(seen: Observation, local: readonly LocalFault[]): StoreF
     memberId: idText(data.memberId ?? own.metrics?.id),
     clusterId: idText(data.clusterId ?? own.peerAnswer?.clusterId),
     members: members.map(toListedMember),
+    hasLiveMembers: own.peerAnswer?.members !== undefined,
     removedIds: removedMembers.filter((id) => members.every((one) => one.id !== id)).map(formatId),
     namedIds: data.schema?.members.flatMap(({ id, name }) => (name === '' ? [] : formatId(id))),
     revision,

@@ -199,7 +199,11 @@ function listLargestUsers(host: Host, disk: DiskSpace): UsageRow[] {
     const device = identityIfVisible(disk.path)?.dev;
     const own = groupMemberFiles(dataDir, walDir)
       .filter(({ path }) => identityIfVisible(path)?.dev === device)
-      .map(({ name, use, path, sizeBytes }) => ({ name: use === 'unused' ? path : name, use, sizeBytes }));
+      .map(({ name, use, sizeBytes }) => ({
+        name: use === 'unused' ? join(dataDir, name) : name,
+        use,
+        sizeBytes,
+      }));
     const restBytes = own.reduce((rest, { sizeBytes }) => rest - sizeBytes, disk.usedBytes);
     const rest = { name: 'the rest of that file system', use: 'outside', sizeBytes: restBytes } as const;
     const rows = restBytes > 0 ? [...own, rest] : own;
