@@ -80,8 +80,8 @@ const FORMS: Record<string, (folder: string) => string | undefined> = {
   },
 };
 
-/** The servers print no JSON, and `member install` needs a host. */
-const EXEMPT = ['serve', 'k8s serve', 'member install'];
+/** The servers print no JSON, `member install` needs a host, and `check disk` reads no input. */
+const EXEMPT = ['serve', 'k8s serve', 'member install', 'check disk'];
 
 const SAMPLE_INPUT = /\.(?:db|etcd|snap)$|^\/var\/lib\/etcd$/;
 
@@ -168,6 +168,7 @@ test('leaves out only the commands that need a host or a server, or read no inpu
       'doctor',
       'runbook',
       'backup',
+      'check disk',
       'kv restore',
       'member replace',
       'member stop',

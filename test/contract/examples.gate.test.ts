@@ -20,6 +20,7 @@ import { scratch } from '../support/scratch.ts';
 const EXCEPTIONS: ReadonlyArray<readonly [RegExp, string]> = [
   [/--endpoints|s3:\/\/|^backup /, 'needs a cluster or a bucket'],
   [/^(?:doctor|member (?!ls)|upgrade check --to)|--config-file/, 'needs the etcd of a host'],
+  [/^check disk /, 'measures the disk of this machine'],
   [/^(?:k8s )?serve /, 'has no result'],
   [/--to-command|--etcd |--password/, 'needs another program, or standard input'],
   [/^k8s get .* -o /, 'prints the forms of kubectl'],

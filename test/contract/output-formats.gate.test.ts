@@ -50,9 +50,9 @@ const CASES = [...INSPECT_CASES, ...OTHER_CASES.map(([on, line]) => ({ on, args:
 /** Commands that need a host or a server, or print no report. */
 const EXEMPT = [
   'doctor',
-  'check disk',
   'runbook',
   'backup',
+  'check disk',
   'kv restore',
   'member replace',
   'member stop',
