@@ -1,4 +1,9 @@
-/** Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision. */
+/**
+ * Moves a base to the point that a recovery aims at: forwards through the WAL, or back to an older revision.
+ *
+ * If a restored member has compacted the point of `--until`, its WAL is applied to the backup of the restore, and the
+ * result is PARTIAL.
+ */
 import { fromLatin1, latin1 } from '../base/bytes/order.ts';
 import type { Pacer } from '../base/work/pacer.ts';
 import { ToolError } from '../errors.ts';

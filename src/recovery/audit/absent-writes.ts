@@ -1,6 +1,11 @@
 /**
  * Checks the writes of the WAL that the source does not show. Each has failed, or a stale page has lost it.
  * `verify` reports only those that cannot have failed.
+ *
+ * The WAL has no outcomes. So an absent write below the compaction is assumed to have failed, if it can have and
+ * another entry can have made its revision. Only the keys and leases that no later entry writes show that a compare
+ * held, or that a lease existed. An absent write that an alarm or a permission may have refused is a limit, which the
+ * origin record keeps.
  */
 import { latin1, partitionPoint } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';

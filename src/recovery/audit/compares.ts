@@ -3,6 +3,8 @@
  * the source is wrong, that the WAL had lost writes at a restart, or that the client has made the number up. One such compare is
  * therefore only a doubt, unless the source has the record under a damaged key. A second one is proof, unless a compare confirms
  * the numbering.
+ *
+ * If a SHA-256 or a complete WAL covers the source, only the compares after a restart count.
  */
 import { compareBytes } from '../../base/bytes/order.ts';
 import { damageBetween, expectedModRevision } from '../../check/agreement/writes.ts';

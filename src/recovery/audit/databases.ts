@@ -1,4 +1,10 @@
-/** Requires that every database is placed, and agrees with the result or is explained. */
+/**
+ * Requires that every database is placed, and agrees with the result or is explained.
+ *
+ * A damaged file disputes only a record that differs by a bit or by zeros. It disputes none if its only damage is a
+ * wrong SHA-256, which explains the difference. It disputes a backup with a valid SHA-256 only if its tree is intact or
+ * its damage is located.
+ */
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { isDamagedCopy, decodeV3Request } from '../../check/agreement/writes.ts';

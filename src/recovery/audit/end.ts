@@ -1,4 +1,14 @@
-/** Requires that no WAL shows or hides a write after the result, and counts the voters whose WALs end there. */
+/**
+ * Requires that no WAL shows or hides a write after the result, and counts the voters whose WALs end there.
+ *
+ * A member that has never had a leader does not count, because etcd may have recreated it on an empty directory.
+ * Neither does a WAL that ends before the last change of the members, because it may be an old copy.
+ *
+ * A WAL that ends cleanly is assumed to have ended there, unless another input has a later entry, or a later vote for
+ * that member. A torn write and a zeroed end look the same, so a torn end is intact only if `verify` finds no other
+ * damage in that member. An unreadable end is a limit if another WAL ends intact, and a loss otherwise. A last segment
+ * without preallocated space was truncated, which is a limit too.
+ */
 import { listNames } from '../../base/fs/directory.ts';
 import { plural } from '../../base/text/humanize.ts';
 import { countWrites } from '../../check/agreement/writes.ts';

@@ -1,4 +1,10 @@
-/** Requires that the result is the point that `--until` names, and states which of its rows can be later. */
+/**
+ * Requires that the result is the point that `--until` names, and states which of its rows can be later.
+ *
+ * If `--until` must drop revisions from a later database, only the keys go back. It is a limit if leases, users or
+ * roles may have changed since, and a loss if a WAL shows that users or roles have. etcd 3.4 stores leases ahead of its
+ * consistent index, so they can be later than `--until index:` too.
+ */
 import { ToolError } from '../../errors.ts';
 import type { InternalRaftRequest } from '../../format/proto/rpcpb.ts';
 import type { EffectiveWal, WalEntry } from '../../datadir/effective-wal.ts';

@@ -1,4 +1,15 @@
-/** Fills the holes of a damaged database from its WAL, or else bounds the loss of a result by them. */
+/**
+ * Fills the holes of a damaged database from its WAL, or else bounds the loss of a result by them.
+ *
+ * A hole above the compaction is filled if the WAL, replayed from the complete state before it, reaches the intact
+ * records behind it. Below the compaction, the earlier versions of a key are gone, so a hole stays a loss. The result
+ * must then follow the intact pages, and each key for which it does not is named.
+ *
+ * A finished compaction leaves at most one record of a key, and no tombstone. So a hole below it can only make keys
+ * missing, unless the result has filled it from elsewhere. A hole in an unfinished compaction can have held a
+ * tombstone. The records of a transaction have consecutive sub revisions, so a hole inside one has a known number of
+ * records.
+ */
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { certainEntries, type WalEntry } from '../../datadir/effective-wal.ts';

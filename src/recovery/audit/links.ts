@@ -1,4 +1,9 @@
-/** Finds the entries between two states in the WALs of the result's history, and applies them. */
+/**
+ * Finds the entries between two states in the WALs of the result's history, and applies them.
+ *
+ * An entry behind damage does not confirm the uncommitted entries before the damage, unless it has their term or begins
+ * the next one. One case remains undetected: the lost records are all the changes of a `--force-new-cluster`.
+ */
 import { writesOfOldUsers } from '../../check/agreement/restrictions.ts';
 import { ignoreDamage } from '../../errors.ts';
 import { detectDataVersion } from '../../datadir/data-version.ts';

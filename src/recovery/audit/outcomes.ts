@@ -1,4 +1,14 @@
-/** Applies the entries between the source and the result, and requires that no outcome was guessed. */
+/**
+ * Applies the entries between the source and the result, and requires that no outcome was guessed.
+ *
+ * An outcome is certain if it is the same in every release and after each restart, or if a database shows the rows that
+ * the entry can have changed. etcd 3.5 can briefly forget that a user has gained or lost the role `root`, which shows
+ * only while the WAL holds the change. A compaction can lose a key that its revision deletes and then puts. That is
+ * reported while the WAL holds the put, and until the next compaction.
+ *
+ * Not detected: members that have diverged, if only one side is an input. The minimum TTL depends on
+ * `--election-timeout`, so a replayed grant keeps a short TTL that the member has raised.
+ */
 import { plural } from '../../base/text/humanize.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { ALARM_ACTION } from '../../format/proto/rpcpb.ts';

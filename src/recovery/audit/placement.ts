@@ -1,4 +1,14 @@
-/** Places a database before or after the result, or in another history. */
+/**
+ * Places a database before or after the result, or in another history.
+ *
+ * Two states are compared by a rule that survives compaction: a key that is live in the later state, and was not
+ * modified after the earlier one, has the same record in both. The leaves and branch pages of a damaged database place
+ * it.
+ *
+ * An input with a lower revision that contradicts nothing is assumed to be older. So a restored cluster with few
+ * changes can pass as an old copy, once the result has compacted or replaced them. If no record and no WAL shows the
+ * same history, that is a limit.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { RESTORE_TERM } from '../../datadir/start.ts';
 import type { PlacedState } from '../../replay/comparison.ts';

@@ -4,6 +4,12 @@
  * A valid CRC shows that an entry was logged, but not that it was applied. If a WAL loses its end or is deleted, etcd restarts
  * on a database that is ahead of it. The lost entries keep their effects, and the entries that reuse their indexes have none.
  * So a WAL refutes a database only if no restart can have caused the difference. Each restart begins a new term.
+ *
+ * The comparison is at the last entry of the database, even after `--until`. After a restart, the WAL wins only if the
+ * database looks damaged: it has the same leases, users and roles, at most one altered record, no unlogged one, and
+ * does not lack the first write after the restart. Without a later database, only the compares and the terms of the
+ * raft snapshots can show such a restart. A WAL that begins at entry 1 without a restore is assumed to have begun on an
+ * empty store.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareBytes, latin1 } from '../../base/bytes/order.ts';

@@ -1,6 +1,10 @@
 /**
  * Decides whether a database and the WAL of a restored member are from the same restore. Two restores keep the ids and
  * repeat the indexes, and an application repeats its first writes after each of them. So a few common writes prove nothing.
+ *
+ * Two clusters that have made the same 16 writes at the same entries pass as one. The records of a restored member that
+ * its WAL has not written are assumed to be intact. A database that has applied no entry at all is not continued with
+ * exit code 0.
  */
 import { plural } from '../../base/text/humanize.ts';
 import { countPossibleRevisions, countWrites, mustWrite } from '../../check/agreement/writes.ts';

@@ -1,6 +1,10 @@
 /**
  * Finds the WALs of the source's history. A restore can keep all ids, and uses indexes and terms again, so only a common
  * directory or common content proves that a WAL and a database have the same history.
+ *
+ * A member that was rolled back to a copy also uses indexes and terms again. So a WAL refutes a database outside of its
+ * directory only if their records differ by a flipped bit, zeros or a stale sector, and in nothing else. An earlier
+ * backup is compared with a WAL that is complete or has written its last revision.
  */
 import { isForeignWal, isRestoredByOldEtcdctl } from '../../check/agreement/position.ts';
 import type { AbsentWrite } from '../../check/agreement/subject.ts';

@@ -1,6 +1,15 @@
 /**
  * Derives the result again, from another member, a backup or the empty database. This is the second copy of the rows that no checksum
  * covers: leases, users, roles, and the fields of a record besides its value.
+ *
+ * Without a second copy, these are assumed to be intact:
+ * - The version and the create revision of a record, unless a backup or a complete WAL of at most 8 MiB repeats them.
+ * - The leases, users and roles, unless a complete WAL of etcd 3.5 or later repeats them. Otherwise only the last
+ *   request on each is compared, if it cannot have been refused. Across a gap, users and roles are compared only if the
+ *   WAL begins at entry 1, and the gap has not changed them. etcd 3.4 logs no password hashes.
+ * - The changes since a backup, if the member is compacted beyond it and the WAL cannot be replayed from it. That takes
+ *   every entry since, with certain outcomes, and no `--force-new-cluster`. The bump of a restore must be a multiple of
+ *   100. For etcd 3.4, the replay confirms only the keys.
  */
 import { plural } from '../../base/text/humanize.ts';
 import { REVOCATION } from '../../check/agreement/writes.ts';

@@ -1,4 +1,10 @@
-/** Proves that the result is an undamaged database, or the empty one, plus committed WAL entries without a gap. */
+/**
+ * Proves that the result is an undamaged database, or the empty one, plus committed WAL entries without a gap.
+ *
+ * The audit applies the entries itself, and compares every row. A state is the keys, leases, users and roles, without
+ * the order of the permissions in a role. A file whose damage is not located counts only if other inputs confirm each
+ * of its live values.
+ */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { listNames } from '../../base/fs/directory.ts';

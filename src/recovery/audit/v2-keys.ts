@@ -1,4 +1,8 @@
-/** Reports the keys of the v2 API, which a backup cannot hold. */
+/**
+ * Reports the keys of the v2 API, which a backup cannot hold.
+ *
+ * v2 requests are not replayed, so one that may have stored a key counts too, until the next raft snapshot.
+ */
 import { ToolError } from '../../errors.ts';
 import { detectDataVersion } from '../../datadir/data-version.ts';
 import type { EffectiveWal } from '../../datadir/effective-wal.ts';

@@ -1,4 +1,13 @@
-/** Checks the rows of the source that no checksum covers against their second copies. */
+/**
+ * Checks the rows of the source that no checksum covers against their second copies.
+ *
+ * `check/agreement/live-values.ts` proves damage. `replay/doubtful-values.ts` also works before a gap, but a failed put
+ * can mislead it, so `verify` does not use it. `check/zeroed-values.ts` finds the Kubernetes objects that zeros have
+ * made undecodable.
+ *
+ * A value below the compaction can match a put that has failed or was overwritten. The replay of a complete WAL decides
+ * that, if each of its entries has a certain outcome. Otherwise the value is assumed to be intact, and is counted.
+ */
 import { fromLatin1, latin1 } from '../../base/bytes/order.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { Pacer } from '../../base/work/pacer.ts';

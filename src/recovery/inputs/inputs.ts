@@ -1,4 +1,8 @@
-/** Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here. */
+/**
+ * Opens the inputs of a recovery, and sorts their files into databases and WALs. Damage is never an error here.
+ *
+ * Copies are dropped. The backups with which `edit` or a partial recovery has started another history are set aside.
+ */
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Source } from '../../base/fs/source.ts';

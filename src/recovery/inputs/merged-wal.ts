@@ -1,4 +1,10 @@
-/** Combines the intact entries of the WALs of one cluster, and decides which of them are committed. */
+/**
+ * Combines the intact entries of the WALs of one cluster, and decides which of them are committed.
+ *
+ * An entry is committed if a hard state or a database says so, or if a majority of the voters holds it. Entries that
+ * only a search has found are left out, because a value can hold such bytes. They are used if their CRCs lead to the
+ * end of their segment or to a cut, or if the unreadable bytes cannot hold that many other entries.
+ */
 import {
   type EffectiveWal,
   type EntrySpan,

@@ -6,6 +6,10 @@
  * 3. The WAL confirms these records, corrects them, and fills the remaining holes where it can.
  * 4. `repair-history.ts` makes the history consistent.
  * 5. `lost-writes.ts` estimates the last writes in the holes that remain.
+ *
+ * A tree that lacks writes of its WAL has a stale page, and is treated as if that page were lost. If pages are only
+ * unreadable, just the entries that can reach a hole are replayed. Each entry adds at most one revision, so none has
+ * written below the floor of the WAL (`walFloor`).
  */
 import { collectGarbage } from '../../base/bytes/garbage.ts';
 import { latin1 } from '../../base/bytes/order.ts';
