@@ -36,7 +36,8 @@ export class Operator {
   /** The commands and their outputs, for the report of a failure. */
   readonly transcript: string[] = [];
   readonly #scenario: string;
-  #recordCount = 0;
+  /** The outputs of `doctor --json`, in order. */
+  readonly #reports: Array<{ hostName: string; json: string }> = [];
 
   /** `scenario` is the start of the names of recorded reports. */
   constructor(scenario: string) {
@@ -53,8 +54,8 @@ export class Operator {
   /** Returns the report of `doctor --json`. Asserts that a replay of its facts decides the same. */
   async diagnose(host: Host): Promise<Report> {
     const live = await host.attempt('etcdkit doctor --json');
+    this.#reports.push({ hostName: host.name, json: live.stdout });
     const report = parseReport(live);
-    this.#record(host, live.stdout);
     const replay = await host.attempt(
       'cat >facts.json; etcdkit doctor --facts facts.json --json',
       live.stdout,
@@ -119,13 +120,16 @@ export class Operator {
     this.transcript.push(`${host.name}# ${command}\n${stdout}${stderr}[exit code ${status}]`);
   }
 
-  /** Saves a report in the folder `ETCDKIT_HOSTS_RECORD`, if that is set. */
-  #record(host: Host, json: string): void {
-    const folder = process.env['ETCDKIT_HOSTS_RECORD'];
-    if (!folder) return;
-    this.#recordCount++;
+  /** Adds a report that nothing asserts, so that a failure keeps the last state of the host. */
+  async observe(host: Host): Promise<void> {
+    this.#reports.push({ hostName: host.name, json: (await host.attempt('etcdkit doctor --json')).stdout });
+  }
+
+  /** Writes all reports to a folder. `etcdkit doctor --facts` replays each. */
+  saveReports(folder: string): void {
     mkdirSync(folder, { recursive: true });
-    writeFileSync(join(folder, `${this.#scenario}-${this.#recordCount}-${host.name}.json`), json);
+    for (const [at, { hostName, json }] of this.#reports.entries())
+      writeFileSync(join(folder, `${this.#scenario}-${at + 1}-${hostName}.json`), json);
   }
 }
 

@@ -1,5 +1,7 @@
 /** Runs scenarios one after another on a shared cluster. Each must leave it healthy, or the next gets a new one. */
+import { join } from 'node:path';
 import test from 'node:test';
+import { projectRoot } from '../support/project.ts';
 import { Cluster, type Installation } from './cluster.ts';
 import { Operator } from './operator.ts';
 
@@ -11,6 +13,9 @@ export interface Scenario {
   run: (cluster: Cluster, operator: Operator) => Promise<void>;
 }
 
+const RECORD_FOLDER = process.env['ETCDKIT_HOSTS_RECORD'];
+const FAILED_FOLDER = join(process.env['ETCDKIT_HOSTS_CACHE'] ?? join(projectRoot(), '.hosts'), 'failed');
+
 /** The cluster that the last scenario has left healthy. */
 let spare: Cluster | undefined;
 
@@ -19,7 +24,7 @@ export function nameOf(installation: Installation, scenario: Scenario): string {
   return `${installation}-${scenario.name}`;
 }
 
-/** Declares the test of a scenario. A failure prints the operator's transcript and the logs of etcd. */
+/** Declares the test of a scenario. A failure prints the operator's transcript and the logs of etcd, and keeps the facts. */
 export function declareTest(installation: Installation, scenario: Scenario): void {
   const name = nameOf(installation, scenario);
   test(`${name}: ${scenario.title}`, async (t) => {
@@ -32,9 +37,17 @@ export function declareTest(installation: Installation, scenario: Scenario): voi
       await operator.expectHealthy(...cluster.hosts);
       spare = cluster;
     } catch (error) {
-      for (const host of cluster.hosts) await operator.enter(host, 'print_log');
-      t.diagnostic(operator.transcript.join('\n\n'));
+      for (const host of cluster.hosts) {
+        await operator.enter(host, 'print_log');
+        await operator.observe(host);
+      }
+      operator.saveReports(FAILED_FOLDER);
+      t.diagnostic(
+        [...operator.transcript, `The facts of each diagnosis are in ${FAILED_FOLDER}.`].join('\n\n'),
+      );
       throw error;
+    } finally {
+      if (RECORD_FOLDER) operator.saveReports(RECORD_FOLDER);
     }
   });
 }
