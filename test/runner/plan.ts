@@ -96,6 +96,12 @@ function buildJobs(tier: Tier): Job[] {
   return [
     { name: 'build etcd', command: [process.execPath, 'dist/test/oracle/build.js', ...etcdBuilds] },
     { name: 'build release', command: [process.execPath, ...release, '--fast'] },
+    // The builds share their temporary files, so they cannot run side by side.
+    {
+      name: 'build arm64',
+      command: [process.execPath, 'scripts/binary.mjs', 'arm64', '--fast'],
+      needs: ['build release'],
+    },
     { name: 'install chromium', command: ['bash', '.ci/install', 'chromium'] },
   ];
 }
@@ -105,8 +111,8 @@ function fileJob(name: string, tier: Tier): Job {
   const area = areaOf(name);
   if (area === 'oracle' || area === 'doctor') return { ...job, needs: ['build etcd'] };
   if (area !== 'release') return job;
-  const browser = tier === 'full' ? ['install chromium'] : [];
-  return { ...job, needs: ['build etcd', 'build release', ...browser] };
+  const further = tier === 'full' ? ['build arm64', 'install chromium'] : [];
+  return { ...job, needs: ['build etcd', 'build release', ...further] };
 }
 
 /** Returns one job for each top folder, because loading the modules takes longer than most unit tests. */
