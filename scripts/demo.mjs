@@ -9,6 +9,7 @@ import { gunzipSync } from 'node:zlib';
 import { readFixture, unpackInto } from '../dist/test/support/fixtures.js';
 
 const PROGRAM = fileURLToPath(new URL('../bin/etcdkit.js', import.meta.url));
+const FACTS = new URL('../test/host/doctor/states/kubeadm-zeroed-page.json', import.meta.url);
 const PAGE_SIZE = 4096;
 const EXIT_DAMAGE = 3;
 const OWN_MEMBERS = ['member.etcd', 'damaged.etcd', 'a.etcd', 'b.etcd', 'c.etcd'];
@@ -67,6 +68,7 @@ function prepare() {
   fs.symlinkSync(PROGRAM, 'bin/etcdkit');
   fs.writeFileSync('earlier.db', gunzipSync(readFixture('kubernetes/k8s-small-3.6.db.gz')));
   fs.writeFileSync('backup.db', gunzipSync(readFixture('kubernetes/k8s-small-after-3.6.db.gz')));
+  fs.writeFileSync('facts.json', fs.readFileSync(FACTS));
   fs.cpSync('backup.db', 'backups/backup.db');
   for (const name of ['member.etcd', 'damaged.etcd']) {
     unpackInto('kubernetes/k8s-small-datadir-3.6.tar.gz', '.');
@@ -92,17 +94,19 @@ explain('Defragment a stopped member. Migrate the restored one to the next versi
 run(`defrag --data-dir member.etcd${lockFlag}`);
 run(`migrate --data-dir restored/default.etcd --target-version 3.7${lockFlag}`);
 
-explain('damaged.etcd is a member with a zeroed page. Find the damage, and recover the data.');
+explain('Why is etcd down? These facts were recorded on a broken host of kubeadm, not on this machine.');
+run('doctor --facts facts.json', { exitCode: EXIT_DAMAGE });
+
+explain('damaged.etcd has a zeroed page too, but no other member. Recover its data.');
 zeroPage('damaged.etcd/member/snap/db', 40);
-run('verify damaged.etcd', { exitCode: EXIT_DAMAGE });
 run('recover damaged.etcd -o rescued.db');
 
 explain('List its Kubernetes objects, without kubectl.');
-run('k8s get rescued.db pods -n kube-system');
+run('k8s get rescued.db pods -n kube-system -l k8s-app=kube-dns');
 
 explain("Serve the result with etcd's API, and read from it.");
 const { server, address } = await serve('serve rescued.db --listen-client-urls http://127.0.0.1:0');
-run(`ctl --endpoints ${address} get /registry/namespaces --prefix --keys-only`);
+run(`ctl --endpoints ${address} get /registry/namespaces/default --keys-only`);
 server.kill();
 const [exitCode, signal] = await once(server, 'exit');
 if (exitCode !== 0 && signal !== 'SIGTERM') fail(`the server ended with ${exitCode ?? signal}`);

@@ -101,8 +101,9 @@ describe('k8s serve beside kube-apiserver', { skip }, () => {
       assert.equal(ours, theirs);
     });
 
-  test('runs the commands of the guide', async () => {
-    for (const command of commandsIn('kubectlOnBackup')) assert.notEqual(await run(command), '', command);
+  test('runs the commands of the README and the guide', async () => {
+    for (const command of [...commandsIn('kubectlInReadme'), ...commandsIn('kubectlOnBackup')])
+      assert.notEqual(await run(command), '', command);
   });
 
   test('shows the Pods in k9s', async () => {

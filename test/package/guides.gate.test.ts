@@ -12,8 +12,7 @@ import { after, test, type TestContext } from 'node:test';
 import { freePorts } from '../oracle/server.ts';
 import { openChannel } from '../support/channel.ts';
 import { readFixture } from '../support/fixtures.ts';
-import { runGolden } from '../support/golden.ts';
-import { hostTree, podManifest } from '../support/host-trees.ts';
+import { hostTree } from '../support/host-trees.ts';
 import { blocksIn, commandsIn, readPage, SECTIONS, sectionsOf, shownCommandsIn } from '../support/pages.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
@@ -25,8 +24,8 @@ const ENDPOINT = '127.0.0.1:2379';
 const DEMO = join(projectRoot(), 'scripts/demo.mjs');
 const GUIDES = readdirSync(join(projectRoot(), 'docs/guides')).filter((name) => name.endsWith('.md'));
 const PAGES = ['README.md', ...GUIDES.map((name) => `docs/guides/${name}`)];
-/** The section of the README whose commands need a damaged host. */
-const HOST_SECTION = sectionsOf('README.md').get('When etcd is down')!;
+/** The commands of the examples that find a difference or damage. */
+const EXIT_CODES = { 'etcdkit diff': 1, 'etcdkit doctor': 3, 'etcdkit verify damaged': 3 };
 
 /** Asserts that the output has these lines in this order. `…` stands for any text, and line breaks for any space. */
 function assertShows(output: string, shown: readonly string[]): void {
@@ -44,7 +43,8 @@ async function runInDemo(cwd: string, command: string): Promise<string> {
   const env = { PATH: process.env['PATH'], ETCDKIT_ROOT: '.' };
   const child = spawn('sh', ['-c', script], { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] });
   const [output] = await Promise.all([readText(child.stdout), once(child, 'close')]);
-  assert.equal(child.exitCode, command.startsWith('etcdkit diff') ? 1 : 0, `${command}\n${output}`);
+  const [, exitCode = 0] = Object.entries(EXIT_CODES).find(([start]) => command.startsWith(start)) ?? [];
+  assert.equal(child.exitCode, exitCode, `${command}\n${output}`);
   return output;
 }
 
@@ -98,7 +98,7 @@ test('npm start shows the main commands on two screens, and can be repeated', ()
   for (let count = 0; count < 2; count++) {
     const output = execFileSync(process.execPath, [DEMO], { cwd: home, encoding: 'utf8' });
     const commands = output.match(/(?<=^\$ etcdkit )\w+/gm)!.join(' ');
-    assert.equal(commands, 'verify restore defrag migrate verify recover k8s serve ctl');
+    assert.equal(commands, 'verify restore defrag migrate doctor recover k8s serve ctl');
     assert.match(output, /^\/registry\/namespaces\/default$/m);
     assert.ok(output.split('\n').length <= 80);
     appendFileSync(join(home, 'demo/notes'), 'kept ');
@@ -125,7 +125,7 @@ test('npm start keeps a folder that it has not made', (t) => {
 });
 
 for (const path of PAGES) {
-  const commands = shownCommandsIn(readPage(path).replace(HOST_SECTION, ''));
+  const commands = shownCommandsIn(readPage(path));
   if (commands.length === 0) continue;
   test(`the examples of ${path} print what they show`, async (t) => {
     const cwd = scratch(t);
@@ -142,33 +142,10 @@ test('serves a backup as in the guide', (t) => runServer(t, commandsIn('serveBac
 
 test('serves a directory to the clients of the guide', (t) => runClients(t, commandsIn('serveDirectory')));
 
-test('the README shows what doctor and recover print on a host with a zeroed page', async (t) => {
-  const args = [
-    '--data-dir=/var/lib/etcd',
-    '--listen-peer-urls=http://127.0.0.1:0',
-    '--listen-client-urls=http://127.0.0.1:0',
-    '--advertise-client-urls=http://127.0.0.1:42379',
-    '--initial-advertise-peer-urls=http://127.0.0.1:42380',
-  ];
-  const root = hostTree(t, {
-    '/etc/machine-id': 'another',
-    '/etc/kubernetes/manifests/etcd.yaml': podManifest({ args }),
-  });
-  const commands = shownCommandsIn(HOST_SECTION);
-  const output = await runGolden(
-    [
-      'mkdir -p var/lib/etcd',
-      'tar xzf kubernetes/k8s-small-datadir-3.6.tar.gz -C var/lib/etcd --strip-components=1',
-      `mv var ${root}; export ETCDKIT_ROOT=${root}`,
-      `dd if=/dev/zero of=${root}/var/lib/etcd/member/snap/db bs=4096 seek=40 count=1 conv=notrunc status=none`,
-      ...commands.map(({ command }) => command.replace(' /var', ` ${root}/var`)),
-    ].join('\n'),
-  );
-  assertShows(
-    output.replaceAll(root, ''),
-    commands.flatMap(({ shown }) => shown),
-  );
-  assert.ok(commands.length === 2 && output.endsWith('[commands exit 3 0]'), output);
+test('the picture of the README shows the current output', (t) => {
+  const script = join(projectRoot(), 'scripts/picture.mjs');
+  const picture = execFileSync(process.execPath, [script], { cwd: scratch(t), encoding: 'utf8' });
+  assert.equal(readPage('docs/start.svg'), picture, 'run: node scripts/picture.mjs >docs/start.svg');
 });
 
 test('the README begins with the two commands, and has at most 150 lines', () => {

@@ -6,6 +6,7 @@ import { projectRoot } from './project.ts';
 /** Sections whose `sh` block a test runs, as the page and its heading. */
 export const SECTIONS = {
   start: ['README.md', 'etcdkit'],
+  kubectlInReadme: ['README.md', 'Look inside a backup'],
   buildBinary: ['README.md', 'Install'],
   installBinary: ['docs/guides/install.md', 'Binary'],
   buildImage: ['docs/guides/install.md', 'Image'],
