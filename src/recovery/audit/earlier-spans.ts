@@ -4,7 +4,7 @@
  * The lost entries can have changed any row that has no history, and can have repeated any put. So only a flipped bit in a
  * tombstone or in the lease of a record counts here. `values.ts` compares the values.
  *
- * Such a bit shows only if two unique puts precede the gap.
+ * The comparison needs two unique puts before the gap.
  */
 import { fromLatin1, latin1, showBytes } from '../../base/bytes/order.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
