@@ -37,7 +37,7 @@ export const upgradeCheckCommand = defineOperation({
     'Applies to upgrades and downgrades. Checks the versions in the database, .snap files and WAL, v2 data and requests, membership, alarms and size.',
     "It also checks the flags and variables of this host's etcd if that uses the directory, or else the settings in --config-file. Without an argument, it checks the etcd of this host.",
     'Nothing is locked or changed, so the member may be running. Run it on every member of the cluster.',
-    'Exits with 3 if the server would fail (FATAL) or would lose or misread data (LOSSY).',
+    'Exits with 3 if the server would fail (FATAL), or would lose data, misread it or refuse writes (LOSSY).',
   ],
   operands: { usage: '[dir|file]', min: 0, max: 1, upstream: 'own' },
   flags: FLAGS,

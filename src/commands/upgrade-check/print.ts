@@ -40,8 +40,9 @@ function describeCoverage({ kind, to, checked, memberCount }: UpgradeCheckResult
   return `the start of etcd ${to} from ${files}${settings}; not ${peers}the clients`;
 }
 
-function nextStep({ verdict, kind, memberCount }: UpgradeCheckResult): string {
+function nextStep({ verdict, kind, memberCount, findings }: UpgradeCheckResult): string {
   if (verdict !== 'ready') return 'follow the hints, then check again';
+  if (findings.some(({ code }) => code === 'upgrade.order')) return 'move to the next minor version first';
   if (kind === 'backup' || kind === 'database') return 'restore it, then start etcd on the result';
   if (memberCount === 1) return 'save a backup, then start the new version on these files';
   return 'save a backup, check the other members too, then upgrade them one by one';
