@@ -1,4 +1,5 @@
 /** The next step after a check, as data and in words, and the commands that hints suggest. */
+import { freeName } from '../base/fs/directory.ts';
 import { argument, sh, type ShellText } from '../base/text/shell.ts';
 import { CorruptError } from '../errors.ts';
 
@@ -145,10 +146,10 @@ export function digestHint(path: string): string {
   return `if there is no intact copy, see what is still readable: ${sh`etcdkit recover ${argument(path)}`}`;
 }
 
-/** Returns the command that restores a whole cluster. Its revision will be above that of each `old` input. */
+/** Returns the command that restores a whole cluster to a new folder. Its revision will be above that of each `old` input. */
 export function restoreCommand(path: string, old: readonly string[] = []): ShellText {
   const flags = old.map((directory) => sh`--old-data-dir ${argument(directory)}`);
-  return sh`etcdkit restore ${argument(path)} --all-members ${[sh`out`, flags]}`;
+  return sh`etcdkit restore ${argument(path)} --all-members ${[argument(freeName('out')), flags]}`;
 }
 
 /** Returns the command that checks an input. */

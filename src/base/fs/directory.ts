@@ -41,6 +41,13 @@ export function isThere(path: string): boolean {
   }
 }
 
+/** Returns the first of `STEM`, `STEM-2`, … with the extension that does not exist, for a printed command. Does not throw. */
+export function freeName(stem: string, extension = ''): string {
+  let name = stem + extension;
+  for (let number = 2; existsSync(name); number++) name = `${stem}-${number}${extension}`;
+  return name;
+}
+
 /** Returns `path` if it exists, otherwise its nearest existing ancestor. */
 export function nearestExisting(path: string): string {
   let at = resolve(path);

@@ -13,7 +13,7 @@ import {
   lacksOnlyTail,
   revisionsIn,
 } from '../../recovery/recover-summary.ts';
-import { freeName } from '../verify/verdict.ts';
+import { rescuePath } from '../verify/verdict.ts';
 import { type Loss, LOSS_KINDS, lossesIn, UNCERTAINTIES } from '../../replay/losses.ts';
 import { subtractRanges } from '../../replay/ranges.ts';
 import { describeOrigin } from '../../store/schema/origin.ts';
@@ -107,7 +107,7 @@ function nextStep(
 ): string {
   const { output: backup, verdict, laterPaths, targetVersion } = result;
   const version = targetVersion ? sh` ${option('target-version', targetVersion)}` : '';
-  const output = sh`-o ${argument(freeName(result.paths[0]!))}`;
+  const output = sh`-o ${argument(rescuePath(result.paths[0]!))}`;
   if (lacksOnlyTail(result))
     return stepLines('To apply the last entries too', sh`${command} ${option('keep-tail')} ${output}`);
   if (result.histories.length > 0) {

@@ -1,6 +1,6 @@
 /** Completes the reports of `verify` with the advice that depends on the input, such as a `recover` command. */
 import { resolve, sep } from 'node:path';
-import { isThere } from '../../base/fs/directory.ts';
+import { freeName } from '../../base/fs/directory.ts';
 import type { RecoverAdvice } from '../../check/advice.ts';
 import type { Layer, VerifyReport } from '../../check/report.ts';
 import { unreadable } from '../../check/verdict.ts';
@@ -41,7 +41,7 @@ export function withRecoverCommand(report: VerifyReport, input: RecoverInput = {
   const has = (code: ErrorCode): boolean => findings.some((finding) => finding.code === code);
   const isForeign = affects('format') && report.totalBytes === 0;
   if (!needsRecovery(report) && !affects('disk') && !isForeign) return report;
-  const output = freeName(path);
+  const output = rescuePath(path);
   const advice = (
     reason: RecoverAdvice['reason'],
     from: Pick<RecoverAdvice, 'path' | 'walDir'>,
@@ -64,7 +64,10 @@ export function withRepairAdvice(report: VerifyReport, input: OpenedInput, walDi
     !input.isUnpacked && report.findings.filter(isFreelistDamage).length === report.damageCount;
   // The damage can hide the members.
   const reason = isDefragEnough ? 'freelist' : report.facts.members === 1 ? 'only-member' : 'replace-member';
-  return { ...report, next: { recover: { reason, path: input.name, walDir, output: freeName(input.name) } } };
+  return {
+    ...report,
+    next: { recover: { reason, path: input.name, walDir, output: rescuePath(input.name) } },
+  };
 }
 
 /** Returns whether the input has damage that `recover` can help with. It cannot tell which member is corrupt. */
@@ -73,10 +76,7 @@ function needsRecovery({ verdict, next }: VerifyReport): boolean {
 }
 
 /** Returns a path for a recovered backup that does not exist and is outside the input. */
-export function freeName(input: string): string {
+export function rescuePath(input: string): string {
   const isInside = (resolve() + sep).startsWith(resolve(input) + sep);
-  const stem = isInside ? resolve(input, '..', 'rescued') : 'rescued';
-  let name = `${stem}.db`;
-  for (let number = 2; isThere(name); number++) name = `${stem}-${number}.db`;
-  return name;
+  return freeName(isInside ? resolve(input, '..', 'rescued') : 'rescued', '.db');
 }

@@ -39,6 +39,14 @@ test('prints working commands for a path that begins with a dash', (t) => {
   assert.match(runPrinted(lines.at(-1)!, folder, 3), /inputs +\.\/-a\.db\n[^]*written +rescued\.db/);
 });
 
+test('prints a working restore after an earlier one has filled its folder', (t) => {
+  const { folder } = fileOf(t, BACKUP, 'a.db');
+  for (const target of ['out', 'out-2']) {
+    runPrinted(runPrinted('etcdkit verify a.db', folder, 0).trimEnd().split('\n').at(-1)!, folder, 0);
+    assert.ok(existsSync(join(folder, target)));
+  }
+});
+
 test('names other files to recover from if the input is foreign', async (t) => {
   const sqlite = Buffer.concat([Buffer.from('SQLite format 3\0')], 8192);
   for (const bytes of [Buffer.alloc(0), sqlite, tarOf({ a: Buffer.from('a'), b: Buffer.from('b') })]) {
