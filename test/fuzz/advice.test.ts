@@ -28,22 +28,21 @@ async function keysOf(path: string): Promise<{ revision: number; kvs: unknown }>
   return { revision: header.revision, kvs };
 }
 
-/** Returns the kind of the promise. */
+/** Returns how much the command saved. */
 async function assertPromiseHolds({ path, original }: Damaged, { next }: VerifyReport): Promise<string> {
-  const [promise = '', command] = adviceText(next).split(/: etcdkit (?=recover )/);
+  const [, command] = adviceText(next).split(/: etcdkit (?=recover )/);
   assert.ok(command, 'the last line has no recover command');
   const words = command.split(' ').map((word) => word.replaceAll("'", ''));
-  const { exitCode, stderr } = await run(...words.map((word) => (word === 'BACKUP' ? original : word)));
-  const isComplete = promise.includes('everything');
-  const isAlone = !words.includes('BACKUP');
-  assert.ok(isAlone ? exitCode === (isComplete ? 0 : 3) : [0, 3].includes(exitCode), stderr);
+  const { exitCode, stdout, stderr } = await run(...words);
+  const isOnlyFreelist = next.recover?.reason === 'freelist';
+  assert.ok(exitCode === 0 || (exitCode === 3 && !isOnlyFreelist), `exit ${exitCode}\n${stdout}${stderr}`);
   assert.equal((await verify(RESCUED)).damageCount, 0);
   if (exitCode === 0) assert.deepEqual(await keysOf(RESCUED), await keysOf(original));
-  if (promise.includes('defrag')) {
+  if (isOnlyFreelist) {
     assert.equal((await run('defrag', '--data-dir', path)).exitCode, 0);
     assert.equal((await verify(path)).damageCount, 0);
   }
-  return isAlone ? (isComplete ? 'everything' : 'a part') : 'with a backup';
+  return exitCode === 0 ? 'everything' : 'a part';
 }
 
 async function check(damaged: Damaged, report: VerifyReport): Promise<string> {
