@@ -163,13 +163,23 @@ class Pass {
   }
 
   async run(): Promise<VerifyReport | typeof CHANGED> {
-    const pacer = new Pacer({ signal: this.#options.signal, progress: this.#options.progress });
     const sinks: DatabaseSinks = {
       pages: this.#sink('pages') ?? ((finding) => this.#reportObstacle(finding)),
       history: this.#sink('history'),
       schema: this.#sink('schema'),
     };
     using database = openDatabase(this.#input.database, splitByLayer(sinks));
+    try {
+      return await this.#check(database, sinks);
+    } catch (error) {
+      // A concurrent writer explains any error of reading.
+      if (error instanceof ToolError && error.code !== 'interrupted' && hasChanged(database)) return CHANGED;
+      throw error;
+    }
+  }
+
+  async #check(database: Database, sinks: DatabaseSinks): Promise<VerifyReport | typeof CHANGED> {
+    const pacer = new Pacer({ signal: this.#options.signal, progress: this.#options.progress });
     using digest = this.#layers.has('SHA-256') ? startDigest(database) : undefined;
     this.#reportKnown();
     this.#checkSize(database);

@@ -9,6 +9,7 @@ import { verify, type CheckOptions } from '../../src/check/verify.ts';
 import { checkedBackup } from '../../src/commands/verify/backup-summary.ts';
 import { verifyText } from '../../src/commands/verify/print-verify.ts';
 import { toVerifiedInput } from '../../src/commands/verify/result.ts';
+import { CorruptError } from '../../src/errors.ts';
 import { BoltFile } from '../../src/format/bolt/file.ts';
 import {
   buildDatabase,
@@ -308,6 +309,19 @@ describe('a file with a writer', () => {
       assert.equal((await verify(path, { progress })).verdict, verdict);
     });
   }
+
+  test('is read again if a commit makes a read fail', async (t) => {
+    hurry(t);
+    const path = fileOf(t, database);
+    let isFirst = true;
+    const progress = (): void => {
+      if (!isFirst) return;
+      isFirst = false;
+      commit(path);
+      throw new CorruptError('bolt.page.bounds', 'the new root lies beyond the old end of the file');
+    };
+    assert.equal((await verify(path, { progress })).verdict, 'GOOD');
+  });
 
   test('is reported as damaged once the writer is idle', async (t) => {
     hurry(t);
