@@ -33,7 +33,9 @@ async function assertPromiseHolds({ path, original }: Damaged, { next }: VerifyR
   const [, command] = adviceText(next).split(/: etcdkit (?=recover )/);
   assert.ok(command, 'the last line has no recover command');
   const words = command.split(' ').map((word) => word.replaceAll("'", ''));
-  const { exitCode, stdout, stderr } = await run(...words);
+  const alone = await run(...words);
+  const needsBackup = /nothing can be recovered.*\n  hint: add a backup/.test(alone.stderr);
+  const { exitCode, stdout, stderr } = needsBackup ? await run(...words, original) : alone;
   const isOnlyFreelist = next.recover?.reason === 'freelist';
   assert.ok(exitCode === 0 || (exitCode === 3 && !isOnlyFreelist), `exit ${exitCode}\n${stdout}${stderr}`);
   assert.equal((await verify(RESCUED)).damageCount, 0);
@@ -42,6 +44,7 @@ async function assertPromiseHolds({ path, original }: Damaged, { next }: VerifyR
     assert.equal((await run('defrag', '--data-dir', path)).exitCode, 0);
     assert.equal((await verify(path)).damageCount, 0);
   }
+  if (needsBackup) return 'with a backup';
   return exitCode === 0 ? 'everything' : 'a part';
 }
 
