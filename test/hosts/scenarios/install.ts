@@ -217,7 +217,7 @@ export const installKilled: Scenario = {
       if (step !== 'copy' && step !== 'stop') await operator.expectCause(h1, 'restore-unfinished');
     }
     await expectSuccess(operator, h1, `${(await operator.consult(h1)).script} --yes`);
-    // No kill can hit the moment between the two renames with certainty.
+    // A power cut between the two renames.
     await h2.run('mv "$DATA_DIR/member" "$DATA_DIR/member.old-99999999T999999"');
     await h2.cutPower();
     await h2.boot();

@@ -174,8 +174,12 @@ slow_writes() {
 
 # Runs a `member` command, and sends it a signal when it reports the start of a step. Fails if it never does.
 #   kill_at STEP SIGNAL COMMAND…
-kill_at() {
-  local output pid line
+kill_at() (
+  local output pid line cpu
+  # This shell has real-time priority on the only CPU of the command, so the command stands still while it reads a line.
+  cpu=$(grep -oP 'Cpus_allowed_list:\s*\K\d+' /proc/self/status)
+  taskset --cpu-list --pid "$cpu" "$BASHPID" >/dev/null
+  chrt --fifo --reset-on-fork --pid 1 "$BASHPID"
   exec {output}< <(exec etcdkit member "${@:3}" "${SELECTION[@]}" --yes 2>&1)
   pid=$!
   while read -r line <&"$output"; do
@@ -188,7 +192,7 @@ kill_at() {
     fi
   done
   return 1
-}
+)
 
 # Prints the members, the checksum of the settings and the inodes of the data. A refusal must change none of these.
 print_fingerprint() {
