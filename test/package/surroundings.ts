@@ -12,6 +12,8 @@ const COMMANDS = [
   ['ctl', 'version'],
   ['verify', '--help'],
 ];
+/** `verify` tests whether this folder exists, because it prints a command that creates it. */
+const SUGGESTED_FOLDER = 'out';
 /** The path of a call in the output of strace. */
 const TRACED_PATH = /^\d+ +(?!execve|getcwd)\w+\([^"\n]*"([^"]+)"/gm;
 
@@ -29,7 +31,9 @@ export function assertRunsInRemovedDirectory(t: TestContext, program: readonly s
 export function assertIgnoresSurroundings(t: TestContext, program: readonly string[]): void {
   const [cwd, trace] = [scratch(t), join(scratch(t), 'trace')];
   const isForeign = (path: string): boolean =>
-    !path.startsWith('/') || path.startsWith(cwd) || /\/package\.json$|\/locales\//.test(path);
+    (!path.startsWith('/') && path !== SUGGESTED_FOLDER) ||
+    path.startsWith(cwd) ||
+    /\/package\.json$|\/locales\//.test(path);
   for (const args of COMMANDS) {
     execFileSync('strace', ['-f', '-e', 'trace=%file', '-o', trace, ...program, ...args], { cwd });
     const paths = Array.from(readFileSync(trace, 'utf8').matchAll(TRACED_PATH), (match) => match[1]!);

@@ -21,7 +21,7 @@ const manifest = (name: string): string => readFileSync(join(MANIFESTS, name), '
 const podOf = (name: string) => parse(manifest(name)).spec.jobTemplate.spec.template.spec;
 const EXPORTED = '/var/lib/node_exporter/textfile_collector';
 const unitWithMetrics = (name: string): string =>
-  manifest(name).replaceAll('\\\n', '').replaceAll('${METRICS}', EXPORTED);
+  manifest(name).replaceAll('\\\n', '').replaceAll('${METRICS}', EXPORTED).replaceAll(' $BACKUP_FLAGS', '');
 const POD = podOf('cronjob.yaml');
 const [CONTAINER] = POD.containers;
 
