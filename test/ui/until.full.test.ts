@@ -59,7 +59,7 @@ const READERS = [
   ['kv', 'get', BACKUP, '/registry/', '--prefix', '--keys-only'],
   ['kv', 'ls', BACKUP],
   ['kv', 'history', BACKUP, NAMESPACE],
-  ['k8s', 'get', BACKUP],
+  ['k8s', 'get', BACKUP, '-n', 'shop'],
   ['k8s', 'get', BACKUP, 'pods/db-0', '-n', 'shop'],
 ];
 
