@@ -23,7 +23,7 @@ spec:
               effect: NoSchedule
           initContainers:
             - name: backup
-              image: localhost/etcdkit:0.1.0 # Imported on the node, or use your registry.
+              image: localhost/etcdkit:0.3.0 # Imported on the node, or use your registry.
               imagePullPolicy: IfNotPresent
               args:
                 - backup
@@ -59,7 +59,7 @@ spec:
                 - { name: tmp, mountPath: /tmp }
           containers:
             - name: verify
-              image: localhost/etcdkit:0.1.0
+              image: localhost/etcdkit:0.3.0
               imagePullPolicy: IfNotPresent
               args:
                 - verify
