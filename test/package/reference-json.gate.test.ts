@@ -3,23 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import {
-  createFormatter,
-  createParser,
-  createProgram,
-  DEFAULT_CONFIG,
-  LiteralType,
-  SchemaGenerator,
-  UnionType,
-} from 'ts-json-schema-generator';
-import { loadCommands } from '../../src/cli/commands.ts';
-import { CAUSE_IDS } from '../../src/host/doctor/causes.ts';
 import * as library from '../../src/index.ts';
 import type { Command } from '../../src/ui/command.ts';
 import { optionName, selectOptionFlags } from '../../src/ui/options.ts';
 import { GOLDEN_VARIABLE } from '../support/golden.ts';
 import {
-  type Definitions,
   FOREIGN_FORMS,
   functionName,
   listFields,
@@ -30,39 +18,19 @@ import {
   type Shape,
   typeName,
 } from '../support/json-schema.ts';
+import {
+  checker,
+  definitions,
+  documented,
+  exported,
+  FAILURE,
+  functions,
+  listRoots,
+} from '../support/library-types.ts';
 import { projectRoot } from '../support/project.ts';
 
 const REWRITE = `${GOLDEN_VARIABLE}=write .ci/run package/reference`;
 const MARK = `<!-- The rest of this page is generated. To update: ${REWRITE} -->\n`;
-const FAILURE = 'FailureJson';
-
-const config = {
-  ...DEFAULT_CONFIG,
-  path: join(projectRoot(), 'src/{index,cli/failure,commands/{runbook,version}/command}.ts'),
-  tsconfig: join(projectRoot(), 'tsconfig.json'),
-  skipTypeCheck: true,
-  encodeRefs: false,
-  sortProps: false,
-};
-const program = createProgram(config);
-const checker = program.getTypeChecker();
-// The generator cannot follow the keys of a table that holds functions.
-const parser = createParser(program, config, (chain) =>
-  chain.addNodeParser({
-    supportsNode: (node) => node.pos >= 0 && node.getText() === 'keyof typeof ALL',
-    createType: () => new UnionType(CAUSE_IDS.map((id) => new LiteralType(id))),
-  }),
-);
-const generator = new SchemaGenerator(program, parser, createFormatter(config), config);
-const index = checker.getSymbolAtLocation(program.getSourceFile(join(projectRoot(), 'src/index.ts'))!)!;
-const exported = new Map(checker.getExportsOfModule(index).map((symbol) => [symbol.name, symbol]));
-
-/** The commands without a library function, and the types of their JSON. */
-const WITHOUT_FUNCTION: Readonly<Record<string, string[]>> = {
-  runbook: ['RunbookItem'],
-  version: ['VersionResult'],
-  completion: [],
-};
 
 /** The commands that share the type of their options with others. */
 const SHARED_OPTIONS: Readonly<Record<string, string>> = {
@@ -77,20 +45,6 @@ const SHARED_OPTIONS: Readonly<Record<string, string>> = {
 
 const optionsName = (command: Command): string =>
   SHARED_OPTIONS[command.name] ?? typeName(command, 'Options');
-
-const listRoots = (command: Command): string[] =>
-  WITHOUT_FUNCTION[command.name] ??
-  [typeName(command, 'Result'), typeName(command, 'Item')].filter((name) => exported.has(name));
-
-// `serve` and `k8s serve` print no result.
-const commands = (await loadCommands()).filter(({ name }) => !name.endsWith('serve'));
-const functions = commands.filter(({ name }) => !(name in WITHOUT_FUNCTION));
-const documented = commands.filter(({ name }) => !(name in FOREIGN_FORMS) && name !== 'completion');
-
-const definitions: Definitions = Object.assign(
-  {},
-  ...[FAILURE, ...documented.flatMap(listRoots)].map((name) => generator.createSchema(name).definitions),
-);
 
 function assertCurrent(name: string, generate: (old: string) => string): void {
   const path = join(projectRoot(), name);
