@@ -1,0 +1,57 @@
+/** The metrics of `verify`, `backup` and `serve`, with their types and labels. */
+import { mock } from 'node:test';
+import { Registry } from 'prom-client';
+import { backupGauges } from '../../../src/commands/backup/print.ts';
+import { verify } from '../../../src/commands/verify/command.ts';
+import { summaryGauges } from '../../../src/commands/verify/print-metrics.ts';
+import { CallStats } from '../../../src/server/monitor/measure.ts';
+import { createMetrics } from '../../../src/server/monitor/metrics.ts';
+import { Stats } from '../../../src/server/monitor/stats.ts';
+import { type Gauge, metricsText } from '../../../src/ui/print/metrics.ts';
+import { healthyView } from '../../server/monitor/healthy-view.ts';
+import { fixture } from '../../support/fixtures.ts';
+import { entry, type Entry } from './entry.ts';
+
+interface Metric {
+  name: string;
+  type: string;
+  labelNames: readonly string[];
+}
+
+function describeMetric({ name, type, labelNames }: Metric): Entry[] {
+  return [entry('metric', name, type), ...labelNames.map((label) => entry('metric', `${name}{${label}}`))];
+}
+
+function describeGauge([name, help, value]: Gauge): Entry[] {
+  const text = metricsText([[name, help, value ?? 0]], '/');
+  const type = /^# TYPE \w+ (\w+)/m.exec(text)?.[1];
+  if (type === undefined) return [];
+  const states = text.match(/\bstate="\w+"/g) ?? [];
+  return [
+    ...describeMetric({ name, type, labelNames: text.match(/\w+(?==")/g) ?? [] }),
+    ...states.map((state) => entry('metric', `${name}{${state}}`)),
+  ];
+}
+
+/** Returns the gauges of a check in which each of them has a value. */
+async function listVerifyGauges(): Promise<Gauge[]> {
+  const result = await verify([fixture('snap/snap-3.5.db'), fixture('snap/snap-3.6.db')], { maxAge: 1000 });
+  const damaged = { ...result.inputs[0]!, path: 'damaged.db', verdict: 'damaged' as const };
+  return summaryGauges({ ...result, inputs: [...result.inputs, damaged] });
+}
+
+/** Returns the metrics as the server registers them. A scrape lacks the labels of a metric without samples. */
+function listServerMetrics(): Metric[] {
+  const { mock: registration } = mock.method(Registry.prototype, 'registerMetric');
+  try {
+    createMetrics({ stats: new Stats(), calls: new CallStats(), view: healthyView(), isExtensive: true });
+    return registration.calls.map((call) => call.arguments[0] as unknown as Metric);
+  } finally {
+    registration.restore();
+  }
+}
+
+export async function describeMetrics(): Promise<Entry[]> {
+  const gauges = [...(await listVerifyGauges()), ...backupGauges(undefined)];
+  return [...gauges.flatMap(describeGauge), ...listServerMetrics().flatMap(describeMetric)];
+}
