@@ -6,12 +6,13 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { buildDatabase, put, sealed } from '../store/database-builder.ts';
 import { fixture } from '../support/fixtures.ts';
+import { findDeadLinks } from '../support/links.ts';
 import { projectRoot } from '../support/project.ts';
 import { scratch } from '../support/scratch.ts';
 
 const ROOT = projectRoot();
 
-test('the package includes the docs, and provides the program, the library and its types', (t) => {
+test('the package includes the docs without a dead link, and provides the program, the library and its types', (t) => {
   const listing = execFileSync('npm', ['pack', '--dry-run', '--ignore-scripts', '--json'], {
     cwd: ROOT,
     stdio: 'pipe',
@@ -27,6 +28,7 @@ test('the package includes the docs, and provides the program, the library and i
   const cwd = scratch(t);
   const installed = join(cwd, 'node_modules/etcdkit');
   for (const path of paths) cpSync(join(ROOT, path), join(installed, path));
+  assert.deepEqual(findDeadLinks(installed), []);
   const verify = [join(installed, 'bin/etcdkit.js'), 'snapshot', 'verify', fixture('snap/snap-3.6.db')];
   assert.match(execFileSync(process.execPath, verify).toString(), /GOOD/);
 
@@ -73,6 +75,16 @@ test('the package includes the docs, and provides the program, the library and i
     stdout.toString(),
     /^use\.mts\(3,\d+\): error TS2322: Type 'number' is not assignable to type 'string'\.\n$/,
   );
+});
+
+test('a start without a built program says how to build it', (t) => {
+  const bin = join(scratch(t), 'bin');
+  cpSync(join(ROOT, 'bin'), bin, { recursive: true });
+  const { status, stdout, stderr } = spawnSync(process.execPath, [join(bin, 'etcdkit.js'), 'version'], {
+    encoding: 'utf8',
+  });
+  assert.deepEqual([status, stdout], [1, '']);
+  assert.match(stderr, /^Error: etcdkit has not been built: .*\n {2}hint: .*"npm run build".*\n$/);
 });
 
 for (const program of ['bin/etcdkit.js', 'dist/program/etcdkit.cjs']) {

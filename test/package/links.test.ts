@@ -1,8 +1,9 @@
 /** Checks the links between the documents, and the references to them in the program. */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { findDeadLinks, readLinks } from '../support/links.ts';
 import { readPage } from '../support/pages.ts';
 import { projectRoot } from '../support/project.ts';
 
@@ -13,33 +14,14 @@ function filesIn(folder: string, suffix: string): string[] {
 
 const exists = (path: string): boolean => existsSync(join(projectRoot(), path));
 
-/** Returns the anchors of a page's headings, as GitHub forms them. */
-function anchorsOf(path: string): string[] {
-  const headings = readPage(path).match(/(?<=^#+ ).*/gm) ?? [];
-  return headings.map((heading) =>
-    heading
-      .toLowerCase()
-      .replaceAll(/[^\w -]/g, '')
-      .replaceAll(' ', '-'),
-  );
-}
-
 const DOCUMENTS = filesIn('docs', '.md');
 const SOURCES = filesIn('src', '.ts');
 const OTHER_PAGES = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md', 'test/oracle/README.md'];
-const LINKS = [...DOCUMENTS, ...OTHER_PAGES, ...filesIn('src', '.md')].flatMap((page) =>
-  Array.from(readPage(page).matchAll(/\]\(([\w./-]*)(?:#([\w-]+))?\)/g), ([, file, anchor]) => ({
-    page,
-    target: file ? join(dirname(page), file) : page,
-    anchor,
-  })),
-);
+const PAGES = [...DOCUMENTS, ...OTHER_PAGES, ...filesIn('src', '.md')];
+const LINKS = readLinks(projectRoot(), PAGES);
 
 test('every relative link leads to a file and a heading that exist', () => {
-  assert.deepEqual(
-    LINKS.filter(({ target, anchor }) => !exists(target) || (anchor && !anchorsOf(target).includes(anchor))),
-    [],
-  );
+  assert.deepEqual(findDeadLinks(projectRoot(), PAGES), []);
 });
 
 test('the index links to every page, and the guide for an outage to every runbook', () => {

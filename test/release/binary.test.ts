@@ -25,6 +25,7 @@ import { zipOf } from '../support/archives.ts';
 import { startBackupSource } from '../support/backup-source.ts';
 import { fixture, readFixture } from '../support/fixtures.ts';
 import { IDENTITY, RECIPIENT } from '../support/layouts.ts';
+import { findDeadLinks } from '../support/links.ts';
 import { S3Stub } from '../support/s3-stub.ts';
 import { scratch } from '../support/scratch.ts';
 import { flagsAt } from '../support/served.ts';
@@ -84,6 +85,10 @@ test('the archive has the man page, completions and licenses, and matches SHA256
   const checked = execFileSync('sha256sum', ['-c', 'SHA256SUMS'], { cwd: releaseFile(''), encoding: 'utf8' });
   for (const name of [`${RELEASE_NAME}.tar.gz`, 'etcdkit.cjs'])
     assert.ok(checked.includes(`${name}: OK`), checked);
+});
+
+test('the pages in the archive have no dead link', () => {
+  assert.deepEqual(findDeadLinks(installed), []);
 });
 
 test('stores an encrypted backup in a bucket, and drills it and a zstd file', async (t) => {
