@@ -1,4 +1,4 @@
-/** Runs the installation commands of the README and the guide, with a scratch directory in place of /usr/local. */
+/** Installs the binary and the image as in the README and the guide, with a scratch directory in place of /usr/local. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
@@ -20,22 +20,13 @@ const BUILT: Record<string, string> = {
   'npm run build:image': `${RELEASE_NAME}.oci.tar`,
 };
 
-for (const section of ['buildBinary', 'buildImage', 'installPackage'] as const) {
+for (const section of ['buildBinary', 'buildImage'] as const) {
   const lines = commandsIn(section);
   test(`runs ${lines.join('; ')}`, (t) => {
     const { scripts } = JSON.parse(readFileSync(join(projectRoot(), 'package.json'), 'utf8'));
     const folder = scratch(t);
     mkdirSync(join(folder, 'bin'));
     symlinkSync(releaseFile(''), join(folder, 'release'));
-    // The project is already built, and the optional addons need not be compiled.
-    const env = {
-      ...process.env,
-      npm_config_prefix: folder,
-      npm_config_pack_destination: folder,
-      npm_config_ignore_scripts: 'true',
-      npm_config_prefer_offline: 'true',
-      npm_config_audit: 'false',
-    };
     for (const line of lines) {
       const built = BUILT[line];
       if (built !== undefined) {
@@ -44,11 +35,7 @@ for (const section of ['buildBinary', 'buildImage', 'installPackage'] as const) 
         continue;
       }
       const command = line.replaceAll('/usr/local', folder).replaceAll('linux-x64', `linux-${process.arch}`);
-      execFileSync('sh', ['-c', command], {
-        cwd: line === 'npm pack' ? projectRoot() : folder,
-        env,
-        stdio: 'pipe',
-      });
+      execFileSync('sh', ['-c', command], { cwd: folder, stdio: 'pipe' });
     }
     if (lines.every((line) => line in BUILT)) return;
     const etcdkit = (...args: string[]): string =>

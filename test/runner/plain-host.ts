@@ -1,19 +1,17 @@
 /**
  * Runs `npm start` and `npm test` as a new user would: not as root, in a path with a space, without native addons, and
- * with no program on PATH but `node`, `npm` and `sh`. It builds a copy of the checkout in TMPDIR.
+ * with no program on PATH but Node's own and `sh`. It builds a copy of the checkout in TMPDIR.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { cpSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { NOBODY } from '../support/as-nobody.ts';
-import { findOnPath } from '../support/needs.ts';
+import { createPlainUser } from '../support/plain-user.ts';
 import { projectRoot } from '../support/project.ts';
 
 const ROOT = projectRoot();
 const home = join(tmpdir(), 'a user');
 const checkout = join(home, 'etcdkit');
-const bin = join(home, 'bin');
 
 const { optionalDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
 const addons = Object.keys(optionalDependencies).map((name) => `node_modules/${name}`);
@@ -24,25 +22,12 @@ cpSync(ROOT, checkout, {
   filter: (path) => !omitted.includes(relative(ROOT, path)),
 });
 
-// Node and npm are copied, because they may be installed in root's home directory.
-mkdirSync(bin);
-copyFileSync(process.execPath, join(bin, 'node'));
-cpSync(join(realpathSync(findOnPath('npm')!), '../..'), join(home, 'npm'), {
-  recursive: true,
-  dereference: true,
-});
-symlinkSync('../npm/bin/npm-cli.js', join(bin, 'npm'));
-symlinkSync('/bin/sh', join(bin, 'sh'));
-
-const isRoot = process.getuid?.() === 0;
-if (isRoot) execFileSync('chown', ['-hR', `${NOBODY}:${NOBODY}`, home]);
-
+const user = createPlainUser(home);
 for (const args of [['start'], ['test', '--', '--events']]) {
   const { status, error } = spawnSync('npm', args, {
     cwd: checkout,
-    env: { PATH: bin, HOME: home, npm_config_update_notifier: 'false' },
     stdio: 'inherit',
-    ...(isRoot && { uid: NOBODY, gid: NOBODY }),
+    ...user,
   });
   if (error) throw error;
   if (status !== 0) process.exitCode = 1;

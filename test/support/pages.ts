@@ -10,7 +10,6 @@ export const SECTIONS = {
   buildBinary: ['README.md', 'Install'],
   installBinary: ['docs/guides/install.md', 'Binary'],
   buildImage: ['docs/guides/install.md', 'Image'],
-  installPackage: ['docs/guides/install.md', 'npm package'],
   findCause: ['docs/guides/etcd-is-down.md', 'Find the cause'],
   nightlyBackup: ['docs/guides/backups.md', 'Back up every night'],
   gateway: ['docs/guides/backups.md', 'Store backups in Azure or Google Cloud'],

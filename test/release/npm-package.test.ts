@@ -1,0 +1,130 @@
+/**
+ * Installs the package in each way that the guide lists, outside the checkout, as a user who is not root and has no
+ * compiler. npm downloads the dependencies from its registry.
+ */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { cpSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { VERSION } from '../../src/version.ts';
+import { skipReason } from '../oracle/etcd.ts';
+import { fixture } from '../support/fixtures.ts';
+import { sectionsOf } from '../support/pages.ts';
+import { createPlainUser, type PlainUser } from '../support/plain-user.ts';
+import { projectRoot } from '../support/project.ts';
+import { scratch } from '../support/scratch.ts';
+import { assertServesRestored, BACKUP } from './served-backup.ts';
+
+const ROOT = projectRoot();
+const TARBALL = `etcdkit-${VERSION}.tgz`;
+const GUIDE = sectionsOf('docs/guides/install.md').get('npm package')!;
+
+/** git, and the programs that its own scripts call. */
+const GIT = ['git', 'basename', 'sed', 'uname'];
+
+/** The rows of the guide's table, each with the path of the program that it installs. npx needs none. */
+const PROGRAMS: Record<string, string | undefined> = {
+  'as a dependency': 'node_modules/.bin/etcdkit',
+  globally: 'prefix/bin/etcdkit',
+  'for one run': undefined,
+};
+
+/** Returns the commands of a row, for the git URL and for the tarball. */
+function readCommands(row: string): string[] {
+  const line = GUIDE.split('\n').find((text) => text.startsWith(`| ${row} |`))!;
+  const commands = Array.from(line.matchAll(/`(.+?)`/g), ([, command]) => command!);
+  assert.equal(commands.length, 2, line);
+  return commands;
+}
+
+/** Returns the variables with which another user reaches the same registry. */
+function readRegistrySettings(): NodeJS.ProcessEnv {
+  const config = JSON.parse(execFileSync('npm', ['config', 'list', '--json'], { encoding: 'utf8' }));
+  const names = ['registry', 'cafile', 'proxy', 'https-proxy'].filter((name) => config[name]);
+  const variables = Object.entries(process.env).filter(([name]) =>
+    /^(\w+_proxy|NODE_EXTRA_CA_CERTS)$/i.test(name),
+  );
+  return Object.fromEntries([...variables, ...names.map((name) => [`npm_config_${name}`, config[name]])]);
+}
+
+/** Copies the files that a commit of the checkout would have. */
+function copySources(target: string): void {
+  const list = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
+  const paths = execFileSync('git', list, { cwd: ROOT, encoding: 'utf8' }).split('\0').slice(0, -1);
+  for (const path of paths)
+    if (existsSync(join(ROOT, path)))
+      cpSync(join(ROOT, path), join(target, path), { verbatimSymlinks: true });
+}
+
+describe('the npm package', { skip: skipReason('3.6') }, () => {
+  const home = scratch({ after });
+  const clone = join(home, 'etcdkit');
+  const backup = join(home, 'backup.db');
+  let user: PlainUser;
+
+  /** Runs a command of the user, and returns all its output. Global packages go to `prefix` in `cwd`. */
+  function run(cwd: string, command: string): string {
+    const env = { ...user.env, npm_config_prefix: join(cwd, 'prefix') };
+    try {
+      return execFileSync('/bin/sh', ['-c', `exec 2>&1; ${command}`], {
+        ...user,
+        env,
+        cwd,
+        encoding: 'utf8',
+      });
+    } catch (error) {
+      return assert.fail(`${command} has failed:\n${(error as { stdout: string }).stdout}`);
+    }
+  }
+
+  before(() => {
+    copySources(clone);
+    cpSync(fixture(BACKUP), backup);
+    user = createPlainUser(home, GIT);
+    Object.assign(user.env, readRegistrySettings(), {
+      npm_config_audit: 'false',
+      npm_config_prefer_offline: 'true',
+      npm_config_yes: 'true',
+    });
+    run(clone, 'git init && git add . && git -c user.name=test -c user.email=test@localhost commit -qm test');
+  });
+
+  test('npm pack in a new clone installs and builds once', () => {
+    const output = run(clone, 'npm pack --loglevel=error');
+    assert.deepEqual(output.match(/(?<=\[build\] )(installing|compiled)/g), ['installing', 'compiled']);
+    assert.ok(existsSync(join(clone, TARBALL)));
+  });
+
+  test('npm ci in a clone does not install a second time', () => {
+    assert.doesNotMatch(run(clone, 'npm ci'), /\[build\] installing/);
+    assert.match(run(clone, 'bin/etcdkit.js version'), /^etcdkit version/);
+  });
+
+  test('a global install from git without --install-links fails, and names the flag', () => {
+    assert.throws(
+      () => run(home, `npm install --global git+file://${clone}`),
+      /\[build\] .* --install-links/,
+    );
+    assert.ok(!existsSync(join(home, 'prefix/bin/etcdkit')));
+  });
+
+  for (const [row, program] of Object.entries(PROGRAMS)) {
+    for (const [index, shown] of readCommands(row).entries()) {
+      test(`after ${shown}, etcd serves a restored backup`, async () => {
+        const cwd = join(home, `${row.replaceAll(' ', '-')}-${index}`);
+        run(home, `node -e 'fs.mkdirSync(process.argv[1])' ${cwd}`);
+        run(cwd, 'echo {} >package.json');
+        cpSync(join(clone, TARBALL), join(cwd, TARBALL));
+        const command = shown.replace('URL', `file://${clone}`);
+        if (program) run(cwd, command);
+
+        const etcdkit = program ?? command.replace(' COMMAND', '');
+        assert.match(run(cwd, `${etcdkit} verify ${backup}`), /backup\.db: GOOD/);
+        await assertServesRestored(join(cwd, 'data'), (flags) => {
+          run(cwd, `${etcdkit} restore ${backup} ${flags.join(' ')}`);
+        });
+      });
+    }
+  }
+});
