@@ -65,6 +65,10 @@ export const CODES = {
 
   'kind.unknown': ['format', 'the path is not a file or directory of etcd'],
   'kind.empty': ['format', 'the file is empty'],
+  'format.newer': [
+    'format',
+    'a newer etcdkit has written the file, in a format that this build does not know',
+  ],
   'kind.several': ['access', 'an archive holds several databases, and none was selected'],
   'kind.packed': ['call', 'the path is an archive, but the command modifies files in place'],
 

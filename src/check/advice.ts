@@ -43,6 +43,7 @@ const PLAIN_STEPS = {
   'check-directory': 'the WAL is intact; pass the data directory to check whether a server can start',
   'compare-members': 'etcd found that its members differ; to find the wrong one: etcdkit compare DIR DIR DIR',
   'not-checked': 'its health is unknown: see the findings above',
+  'verify-with-newer': 'verify it with a newer etcdkit; this one restores it only with --accept-loss',
   'other-backup': 'use another backup if you have one',
   'other-input': 'use another backup or another member',
   'save-running': 'etcd is writing to it; take a backup, and verify that: etcdkit save backup.db',

@@ -24,6 +24,7 @@ export function listVerdictLimits({ verdict, kind, facts, origin, next }: Verify
   return [
     ...alarms,
     ...(origin?.isLossy ? ['it comes from a partial recovery'] : []),
+    ...(origin?.isNewer ? ['its origin record needs a newer etcdkit'] : []),
     ...(next.step?.kind === 'do-not-start' ? ['etcd cannot start from it'] : []),
     ...(next.step?.kind === 'check-all-layers' ? ['only partly checked'] : []),
   ];

@@ -148,6 +148,7 @@ function nextStep(judged: Omit<Judged, 'bytes'>, findings: Findings): AdvisedSte
   const alarmCount = findings.kept.filter(isCorruptAlarm).length;
   if (alarmCount > 0 && alarmCount === findings.damageCount) return { kind: 'compare-members' };
   const step = isDirectoryKind(kind) ? stepForDirectory(judged, findings) : stepForFile(path, kind, findings);
+  if (step.kind === 'restore' && judged.origin?.isNewer) return { kind: 'verify-with-newer' };
   if (judged.alarms.every(({ alarm }) => alarm !== ALARM_TYPE.nospace)) return step;
   if (step.kind === 'start') return { kind: 'start-full' };
   return step.kind === 'restore' && step.hasDigest ? { kind: 'free-space', path } : step;

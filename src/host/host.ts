@@ -88,11 +88,17 @@ export type ServiceControl =
       isStopped: boolean;
     };
 
+const STOPS_DIRECTORY = '/var/lib/etcdkit/stopped';
+
 /** Returns the path of the record that a `member` command keeps from a stop until the next start. */
 export function stopRecordPath(root: Root, control: ServiceControl): string {
   const name = 'unit' in control ? control.unit : 'name' in control ? control.name : 'etcd';
-  return root.resolve(`/var/lib/etcdkit/stopped/${control.kind}-${name}.json`);
+  return root.resolve(`${STOPS_DIRECTORY}/${control.kind}-${name}.json`);
 }
+
+/** Returns the file in which the first version of a stop has the restart policy of a container. */
+export const savedPolicyPath = (root: Root, containerId: string): string =>
+  root.resolve(`${STOPS_DIRECTORY}/${containerId}`);
 
 export interface Service {
   control: ServiceControl;

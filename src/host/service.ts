@@ -33,7 +33,7 @@ export const startCommands = (control: ServiceControl, service: StoppedService):
 export function listLeftovers({ control, stop }: DoctorFacts['host']): string[] {
   const manifests = control?.kind === 'pod' ? [control.heldManifests, control.outdatedManifests] : [];
   const dropIn = control?.kind === 'unit' ? control.dropIn : undefined;
-  return [stop?.path, dropIn, ...manifests].flatMap((paths) => paths ?? []);
+  return [...new Set([stop?.path, dropIn, ...manifests].flatMap((paths) => paths ?? []))];
 }
 
 /** Runs the commands in order. They ignore a hangup, but not Ctrl-C. Throws `host.service` at the first that fails. */

@@ -14,6 +14,7 @@ export const MANIFEST_NAME = 'manifest.json';
 export const BACKUP_PART_NAME = 'snapshot.db';
 /** Maximum size of a manifest in bytes. Each part adds about 300 bytes, and a WAL has one part per 64 MB. */
 export const MANIFEST_SIZE_MAX = 4 << 20;
+/** The first two versions both store this number. The second only allows further names of parts. */
 const FORMAT = 1;
 
 /** `running member`: the database was fetched through the API, and the WAL was copied while in use. */
@@ -225,7 +226,7 @@ export function decodeManifest(bytes: Uint8Array): Manifest {
   if (bytes.length > MANIFEST_SIZE_MAX) fail('the text', `is longer than ${MANIFEST_SIZE_MAX} bytes`);
   const { format, sha256, ...fields } = parseObject(bytes);
   if (typeof format === 'number' && format > FORMAT) {
-    const message = `the bundle is of format ${format}, and this build knows ${FORMAT}`;
+    const message = `the bundle needs a newer etcdkit: it is of format ${format}, and this build knows ${FORMAT}`;
     const hint = 'use a newer etcdkit, or unpack it with tar';
     throw new UnsupportedError('bundle.manifest', message, {
       where: { file: MANIFEST_NAME },

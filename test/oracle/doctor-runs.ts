@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { diagnose } from '../../src/host/doctor/diagnosis.ts';
-import { parseFacts } from '../../src/host/doctor/facts.ts';
+import { parseFacts } from '../../src/host/doctor/saved-facts.ts';
 import type { DoctorResult } from '../../src/index.ts';
 import type { Node } from './host-site.ts';
 

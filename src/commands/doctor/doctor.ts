@@ -2,6 +2,7 @@
 import type { Context } from '../../context.ts';
 import type { Diagnosis } from '../../host/doctor/diagnosis.ts';
 import type { Cause } from '../../host/doctor/report.ts';
+import { saveFacts } from '../../host/doctor/saved-facts.ts';
 import { contradiction } from '../../ui/flags.ts';
 import { findSetOption } from '../../ui/options.ts';
 import { diagnoseHost, readDiagnosisOptions, replayFacts } from './diagnose.ts';
@@ -39,7 +40,7 @@ export function toDoctorResult(diagnosis: Diagnosis): DoctorResult {
     running: facts.isRunning || (facts.unobserved === undefined ? false : null),
     lastError: facts.lastError ?? null,
     notes: diagnosis.notChecked,
-    facts,
+    facts: saveFacts(facts),
   };
 }
 

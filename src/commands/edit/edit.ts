@@ -45,7 +45,7 @@ import { hashKv } from '../../store/mvcc/hash.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
-import { encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import { assertOriginKnown, encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
 import { OutputFile } from '../../output/file.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
@@ -157,12 +157,14 @@ export async function editDatabase(
   if (input.isLocked()) throw runningMember(files.database);
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('editing') });
   using original = await (isMember ? openMember(input, options, pacer) : openBackup(input, pacer));
-  if (!options.acceptLoss)
+  if (!options.acceptLoss) {
     assertNoLoss(
       'recover.loss',
       original.losses[0],
       `edit ${memberAround(input.path) ?? 'its data directory'}`,
     );
+    assertOriginKnown(path, schemaOfView(original.rows, original.source.name));
+  }
   const changed = await change(original, options.changes, {
     ageSeconds: readAge(input, original.newestPath),
     pacer,
@@ -335,6 +337,7 @@ async function change(
       command: 'edit',
       changes: [...(earlier?.changes ?? []), ...losses, ...changes],
       isLossy: earlier?.isLossy || losses.length > 0,
+      doubt: earlier?.doubt,
     },
     { ...schema, revision },
   );

@@ -9,6 +9,7 @@ import type { Disk } from '../../base/fs/disk.ts';
 import { ioError } from '../../base/fs/io-error.ts';
 import { readResolved } from '../../base/fs/resolution.ts';
 import { RefusedError } from '../../errors.ts';
+import { assertReadableVersion, readMarker } from '../../format/stored-version.ts';
 
 /** The first line of a run. */
 export interface RecordHeader {
@@ -28,6 +29,7 @@ type RecordLine =
   | { finished: true };
 
 const FILE_MODE = 0o600;
+const VERSION = 1;
 
 const identifyRun = ({ clusterId, sourceRevision, range }: RecordHeader): string =>
   `${clusterId} ${sourceRevision} ${range}`;
@@ -42,12 +44,18 @@ export class RestoreRecord {
   /** Size of the complete lines in bytes. */
   #size = 0;
 
-  /** Reads the file if it exists. Throws `kv.record` if it is not a record. Creates nothing. */
+  /** Reads the file if it exists. Throws `kv.record` if it is not a record, and `format.newer`. Creates nothing. */
   constructor(path: string, header: RecordHeader, disk: Disk) {
     this.#header = header;
     this.#path = path;
     this.#disk = disk;
     const all = this.#read();
+    for (const line of all)
+      assertReadableVersion(readMarker(line), {
+        known: VERSION,
+        file: path,
+        what: 'the record of kv restore',
+      });
     if (all.length > 0 && !('clusterId' in all[0]!)) throw this.#foreign();
     let isSameRestore = false;
     for (const line of all as Array<RecordLine | RecordHeader>) {

@@ -145,7 +145,8 @@ class Installation {
     const [member, restored] = [this.#member, this.#restored];
     const { facts } = await this.#look({ isQuick: false });
     // A restore that has never had a leader is unfinished too, unless a member command has stopped it.
-    if (!facts.isRunning && facts.store.wal === 'unused' && !facts.host.stop)
+    const { purpose = 'unknown' } = facts.host.stop ?? {};
+    if (!facts.isRunning && facts.store.wal === 'unused' && purpose === 'unknown')
       member.assumeRecord({ purpose: 'install', clusterId: restored.clusterId });
     const { model } = member;
     const isUnfinished = isExpectedData(facts) && facts.host.stop!.purpose === 'install';

@@ -216,15 +216,23 @@ export class LocalMember {
     const { root, service } = this.host;
     const { control } = service!;
     const current = control.kind === 'container' ? control.policy : undefined;
-    const policy = current === 'no' ? this.model.facts.host.stop?.policy : current;
+    const earlier = this.model.facts.host.stop;
+    const policy = current === 'no' ? earlier?.policy : current;
     const json = `${JSON.stringify({ ...record, policy })}\n`;
     writeFiles(this.#context.disk, new Map([[stopRecordPath(root, control), json]]));
+    // The record replaces the file that had only the policy.
+    if (earlier?.purpose === 'unknown' && control.kind === 'container') this.#removeIfThere(earlier.path);
+  }
+
+  #removeIfThere(path: string): void {
+    if (isThere(path)) this.#context.disk.remove(path);
   }
 
   /** Lets the gate judge a plan as if the record were already written. The next {@link look} undoes that. */
   assumeRecord(record: StopRecord): void {
     const { facts } = this.model;
-    facts.host.stop = { ...record, path: stopRecordPath(this.host.root, this.host.service!.control) };
+    const policy = facts.host.stop?.policy;
+    facts.host.stop = { ...record, policy, path: stopRecordPath(this.host.root, this.host.service!.control) };
     this.model = modelOf(facts);
   }
 
@@ -268,7 +276,7 @@ export class LocalMember {
     await runServiceCommands(startCommands(this.host.service!.control, host));
     // A restore is unfinished until etcd has run on its data.
     const isRestore = host.stop?.purpose === 'install';
-    if (host.stop && !isRestore) this.#context.disk.remove(host.stop.path);
+    if (host.stop && !isRestore) this.#removeIfThere(host.stop.path);
     await this.waitFor(async () => {
       const model = await this.look({ isQuick: true });
       const { isRunning, lastError = oldError } = model.facts;

@@ -25,7 +25,7 @@ import { recognise } from '../../datadir/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
-import { originJson } from '../../store/schema/origin.ts';
+import { assertOriginKnown, originJson } from '../../store/schema/origin.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
@@ -240,7 +240,10 @@ async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promi
     using database = openDatabase(path);
     const facts = readFacts(database, { isQuick: layout === 'quick' });
     if (layout !== 'quick') await assertSchema(database, new Pacer({ signal: context.signal }));
-    if (!options.acceptLoss && !options.isCompatible) assertNoCorruptAlarm(path, facts);
+    if (!options.acceptLoss && !options.isCompatible) {
+      assertNoCorruptAlarm(path, facts);
+      assertOriginKnown(path, facts.state);
+    }
     const source: RestoreSource = {
       path,
       facts,

@@ -47,6 +47,11 @@ export function decodeRowCount(value: Uint8Array): number | undefined {
   return Number(new DataView(value.buffer, value.byteOffset).getBigUint64(0, true));
 }
 
+/** Key of the row in which a later version of this mapping stores its number, in decimal. It sorts before all buckets. */
+export const VERSION_KEY = Buffer.from('\0version', 'latin1');
+/** The first version, which has no such row. */
+export const ROWS_VERSION = 1;
+
 /** Returns the LevelDB key of a row. */
 export function levelKeyOf(bucket: string, key: Uint8Array): Uint8Array {
   const levelKey = new Uint8Array(bucket.length + 1 + key.length);

@@ -2,7 +2,7 @@
 import { joinWithAnd } from '../../base/text/humanize.ts';
 import { listLeftovers } from '../service.ts';
 import type { CauseId } from './causes.ts';
-import type { LocalFault, LocalFix, PeerFacts } from './facts.ts';
+import type { LocalFault, LocalFix, PeerFacts, StopRecord } from './facts.ts';
 import { findUnmetNeed, type GatedAction, type UnmetNeed } from './gate.ts';
 import {
   type ClusterModel,
@@ -112,12 +112,18 @@ function proveMissingRestore({ facts, data, entry, peers }: ClusterModel): strin
   if (stop?.purpose === 'install')
     return !isExpectedData(facts) && [`member install was interrupted, according to ${stop.path}`];
   return (
-    stop?.purpose === 'stop' &&
+    stop !== undefined &&
+    stop.purpose !== 'replace' &&
     data === 'foreign' &&
     entry?.hasStarted === false && [
       `the new cluster ${peers[0]!.clusterId} on ${namesOf(peers)} waits for this member`,
     ]
   );
+}
+
+function describeStop({ purpose, path }: StopRecord & { path: string }): string {
+  const command = purpose === 'unknown' ? 'a member command' : `member ${purpose}`;
+  return `${command} has stopped it, according to ${path}`;
 }
 
 const TABLE: readonly Row[] = [
@@ -229,9 +235,7 @@ const TABLE: readonly Row[] = [
   ],
   [
     'member-stopped',
-    ({ facts: { host, isRunning } }) =>
-      !isRunning &&
-      host.stop && [`member ${host.stop.purpose} has stopped it, according to ${host.stop.path}`],
+    ({ facts: { host, isRunning } }) => !isRunning && host.stop && [describeStop(host.stop)],
     'start',
   ],
   [

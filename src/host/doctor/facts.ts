@@ -3,7 +3,6 @@
  * The schema is their only definition, and checks a replayed file. Ids are in hex, and a number is 0 if it is unknown.
  */
 import * as z from 'zod/mini';
-import { UsageError } from '../../errors.ts';
 import { CAUSE_IDS } from './causes.ts';
 
 const text = z.string();
@@ -163,9 +162,9 @@ const CONTROL = z.discriminatedUnion('kind', [
 ]);
 
 /** The record that a `member` command keeps from a stop until the next start. */
-const STOP_RECORD = z.object({
-  /** The command that has stopped etcd. */
-  purpose: z.enum(['stop', 'install', 'replace']),
+export const STOP_RECORD = z.object({
+  /** The command that has stopped etcd. It is `unknown` if the stop has no record. */
+  purpose: z.enum(['stop', 'install', 'replace', 'unknown']),
   /** The cluster that is to run afterwards: the one that ran until the stop, or that of the restore. */
   clusterId: z.optional(id),
   /** The restart policy that a container had before. */
@@ -216,7 +215,7 @@ const SETTINGS = z.object({
   minor: count,
 });
 
-const FACTS = z.object({
+export const FACTS = z.object({
   /** Time of the observation, such as `20270104T041624`. */
   time: text.check(z.regex(/^\d{8}T\d{6}$/)),
   host: HOST,
@@ -255,29 +254,3 @@ export type UsageRow = z.infer<typeof USAGE_ROW>;
 export type StopRecord = z.infer<typeof STOP_RECORD>;
 export type LocalFault = z.infer<typeof LOCAL_FAULT>;
 export type LocalFix = z.infer<typeof FIX>;
-
-const REPORT = z.object({ facts: FACTS });
-
-/** Returns the facts in the output of `doctor --json`. Throws `usage` for any other text. */
-export function parseFacts(json: string, file: string): DoctorFacts {
-  const result = REPORT.safeParse(parseOrSkip(json));
-  if (result.success) return result.data.facts;
-  const field = result.error.issues[0]!.path.join('.');
-  const reason = field === '' ? 'it is not a JSON object' : `${field} is missing or invalid`;
-  throw new UsageError('usage', `cannot replay ${file}: ${reason}`, {
-    hint: 'on the host of the member, save the output of: etcdkit doctor --json',
-  });
-}
-
-/** Returns the content of a record of a stop. A damaged one still shows that etcd was stopped. */
-export const parseStopRecord = (json: string): StopRecord =>
-  STOP_RECORD.safeParse(parseOrSkip(json)).data ?? { purpose: 'stop' };
-
-/** The error of `JSON.parse` would quote the file. */
-function parseOrSkip(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
-  }
-}

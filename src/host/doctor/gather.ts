@@ -3,11 +3,9 @@
  * fails without a local fault, and the hashes. It changes nothing.
  */
 import { setMaxListeners } from 'node:events';
-import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isFile } from '../../base/fs/directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import { formatId, parseId } from '../../format/ids.ts';
+import { parseId } from '../../format/ids.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import type { Context } from '../../context.ts';
 import { findUntrustedPath } from '../access.ts';
@@ -15,7 +13,6 @@ import { findBackupDir } from '../backups.ts';
 import { hostConnectionOf } from '../certificates.ts';
 import { editSettings } from '../edit.ts';
 import {
-  dataDirOf,
   dataPlaceOf,
   describeUnmanaged,
   type Host,
@@ -23,20 +20,18 @@ import {
   lacksSettings,
   settingPath,
   settingsPlace,
-  stopRecordPath,
-  writtenMsOf,
 } from '../host.ts';
 import { advertisedUrlsOf, listensForPeersAt, movedUrlsOf } from '../listeners.ts';
 import { isBridged, readMachine } from '../machine.ts';
 import { findMountPoint } from '../mounts.ts';
-import { STOP_MS_MAX } from '../readers/static-pod.ts';
 import { initialMembersOf, isSwitchedOn, settingText } from '../settings/launch.ts';
-import { type DoctorFacts, type LocalFault, parseStopRecord } from './facts.ts';
+import type { DoctorFacts, LocalFault } from './facts.ts';
 import { compactTime } from './gather/nearby.ts';
 import { type Observation, observe } from './gather/observation.ts';
 import { peerUrlsIn } from './gather/peers.ts';
 import type { PeerAnswer } from './gather/probes.ts';
 import { addHashes, type HashSource, markLaggards } from './gather/status.ts';
+import { readStop } from './gather/stop.ts';
 import { addVerification, CRASH_LOOP, storeOf } from './gather/store.ts';
 import { findLocalFaults } from './local.ts';
 import { canEtcdWrite } from './local/permissions.ts';
@@ -164,23 +159,12 @@ function hostFactsOf(seen: Observation): DoctorFacts['host'] {
     recreate: host.compose?.recreate,
     dataOnlyHint: host.dataOnlyHint,
     control: host.service?.control,
-    stop: readStopRecord(seen),
+    stop: readStop(seen),
     inactiveUnits: inactiveUnits.map(({ name, hasFailed }) => ({ name, hasFailed })),
     freeBytes: freeBytes.length > 0 ? Math.min(...freeBytes) : 0,
     obstacle: findObstacle(host),
     untrustedPath: findUntrustedPath(seen.editedHost ?? host),
   };
-}
-
-function readStopRecord({ host, editedHost, data }: Observation): DoctorFacts['host']['stop'] {
-  const { root, service } = editedHost ?? host;
-  const path = service && stopRecordPath(root, service.control);
-  if (path === undefined || !isFile(path)) return undefined;
-  const record = parseStopRecord(root.read(path) ?? '');
-  // A restore was given up if etcd has since run on other data. To finish it would drop those writes.
-  const hasOtherData = data.clusterId !== undefined && formatId(data.clusterId) !== record.clusterId;
-  const isGivenUp = hasOtherData && writtenMsOf(dataDirOf(host)) > statSync(path).mtimeMs + STOP_MS_MAX;
-  return isGivenUp ? { purpose: 'stop', policy: record.policy, path } : { ...record, path };
 }
 
 function settingsOf(seen: Observation): DoctorFacts['settings'] {

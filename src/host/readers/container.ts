@@ -27,6 +27,7 @@ import {
   mountOf,
   type ProcessView,
   type ServiceControl,
+  savedPolicyPath,
   stopRecordPath,
   unmountedPaths,
 } from '../host.ts';
@@ -148,12 +149,19 @@ function launchOf(container: DockerContainer, state: EngineState): ContainerLaun
   return isShell ? { args: [], environment, origin: 'unknown' } : undefined;
 }
 
+/** Returns whether a `member` command has stopped the container. */
+function isHeld(container: DockerContainer, { root, engine }: EngineState): boolean {
+  return [stopRecordPath(root, controlOf(container, engine)), savedPolicyPath(root, container.Id)].some(
+    isFile,
+  );
+}
+
 /** Returns the only data directory that a container can write to, if it mentions etcd, or if etcdkit has stopped it. */
 function findDataInVolumes(container: DockerContainer, state: EngineState): string | undefined {
   const { Name, Path, Args, Config, Mounts } = container;
   const isMeant =
     /etcd(?!ctl|utl|kit)/i.test(JSON.stringify([Name, Path, Args, Config.Image, Config.Env, Mounts])) ||
-    isFile(stopRecordPath(state.root, controlOf(container, state.engine)));
+    isHeld(container, state);
   if (!isMeant) return undefined;
   const { view } = viewOf(container, state);
   const found = Mounts.filter(({ RW }) => RW).flatMap(({ Destination }) => listDataDirs(view, Destination));
@@ -211,7 +219,7 @@ function hostOf(container: DockerContainer, launch: ContainerLaunch, state: Engi
   const isInUse =
     State.Pid > 0 ||
     service.control.policy !== 'no' ||
-    isFile(stopRecordPath(root, service.control)) ||
+    isHeld(container, state) ||
     labelOf(container, 'com.docker.compose.project') !== undefined;
   return { ...host, ...(unmanaged === undefined ? { service } : { unmanaged }), isInUse };
 }

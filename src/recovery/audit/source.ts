@@ -56,6 +56,7 @@ export async function* proveSource(unproven: AuditCase): LossesAndLimits<Proof> 
     return { audit: unproven };
   }
   const { scan, index } = opened;
+  if (scan?.origin?.isNewer) yield reportLoss('unproven', `${scan.name} is in doubt: ${scan.origin.doubt}`);
   if (scan?.origin?.isLossy)
     yield reportLoss(
       'unproven',

@@ -5,9 +5,10 @@
  * record therefore names the state that it describes, and is void in any other state.
  */
 import { plural } from '../../base/text/humanize.ts';
-import { CorruptError } from '../../errors.ts';
+import { CorruptError, RefusedError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { isLaterVersion, readMarker } from '../../format/stored-version.ts';
 
 /** Key of the record in bucket `meta`. */
 export const ORIGIN_KEY = 'etcdkit.origin';
@@ -25,7 +26,22 @@ export interface Origin {
   revision: number;
   /** Member ids in hex, sorted. */
   members: string[];
+  /** Set in place of a record of a later version, whose content is unknown. It is never stored. */
+  isNewer?: true;
 }
+
+const VERSION = 1;
+
+/** The state that a later version describes is unknown, so it is never void. */
+const NEWER_ORIGIN: Origin = {
+  command: '(unknown command)',
+  changes: [],
+  doubt: 'its origin record needs a newer etcdkit, and may say that data is lost',
+  consistentIndex: 0,
+  revision: 0,
+  members: [],
+  isNewer: true,
+};
 
 /** How etcdkit has derived a backup. */
 export interface OriginJson {
@@ -87,6 +103,7 @@ export function decodeOrigin(value: Uint8Array): Origin {
   let cause: unknown;
   try {
     const origin = JSON.parse(Buffer.from(value).toString()) as Origin;
+    if (isLaterVersion(readMarker(origin), VERSION)) return NEWER_ORIGIN;
     const { command, changes, doubt = '', consistentIndex, revision, members } = origin;
     const hasNumbers = [consistentIndex, revision].every(Number.isSafeInteger);
     if (hasNumbers && [[command, doubt], changes, members].every(isTexts)) return origin;
@@ -105,9 +122,18 @@ export function originOf(
   revision: number | undefined,
 ): Origin | undefined {
   const origin = schema.storedOrigin;
+  if (origin?.isNewer) return origin;
   if (!origin || origin.consistentIndex !== (schema.consistentIndex ?? 0)) return undefined;
   if (revision !== undefined && Math.max(revision, 1) !== origin.revision) return undefined;
   return origin.members.join() === idsOf(schema).join() ? origin : undefined;
+}
+
+/** Throws `recover.loss` if the record is of a later version. */
+export function assertOriginKnown(path: string, { storedOrigin }: { storedOrigin?: Origin }): void {
+  if (!storedOrigin?.isNewer) return;
+  throw new RefusedError('recover.loss', `${path} is in doubt: ${storedOrigin.doubt}`, {
+    hint: 'use a newer etcdkit, or pass --accept-loss',
+  });
 }
 
 /** Returns whether an operator has changed the state. Any other derived backup only lacks something. */

@@ -7,7 +7,8 @@ import {
   assertPeersReady,
   type RestoredDirectory,
 } from '../../../src/commands/member/install-checks.ts';
-import { type DoctorFacts, parseFacts, type PeerFacts } from '../../../src/host/doctor/facts.ts';
+import type { DoctorFacts, PeerFacts } from '../../../src/host/doctor/facts.ts';
+import { parseFacts } from '../../../src/host/doctor/saved-facts.ts';
 import { projectRoot } from '../../support/project.ts';
 
 const PEER_URL = 'https://10.0.0.2:2380';

@@ -1,6 +1,6 @@
 /** Proves that every start passes the gate, and that one `member` command runs at a time. The members are real etcd. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { lockExclusive } from '../../../src/base/fs/lock.ts';
@@ -98,4 +98,17 @@ test('refuses a command while another one runs on the host', { skip }, async (t)
     assert.deepEqual([exitCode, a.isRunning], [4, true]);
   }
   assert.equal((await member(a, 'stop', '--dry-run')).exitCode, 0);
+});
+
+test('starts a member whose stop has no record, as after the first release', { skip }, async (t) => {
+  const site = await Site.start(t, 'kubeadm', '3.6');
+  const [a] = site.nodes;
+  writeFileSync(a.path('/etc/kubernetes/manifests/kube-scheduler.yaml'), 'kind: Pod\n');
+  assert.equal((await member(a, 'stop')).exitCode, 0);
+  rmSync(a.path('/var/lib/etcdkit'), { recursive: true });
+  const { stdout } = await runCommand(['doctor', '--root', a.root, '--timeout=15s', '--json']);
+  assert.equal(JSON.parse(stdout).cause.id, 'member-stopped');
+  assert.equal((await member(a, 'start')).exitCode, 0);
+  assert.deepEqual(readdirSync(a.path('/etc/kubernetes/stopped')), []);
+  await site.assertHealthy();
 });

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { diagnose } from '../../../src/host/doctor/diagnosis.ts';
-import { parseFacts } from '../../../src/host/doctor/facts.ts';
+import { parseFacts } from '../../../src/host/doctor/saved-facts.ts';
 import { parseTimings } from '../../../src/host/doctor/gather/timings.ts';
 import { projectRoot } from '../../support/project.ts';
 
