@@ -321,13 +321,15 @@ async function openState(
     compactRevision,
     EMPTY_STORE_REVISION,
   );
-  const isPartial =
-    stored.get('meta', Buffer.from(ORIGIN_KEY)) !== undefined &&
+  const origin =
+    stored.get('meta', Buffer.from(ORIGIN_KEY)) &&
     originOf(
       schemaOfView(stored, path, () => {}),
       current,
-    )?.isLossy === true;
+    );
+  const isPartial = origin?.isLossy === true;
   if (isPartial) context.notice?.(`${path} comes from a partial recovery, so keys may be missing or old`);
+  if (origin?.isNewer) context.notice?.(`${path} is in doubt: ${origin.doubt}`);
   const inputFlags = sh`${context.inputFlags ?? ''}${walDir === undefined ? '' : sh` --wal-dir ${argument(walDir)}`}`;
   const pacer = new Pacer({ signal: context.signal });
   const point =

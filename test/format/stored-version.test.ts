@@ -42,6 +42,7 @@ test('a later origin record is a doubt, which --accept-loss overrides', async (t
     const [path, out] = [withLaterOrigin(t, marker), join(scratch(t), 'out')];
     await assertNeedsNewer(['verify', path], 0);
     await assertNeedsNewer(['recover', path], 3);
+    await assertNeedsNewer(['kv', 'ls', path], 0);
     const restore = ['restore', path, '--all-members', out];
     await assertNeedsNewer(restore, 4);
     assert.ok(!existsSync(out));

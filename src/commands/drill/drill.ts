@@ -174,6 +174,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     verdict && !until
       ? `rebuilt by a recovery (${verdict.toUpperCase()}), so the input itself may be damaged`
       : undefined;
+  const originNotes = [...(origin?.changes ?? []), origin?.doubt ?? undefined];
   const digestNote = DIGEST_NOTES[restored.digest];
   return {
     path,
@@ -185,7 +186,7 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     alarms: [...new Set(served.alarms.map(({ alarm }) => alarmName(alarm)))],
     kubernetes,
     lossy: verdict === 'partial' || origin?.lossy === true,
-    notes: [recoveryNote, ...(origin?.changes ?? []), digestNote].filter((note) => note !== undefined),
+    notes: [recoveryNote, ...originNotes, digestNote].filter((note) => note !== undefined),
     output: output ?? null,
     recoveryMs: restoreMs + startMs,
     restoreMs,

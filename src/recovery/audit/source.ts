@@ -56,7 +56,9 @@ export async function* proveSource(unproven: AuditCase): LossesAndLimits<Proof> 
     return { audit: unproven };
   }
   const { scan, index } = opened;
-  if (scan?.origin?.isNewer) yield reportLoss('unproven', `${scan.name} is in doubt: ${scan.origin.doubt}`);
+  // The scan of a restored member has no origin, but a record of a later version is never void.
+  const stored = scan?.schema?.storedOrigin;
+  if (stored?.isNewer) yield reportLoss('unproven', `${scan!.name} is in doubt: ${stored.doubt}`);
   if (scan?.origin?.isLossy)
     yield reportLoss(
       'unproven',
