@@ -43,7 +43,7 @@ const FLAGS = {
   'bump-revision': {
     kind: 'text',
     also: ['number'],
-    text: 'Raise the revision by this amount, or auto (default with --all-members or Kubernetes)',
+    text: 'Raise the revision by this amount, or auto (default for a whole cluster)',
   },
   'mark-compacted': {
     kind: 'boolean',
@@ -79,7 +79,7 @@ export const restoreCommand = defineOperation({
   detail: [
     'Checks the data while copying it, writes under a temporary name, verifies the result and then renames it. A failed run leaves nothing behind. The target directory must be absent or empty.',
     'A stopped member or a damaged file is recovered first, as by etcdkit recover, and refused if data would be lost.',
-    'If one run makes the whole cluster, the token is random, and the revision of Kubernetes data is raised by auto: to 1,000,000,000 above the highest revision of any input. One member of several, and --compat, keep the defaults of etcdutl.',
+    'If one run makes the whole cluster, the token is random, and auto raises the revision by the clock, above that of any input. One member of several, and --compat, keep the defaults of etcdutl.',
     'Without --all-members, --name and --initial-cluster, the result is one member on localhost.',
     'The printed steps are those of this host. On a server of k3s or RKE2, it checks the token, writes a plain backup with a raised revision to the directory of --all-members or the current one, and prints the steps that reset the cluster to it.',
   ],

@@ -32,8 +32,6 @@ export interface OldRevision {
   revision: number;
   /** Whether the cluster may have had a bump that the input does not show. */
   isLowerBound: boolean;
-  /** Whether the reason for that is not damage: the input is empty, or does not continue the backup. */
-  isOutdated?: boolean;
 }
 
 /** Returns the highest revision that a member can have reached. Returns undefined if its files give no bound. */
@@ -51,7 +49,7 @@ export async function readOldRevision(input: OpenedInput): Promise<OldRevision> 
   const path = input.name;
   // This also rejects a path that is not etcd's, which would otherwise count as damaged.
   if (input.isLocked()) {
-    // The margin of the bump covers the writes until etcd is stopped.
+    // `member install` compares again after the stop.
     const stored = readStoredRevision(input);
     return { path, revision: stored ?? EMPTY_STORE_REVISION, isLowerBound: stored === undefined };
   }

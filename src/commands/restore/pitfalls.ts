@@ -21,17 +21,13 @@ export interface Choices {
   isDirectoryPerHost: boolean;
   /** Whether the amount of the bump was given as a number. */
   isBumpFixed: boolean;
-  /** Whether the bump was computed from the inputs. */
-  isBumpComputed: boolean;
-  /** Whether the whole cluster keeps its revision by default. */
-  isUnraised: boolean;
   /** Whether several members were taken from rows that no raft configuration confirms. */
   hasUnconfirmedMembers: boolean;
 }
 
 /** Returns notes on the token and the revision that the restore chose. */
 export function choiceNotes(
-  { isTokenRandom, isRaised, isUnraised, isBumpFixed, isBumpComputed }: Choices,
+  { isTokenRandom, isRaised }: Choices,
   { bump, dryRun }: { bump: Bump | undefined; dryRun: boolean },
 ): string[] {
   const notes = (bump?.old ?? []).map(
@@ -40,11 +36,6 @@ export function choiceNotes(
   );
   if (isRaised)
     notes.push('the revision is raised, so that clients reload; --bump-revision 0 turns this off');
-  if (isUnraised)
-    notes.push('watchers can miss writes, because the revision falls; --bump-revision auto prevents that');
-  const condition = 'if the cluster was restored or bumped after this backup';
-  if (isBumpFixed) notes.push(`${condition}, the bump must exceed that too`);
-  else if (isBumpComputed && bump?.old.length === 0) notes.push(`${condition}, pass --old-data-dir DIR`);
   if (isTokenRandom && dryRun) notes.push('the token is random, so a real run has other ids');
   return notes;
 }
@@ -67,13 +58,10 @@ export function leftMemberWarnings(
 }
 
 /** Returns the ways in which old members or old revisions can come back. */
-export function choiceWarnings(choices: Choices, bump: Bump | undefined): string[] {
-  const warnings = (bump?.old ?? [])
-    .filter(({ isLowerBound }) => isLowerBound)
-    .map(({ path, isOutdated }) => {
-      const reason = isOutdated ? 'does not continue the backup' : 'is damaged or incomplete,';
-      return `${path} ${reason} and can hide earlier bumps, so the revision comes from the clock`;
-    });
+export function choiceWarnings(choices: Choices): string[] {
+  const warnings: string[] = [];
+  if (choices.isBumpFixed)
+    warnings.push('if the cluster was restored or bumped after this backup, the bump must exceed that too');
   if (choices.lacksToken)
     warnings.push(
       'with the default token, a member of an earlier restore can join and split the cluster',

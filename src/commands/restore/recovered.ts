@@ -16,7 +16,6 @@ import { BOLT_DRY_RUN, boltOutput, type Edits, rewrite, viewSource } from '../..
 import { decodeSchema } from '../../store/schema/state.ts';
 import type { Recovery } from '../../recovery/recover.ts';
 import { assertBackupUndamaged } from '../../output/write-backup.ts';
-import { hasKubernetesRecord } from './bump.ts';
 import { HISTORY_SHARE_MIN, type RowChanges } from './database.ts';
 import { readDirectoryCluster } from './old-members.ts';
 import { type OldRevision, readOldRevision, readUnverifiedRevision } from './old-revision.ts';
@@ -39,14 +38,12 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
   return {
     path,
     facts,
-    rows,
     sizeBytes: undefined,
     digest: 'recovered',
     layout: 'packed',
     directory: isDirectory ? { path, walDir } : undefined,
     members: isDirectory ? (await readDirectoryCluster(input))?.members : undefined,
     readOwnRevision: hasLaterRevisions ? () => readOwnRevision(input, recovery, facts) : undefined,
-    hasKubernetesData: (pacer) => hasKubernetesRecord(rows, pacer),
     async write(changes, output) {
       const { kept, omittedCount } = await withoutHistory(recovery, changes);
       const source = viewSource(withEdits(kept, changes.edits), inputBytes);

@@ -36,8 +36,8 @@ export interface RestoreOptions extends RunOptions, HostOptions {
   /** The etcd version to write the result for. Defaults to that of the input. */
   targetVersion?: Version | undefined;
   /**
-   * Amount to raise the revision by, or `auto`; 0 keeps the revision. The default is `auto` with `oldDataDir`, with
-   * `allMembers`, and for the only member of a cluster with Kubernetes data.
+   * Amount to raise the revision by, or `auto`; 0 keeps the revision. The default is `auto` if this run restores the
+   * whole cluster.
    */
   bumpRevision?: number | string | undefined;
   /** Marks the raised revision as compacted. An amount requires it, and `auto` implies it. */

@@ -1,8 +1,6 @@
 /** The rows from which a restore writes its members: those of a backup, or the result of a recovery. */
 import type { Disk } from '../../base/fs/disk.ts';
-import type { Pacer } from '../../base/work/pacer.ts';
 import type { Member } from '../../format/proto/member-json.ts';
-import type { BackendView } from '../../store/backend/backend.ts';
 import type { DatabaseResult, PageLayout, RowChanges } from './database.ts';
 import type { OldPaths } from './old-members.ts';
 import type { OldRevision } from './old-revision.ts';
@@ -12,7 +10,6 @@ import type { SnapshotFacts } from './source.ts';
 export interface RestoreSource {
   path: string;
   facts: SnapshotFacts;
-  rows: BackendView;
   /** Undefined if the rows are in no file. */
   sizeBytes: number | undefined;
   digest: RestoreResult['digest'];
@@ -21,9 +18,8 @@ export interface RestoreSource {
   directory?: OldPaths | undefined;
   /** Raft's members, if the input is a data directory. They overrule the rows. */
   members?: Member[] | undefined;
-  /** Returns the bound of the input. It is absent unless the input can hold later revisions than `rows`. */
+  /** Returns the bound of the input. It is absent unless the input can hold later revisions than its rows. */
   readOwnRevision: (() => Promise<OldRevision>) | undefined;
-  hasKubernetesData(pacer: Pacer): Promise<boolean>;
   /** Writes, syncs and verifies the database. Without an output, it only reads the rows. Throws on damage. */
   write(changes: RowChanges, output: { disk: Disk; path: string } | undefined): Promise<DatabaseResult>;
   /** Throws `backup.changing` if the input has changed since it was opened. */

@@ -23,13 +23,12 @@ import { memberAround } from '../../datadir/locate.ts';
 import { describePeers } from '../../datadir/membership.ts';
 import { recognise } from '../../datadir/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
-import { BoltView } from '../../store/backend/bolt-view.ts';
 import { openDatabase } from '../../store/database.ts';
 import { assertOriginKnown, originJson } from '../../store/schema/origin.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
 import { assertOutside } from '../../output/path.ts';
 import { describeLosses, describeRecovery, verdictJson } from '../../recovery/recover-summary.ts';
-import { type Bump, hasKubernetesData, planBump } from './bump.ts';
+import { type Bump, planBump } from './bump.ts';
 import {
   hasOwnDefaults,
   deriveInitialCluster,
@@ -247,12 +246,10 @@ async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promi
     const source: RestoreSource = {
       path,
       facts,
-      rows: new BoltView(database.source),
       sizeBytes: database.source.size,
       digest: digest.kind,
       layout,
       readOwnRevision: undefined,
-      hasKubernetesData: (pacer) => hasKubernetesData(database.source, pacer),
       async write(changes, output) {
         const job = { ...changes, database, facts, layout };
         const result = await (output ? writeDatabase(output.disk, output.path, job) : rehearse(job));
@@ -342,22 +339,18 @@ async function planTargets(path: string, options: RestoreRequest, context: Conte
 
 async function makePlan(start: Start, options: RestoreRequest, context: Context): Promise<Plan> {
   const { source, cluster } = start;
-  const { facts, rows, readOwnRevision } = source;
+  const { facts, readOwnRevision } = source;
   const { versionMax = facts.version } = options;
   const targetVersion = options.targetVersion ?? [facts.version, versionMax].sort(compareVersions)[0]!;
   const oldDirectories = [...listOldDirectories(options), ...listReplacedDirectories(start, options)].filter(
     (old) => !isSourceDirectory(old, source),
   );
   const requested = requestedBump(options);
-  const isRaised =
-    requested === undefined &&
-    hasOwnDefaults(options) &&
-    ('allMembers' in options.target ||
-      (await source.hasKubernetesData(new Pacer({ signal: context.signal }))));
+  const isRaised = requested === undefined && hasOwnDefaults(options);
   const amount = requested ?? (isRaised ? 'auto' : 0);
   const bump = await planBump(
     amount,
-    { revision: facts.revision, rows, readOwnRevision, oldDirectories },
+    { revision: facts.revision, readOwnRevision, oldDirectories },
     context,
   );
   const edits = planEdits(cluster, facts, {
@@ -492,8 +485,6 @@ function summarize(
       lacksToken: isOneOfSeveral && options.initialClusterToken === undefined,
       lacksBump: isOneOfSeveral && options.bump === undefined,
       isBumpFixed: bump !== undefined && typeof options.bump === 'number' && !options.isCompatible,
-      isBumpComputed: bump !== undefined && typeof options.bump !== 'number',
-      isUnraised: hasOwnDefaults(options) && options.bump === undefined && !bump,
       hasUnconfirmedMembers:
         takesMembers(options) &&
         !source.members &&

@@ -180,7 +180,7 @@ export function makeResult(facts: Facts): RestoreResult {
     space: facts.space,
     notes: [...choiceNotes(choices, facts), ...listNotes(facts)],
     warnings: [
-      ...choiceWarnings(choices, bump),
+      ...choiceWarnings(choices),
       ...leftMemberWarnings(members, facts.oldMembers),
       ...startWarnings(facts, state),
     ],

@@ -9,7 +9,7 @@ import { plainContext } from '../../../src/context.ts';
 import { hashkv } from '../../../src/commands/hashkv/hashkv.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import { restoreSnapshot } from '../../../src/commands/restore/restore.ts';
-import { type Bump, BUMP_MARGIN, planBump } from '../../../src/commands/restore/bump.ts';
+import { type Bump, BUMP_MARGIN, planBump, revisionAbove } from '../../../src/commands/restore/bump.ts';
 import { listOldDirectories } from '../../../src/commands/restore/old-members.ts';
 import { readRevisionBound } from '../../../src/commands/restore/old-revision.ts';
 import { BoltView } from '../../../src/store/backend/bolt-view.ts';
@@ -28,20 +28,49 @@ function oldDataDir(): string {
   return join(folder, readdirSync(folder)[0]!);
 }
 
-/** Returns the rows of a backup that the directory descends from. */
-const rowsOf = (dir: string): BoltView => new BoltView(new MemorySource(readFileSync(databasePath(dir))));
-
-function auto(revision: number, dir = oldDataDir(), rows = rowsOf(oldDataDir())): Promise<Bump | undefined> {
-  return planBump(
-    'auto',
-    { revision, rows, oldDirectories: listOldDirectories({ oldDataDir: [dir] }) },
-    plainContext(),
-  );
+function auto(revision: number, dir = oldDataDir()): Promise<Bump | undefined> {
+  const oldDirectories = listOldDirectories({ oldDataDir: [dir] });
+  return planBump('auto', { revision, oldDirectories }, plainContext());
 }
+
+/** Sets the clock before 2020, so that only the inputs decide. */
+const resetClock = (t: TestContext): void => t.mock.timers.enable({ apis: ['Date'], now: 0 });
+
+describe('the clock', () => {
+  const now = Date.UTC(2027, 0);
+  const fromClock = 2_209_248_000_000;
+
+  test('counts tenths of a millisecond since 2020, with 14 digits for three centuries', () => {
+    assert.deepEqual([revisionAbove(19, now), revisionAbove(19, now + 1)], [fromClock, fromClock + 10]);
+    assert.ok(revisionAbove(19, Date.UTC(2320, 0)) < 1e14);
+  });
+
+  test('gives way to a revision that is not below it', () => {
+    assert.equal(revisionAbove(fromClock - 1, now), fromClock);
+    assert.equal(revisionAbove(fromClock, now), fromClock + BUMP_MARGIN);
+  });
+
+  test('counts microseconds for a cluster that has followed those', () => {
+    const microseconds = now * 1000 + BUMP_MARGIN;
+    assert.equal(revisionAbove(microseconds - 5000, now), microseconds);
+    assert.equal(revisionAbove(microseconds + 5, now), microseconds + 5 + BUMP_MARGIN);
+  });
+
+  test('keeps two default restores of one backup apart, also for one member without Kubernetes', async (t) => {
+    t.mock.timers.enable({ apis: ['Date'], now });
+    const restore = async (): Promise<number | undefined> => {
+      const options = { target: { dataDir: join(scratch(t), 'data') }, dryRun: true };
+      return (await restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext())).bump?.newRevision;
+    };
+    assert.equal(await restore(), fromClock);
+    t.mock.timers.tick(1000);
+    assert.equal(await restore(), fromClock + 10_000);
+  });
+});
 
 describe('a bump by number', () => {
   test('adds to the revision of the snapshot', async () => {
-    const options = { revision: 19, rows: rowsOf(oldDataDir()) };
+    const options = { revision: 19 };
     assert.equal(await planBump(0, options, plainContext()), undefined);
     assert.deepEqual(await planBump(1000, options, plainContext()), {
       amount: 1000,
@@ -69,21 +98,11 @@ describe('a bump by number', () => {
 });
 
 describe('a bump from an old data directory', () => {
-  test('exceeds every revision that its WAL can have produced', async () => {
+  test('exceeds every revision that its WAL can have produced', async (t) => {
+    resetClock(t);
     const { old, newRevision } = (await auto(3))!;
     assert.ok(old[0]!.revision >= 25);
     assert.equal(newRevision, old[0]!.revision + 1e9);
-  });
-
-  test('is at least the margin', async () => {
-    const inputs = {
-      revision: 5000,
-      rows: rowsOf(oldDataDir()),
-      oldDataDir: [oldDataDir()],
-    };
-    const bump = (await planBump('auto', inputs, plainContext()))!;
-    assert.equal(bump.amount, BUMP_MARGIN);
-    assert.equal(bump.newRevision, 5000 + BUMP_MARGIN);
   });
 
   /** Returns the directory from which the backup of the fixtures was saved. */
@@ -105,11 +124,13 @@ describe('a bump from an old data directory', () => {
   }
 
   test('exceeds an earlier restore of the same backup, among several directories', async (t) => {
+    resetClock(t);
     const [first, revision] = await restore(t, { oldDataDir: [source()] });
     assert.equal((await restore(t, { oldDataDir: [source(), first, source()] }))[1], revision + 1e9);
   });
 
   test('exceeds the end of an input that is restored to an earlier point', async (t) => {
+    resetClock(t);
     assert.equal((await restore(t, { bump: 'auto', until: { revision: 15 } }))[1], 19 + 1e9);
   });
 
@@ -130,56 +151,13 @@ describe('a bump from an old data directory', () => {
     for (const damage of [replaced, (dir: string) => rmSync(databasePath(dir))]) {
       const [dir, revision] = await restore(t, { bump: 'auto' });
       damage(dir);
-      const { newRevision, old } = (await auto(19, dir))!;
-      assert.ok(old[0]!.isLowerBound && newRevision > revision + 1e9);
       t.mock.timers.tick(1000);
-      assert.equal((await auto(19, dir))!.newRevision, newRevision + 1e6);
-      assert.equal((await auto(newRevision + 5))!.newRevision, newRevision + 1e6);
+      const { newRevision, old } = (await auto(19, dir))!;
+      assert.ok(old[0]!.isLowerBound && newRevision > revision);
     }
   });
 
   const write = { put: { key: Buffer.from('order'), value: Buffer.from('paid') } };
-
-  test('follows the clock if the directory is fresh, or none reaches the backup', async (t) => {
-    const member = await SimulatedMember.start(t);
-    const fresh = await member.directory();
-    member.apply(write);
-    const behind = await member.directory();
-    const followsClock = async (...paths: string[]): Promise<boolean> =>
-      (await restore(t, { oldDataDir: paths }))[1] > 1e15;
-    assert.equal(await followsClock(behind), true);
-    assert.equal(await followsClock(fresh, source()), true);
-    assert.equal(await followsClock(behind, source()), true, 'it has other records than the backup');
-  });
-
-  test('does not follow the clock for a member that only lags behind another', async (t) => {
-    const member = await SimulatedMember.start(t);
-    member.apply(write);
-    const behind = await member.directory();
-    member.apply(write, write);
-    const current = await member.directory();
-    const inputs = { revision: 4, rows: rowsOf(current), oldDataDir: [behind, current] };
-    assert.equal((await planBump('auto', inputs, plainContext()))!.amount, BUMP_MARGIN);
-  });
-
-  test('follows the clock if a recreated directory has passed the backup', async (t) => {
-    const [lost, recreated] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
-    lost.apply(write, write);
-    recreated.apply(write);
-    const rows = rowsOf(await lost.directory());
-    for (const member of [lost, recreated]) member.apply(...puts(5));
-    const isOutdated = async (member: SimulatedMember): Promise<boolean | undefined> =>
-      (await auto(3, await member.directory(), rows))!.old[0]!.isOutdated;
-    assert.deepEqual([await isOutdated(lost), await isOutdated(recreated)], [undefined, true]);
-  });
-
-  test('does not follow the clock if a directory lags behind the backup', async (t) => {
-    const [leader, follower] = [await SimulatedMember.start(t), await SimulatedMember.start(t)];
-    leader.apply(...puts(8));
-    follower.apply(...puts(5));
-    const bump = await auto(9, await follower.directory(), rowsOf(await leader.directory()));
-    assert.equal(bump!.newRevision, 9 + BUMP_MARGIN);
-  });
 
   test('trusts a directory with a pending database from the leader', async (t) => {
     const member = await SimulatedMember.start(t);
@@ -189,24 +167,20 @@ describe('a bump from an old data directory', () => {
     assert.deepEqual((await auto(3, dir))!.old, [{ path: dir, revision: 4, isLowerBound: false }]);
   });
 
-  test('is suggested for an explicit `auto` without a directory', async (t) => {
-    const options = { target: { dataDir: join(scratch(t), 'data') }, bump: 'auto', dryRun: true } as const;
-    const { notes } = await restoreSnapshot(fixture('snap/snap-3.6.db'), options, plainContext());
-    assert.match(notes.join('\n'), /restored or bumped after this backup, pass --old-data-dir/);
-  });
-
   test('fails if the directory is missing or empty', async (t) => {
     await assert.rejects(auto(19, join(scratch(t), 'none')), { code: 'io.not-found' });
     await assert.rejects(auto(19, scratch(t)), { code: 'kind.unknown' });
   });
 
   test('reads a directory that is in use', NEEDS_LOCKS, async (t) => {
+    resetClock(t);
     const [dir, revision] = await restore(t, { bump: 'auto' });
     using _ = await lockExclusive(databasePath(dir), { timeoutMs: 10_000 });
     assert.equal((await auto(19, dir))!.newRevision, revision + BUMP_MARGIN);
   });
 
-  test('does not follow the clock if the damage spares the last compaction', async (t) => {
+  test('bounds a directory whose damage spares the last compaction', async (t) => {
+    resetClock(t);
     const [dir, revision] = await restore(t, { bump: 'auto' });
     const bytes = readFileSync(databasePath(dir));
     const [first] = new BoltView(new MemorySource(bytes)).scan('key');
@@ -262,6 +236,7 @@ describe('a bump from an old data directory', () => {
   });
 
   test('exceeds the member that --all-members replaces on this host, unless the bump is 0', async (t) => {
+    resetClock(t);
     const [dataDir, revision] = await restore(t, { bump: 'auto' });
     const revisionWith = async (
       name: string,
