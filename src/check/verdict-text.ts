@@ -12,9 +12,12 @@ const isMemberKind = ({ kind }: Pick<VerifyReport, 'kind'>): boolean =>
 const stopsBolt = ({ code, where }: Finding): boolean =>
   code === 'bolt.page.id' && (where.page ?? 0) > 1 && basename(where.file ?? '') === 'db';
 
-/** Returns the facts that limit the use of an undamaged input. */
-export function listVerdictLimits({ verdict, kind, facts, origin, next }: VerifyReport): string[] {
-  if (verdict !== 'GOOD' && verdict !== 'GOOD with notes') return [];
+const isGood = ({ verdict }: VerifyReport): boolean => verdict === 'GOOD' || verdict === 'GOOD with notes';
+
+/** Returns the limits of an undamaged input that ask for an action. */
+export function listVerifyWarnings(report: VerifyReport): string[] {
+  if (!isGood(report)) return [];
+  const { kind, facts, origin, next } = report;
   const isMember = isMemberKind({ kind });
   const alarms = (facts.alarms ?? []).map((alarm) =>
     alarm === 'NOSPACE'
@@ -26,8 +29,13 @@ export function listVerdictLimits({ verdict, kind, facts, origin, next }: Verify
     ...(origin?.isLossy ? ['it comes from a partial recovery'] : []),
     ...(origin?.isNewer ? ['its origin record needs a newer etcdkit'] : []),
     ...(next.step?.kind === 'do-not-start' ? ['etcd cannot start from it'] : []),
-    ...(next.step?.kind === 'check-all-layers' ? ['only partly checked'] : []),
   ];
+}
+
+/** Returns the facts that limit the use of an undamaged input. */
+export function listVerdictLimits(report: VerifyReport): string[] {
+  const isPartial = isGood(report) && report.next.step?.kind === 'check-all-layers';
+  return [...listVerifyWarnings(report), ...(isPartial ? ['only partly checked'] : [])];
 }
 
 /** Returns the verdict with its consequence, such as `GOOD, but read-only after a restore (NOSPACE)`. */

@@ -21,6 +21,7 @@ import {
   type RunOptions,
   selectOptionFlags,
   toOptions,
+  type Warned,
   withOptionNames,
 } from './options.ts';
 
@@ -36,6 +37,8 @@ interface CallRequest {
   options: Readonly<Record<string, unknown>>;
   /** Whether an error of a bad input is replaced by the one that every command gives for that input. */
   explainsErrors: boolean;
+  /** Receives each notice that is not routine. */
+  notices: string[];
 }
 
 /** The options and the context follow the inputs. */
@@ -44,7 +47,7 @@ const TRAILING_PARAMETER_COUNT = 2;
 /** Runs an operation. Its result, errors, findings and log name each input as it was given, even if it was unpacked. */
 export async function callOperation(
   definition: CallDefinition,
-  { inputs, options, explainsErrors }: CallRequest,
+  { inputs, options, explainsErrors, notices }: CallRequest,
   context: Context,
 ): Promise<unknown> {
   const { names, signal } = context;
@@ -62,8 +65,14 @@ export async function callOperation(
       },
     }),
   };
+  const notice: Context['notice'] = (line, kind) => {
+    if (kind !== 'routine') notices.push(line);
+    context.notice?.(line, kind);
+  };
   try {
-    return await names.withDisplayPaths(operation(...inputs, named, withDisplayNames(context)));
+    return await names.withDisplayPaths(
+      operation(...inputs, named, withDisplayNames({ ...context, notice })),
+    );
   } catch (error) {
     if (!explainsErrors) throw error;
     const { explainInputError } = await import('../check/input-error.ts');
@@ -75,6 +84,12 @@ export async function callOperation(
     const operands = selectPaths(definition, inputs.length > 0 ? inputs : [options['dataDir']]);
     throw await explainInputError(error, { operands, walDir }, context);
   }
+}
+
+/** Adds the notices of a call to the warnings of its result, so that a program sees them too. */
+export function withNotices<Result>(result: Result, notices: readonly string[]): Result {
+  const { warnings } = (result ?? {}) as Partial<Warned>;
+  return warnings ? { ...result, warnings: [...new Set([...notices, ...warnings])] } : result;
 }
 
 /** Returns the arguments that name inputs. Others, such as a key, follow them. */
@@ -107,10 +122,11 @@ export async function callFromLibrary(
   const flags = selectOptionFlags(definition.flags);
   const accepted = [...(definition.callbacks ?? []), ...(definition.skipsDamage ? ['onFinding'] : [])];
   const { options, context } = readLibraryOptions(flags, parameters[inputCount] ?? {}, accepted);
-  const request = { inputs, options: { ...callbacks, ...options }, explainsErrors: true };
-  return await callOperation(definition, request, context).catch((error: unknown) => {
+  const request = { inputs, options: { ...callbacks, ...options }, explainsErrors: true, notices: [] };
+  const result = await callOperation(definition, request, context).catch((error: unknown) => {
     throw withOptionNames(error, flags);
   });
+  return withNotices(result, request.notices);
 }
 
 /** Validates the options of a library function. Returns them with their defaults, as flags, and as a context. */

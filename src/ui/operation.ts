@@ -5,7 +5,7 @@
 import type { ShellText } from '../base/text/shell.ts';
 import type { Context } from '../context.ts';
 import type { FindingSink } from '../errors.ts';
-import { callFromLibrary, callOperation, throwingOnDamage } from './call.ts';
+import { callFromLibrary, callOperation, throwingOnDamage, withNotices } from './call.ts';
 import { type Command, type CommandCall, defineCommand } from './command.ts';
 import type { ExitStatus } from './exit.ts';
 import type { Flags, FlagValues } from './flags.ts';
@@ -17,6 +17,7 @@ import {
   type ItemOptions,
   type RunOptions,
   toOptions,
+  type Warned,
 } from './options.ts';
 import { DamageReport } from './print/damage.ts';
 import { chooseFormat, type ResultText, writeResult } from './print/printer.ts';
@@ -99,6 +100,8 @@ interface OperationDefinition<F extends Flags, Op extends Operation>
   extends Definition<F, Op>, ResultText<Result<NoInfer<Op>>, CommandCall<NoInfer<F>>> {
   /** Whether etcdutl accepts any output format here, because it prints nothing. */
   ignoresFormatUpstream?: boolean;
+  /** Whether the result is a list that was asked for, so that `--quiet` does not hide it. */
+  isList?: boolean;
   /** Returns the exit status. Defaults to `good`. */
   status?(result: Result<NoInfer<Op>>): ExitStatus;
   /** Replaces `print(await perform())`, for example to behave like etcdutl. */
@@ -135,15 +138,16 @@ const QUIET = {
   quiet: { kind: 'boolean', isCommandOnly: true, text: 'Print only failures and warnings' },
 } as const;
 
-/** Returns whether a success needs attention. Each of these fields has the same meaning in every result. */
-export function hasWarning(result: { warnings?: unknown[]; alarms?: unknown[]; verdict?: unknown }): boolean {
-  const { warnings = [], alarms = [], verdict } = result;
-  return warnings.length > 0 || alarms.length > 0 || verdict === 'partial';
-}
+/** Makes a definition invalid, and names the reason, unless its result has `warnings` or the form of etcdutl. */
+type HasWarnings<Outcome> = Outcome extends Warned
+  ? unknown
+  : { hasEtcdutlForm: true } | { 'the result lacks the field warnings': never };
 
 /** Defines a command that has one result. It also gets `--quiet`. */
 export function defineOperation<const F extends Flags, Op extends Operation>(
-  definition: OperationDefinition<F, Op> & Agreement<NoInfer<F>, Options<NoInfer<Op>>>,
+  definition: OperationDefinition<F, Op> &
+    Agreement<NoInfer<F>, Options<NoInfer<Op>>> &
+    HasWarnings<Result<NoInfer<Op>>>,
 ): Defined<LibraryParameters<F, Op>, Promise<Result<Op>>> {
   const command = defineCommand<F>({
     ...definition,
@@ -153,11 +157,14 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
       // An unknown format fails before the work. A command with formats of its own checks them itself.
       const ignoresFormat = definition.ignoresFormatUpstream && call.style.compat;
       if (!('write-out' in definition.flags) && !ignoresFormat) chooseFormat(call);
-      const { perform, finish } = startCommand(definition, call);
+      const { perform, finish, notices } = startCommand(definition, call);
       const print = (result: Result<Op>): ExitStatus => {
         const status = definition.status?.(result) ?? 'good';
-        if (status !== 'good' || !call.flags.quiet || hasWarning(result as object))
-          writeResult(call, result, definition);
+        const whole = withNotices(result, notices);
+        const isPlainSuccess = status === 'good' && !(whole as Partial<Warned>).warnings?.length;
+        // The notices are already on stderr, so a text does not repeat them.
+        if (!call.flags.quiet || !isPlainSuccess || definition.isList)
+          writeResult(call, chooseFormat(call) === 'simple' ? result : whole, definition);
         return status;
       };
       return finish(definition.run ? await definition.run(call, { perform, print }) : print(await perform()));
@@ -210,8 +217,10 @@ export function startCommand<F extends Flags, Op extends Operation>(
   const inputs: readonly unknown[] = definition.inputs?.(call) ?? call.operands.slice(0, 1);
   let context: Context | undefined;
   const damage = new DamageReport((operand) => context?.newestBackups?.get(operand) ?? operand);
+  const notices: string[] = [];
   return {
     damage,
+    notices,
     perform: async (more: object = {}): Promise<Result<Op>> => {
       const options = {
         ...toOptions(flags, call.flags),
@@ -219,7 +228,7 @@ export function startCommand<F extends Flags, Op extends Operation>(
         ...more,
       };
       // etcdutl reports the first error as it is.
-      const request = { inputs, options, explainsErrors: !call.style.compat };
+      const request = { inputs, options, explainsErrors: !call.style.compat, notices };
       context = await call.context();
       return (await callOperation(definition, request, context)) as Result<Op>;
     },

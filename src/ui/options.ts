@@ -23,6 +23,12 @@ export interface RunOptions {
   identity?: readonly string[] | undefined;
 }
 
+/** The field that every result has, except those in the form of another tool. */
+export interface Warned {
+  /** A sentence for each loss, and for each condition that asks for an action. `--quiet` prints a success only if there is one. */
+  warnings: string[];
+}
+
 /** The state of one phase of a call. */
 export interface ProgressEvent {
   /** Name of the phase, such as `defragmenting`. */

@@ -229,6 +229,7 @@ function mask(text: string, work: string): string {
     .replaceAll(/^.*(?:\n {7,}(?!etcd)\S.*)+/gm, joined)
     .replaceAll(TABLE_WITH_AGES, maskAges)
     .replaceAll(work, '<work>')
+    .replaceAll(CLOCK_REVISION, '<clock>')
     .replaceAll(/(?<=needed in <work>, of )[\d.]+ \w+(?= free)/g, '<space>')
     .replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)/g, '<time>')
     .replace(/(?<![\w.])\d+(?:\.\d+)?(?:ns|µs|ms|s)\b(?! left)/g, (duration) =>
@@ -236,6 +237,8 @@ function mask(text: string, work: string): string {
     );
 }
 
+/** A revision that a restore takes from the clock, or the amount that leads to it. */
+const CLOCK_REVISION = /(?<![\w.])[2-9]\d{12}(?![\w.])/g;
 const TABLE_WITH_AGES = /^.*\b(?:AGE|LAST SEEN)\b.*(?:\n\S.* {3}.*)+/gm;
 
 /** The ages of Kubernetes objects grow, and with them the widths of their columns. */

@@ -15,6 +15,7 @@ export const authLsCommand = defineOperation({
   },
   examples: [['auth ls backup.db', 'list the permissions stored in a backup']],
   skipsDamage: true,
+  isList: true,
   load: async () => (await import('./ls.ts')).authLs,
   text: authText,
   entries: authRows,

@@ -1,7 +1,7 @@
 /** `auth ls`: lists the users and roles that a database holds. */
 import { encodeString } from '../../base/text/go-text.ts';
 import type { Context } from '../../context.ts';
-import type { Filled } from '../../ui/options.ts';
+import type { Filled, Warned } from '../../ui/options.ts';
 import { shownText } from '../../ui/print/go-text.ts';
 import { readSchema, type SchemaOptions } from '../meta/schema.ts';
 import { TYPE_NAMES } from './range-text.ts';
@@ -13,7 +13,7 @@ export interface AuthLsOptions extends SchemaOptions {
 }
 
 /** The users and roles. A name that is not printable is escaped as in Go. */
-export interface AuthLsResult {
+export interface AuthLsResult extends Warned {
   /** Whether authentication is enabled, or null if damage hides that. */
   enabled: boolean | null;
   /** Counter of the changes to users and roles, or null if damage hides it. */
@@ -77,5 +77,6 @@ export async function authLs(
         rangeEnd: rangeEnd.length > 0 ? base64(rangeEnd) : null,
       })),
     })),
+    warnings: [],
   };
 }

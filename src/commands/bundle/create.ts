@@ -7,7 +7,7 @@ import type { Destination } from '../../output/delivery.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { type ConnectionOptions, onlyMember, readConnection } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 import { VERSION } from '../../version.ts';
 import { type Container, createBundle } from './bundle.ts';
 
@@ -26,7 +26,7 @@ export interface BundleCreateOptions extends RunOptions, ConnectionOptions {
 }
 
 /** The result of `bundleCreate`. A value of the data is null if the input lacks it, or if it is unreadable. */
-export interface BundleCreateResult {
+export interface BundleCreateResult extends Warned {
   /** The inputs as given. */
   paths: string[];
   /** The server that has sent the database. */
@@ -158,6 +158,7 @@ export async function bundleCreate(
       cutReason: cut?.reason ?? null,
     })),
     recordedDamage: manifest.damage,
+    warnings: manifest.damage.map(({ message }) => `the input is damaged: ${message}`),
     sizeBytes,
     sha256: sha256.toString('hex'),
     tookMs: Math.round(tookMs),

@@ -14,7 +14,7 @@ import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import { describeProcess, listOpenFiles, listPids, readProcessFile } from '../../host/processes.ts';
 import { P99_MS_MAX } from '../../host/sync-limits.ts';
 import { flagText } from '../../ui/flags.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 
 /** The options of `checkDisk`. */
 export interface CheckDiskOptions extends RunOptions {
@@ -25,7 +25,7 @@ export interface CheckDiskOptions extends RunOptions {
 }
 
 /** The result of `checkDisk`. */
-export interface CheckDiskResult {
+export interface CheckDiskResult extends Warned {
   /** The directory, as it was given. */
   path: string;
   /** `fast-enough`: `p99Ms` does not exceed `limitMs`. */
@@ -83,6 +83,7 @@ export async function checkDisk(
     writeCount: times.length,
     writtenBytes: times.length * WRITE_SIZE,
     elapsedMs: Math.round(performance.now() - began),
+    warnings: [],
   };
 }
 

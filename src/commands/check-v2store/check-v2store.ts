@@ -14,7 +14,7 @@ import { assertStopped } from '../../datadir/assert-stopped.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { readSegments } from '../../datadir/reader.ts';
 import { findV2Data } from '../../datadir/v2-data.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 
 /** The options of `checkV2store`. */
 export interface CheckV2storeOptions extends RunOptions {
@@ -23,7 +23,7 @@ export interface CheckV2storeOptions extends RunOptions {
 }
 
 /** The result of `checkV2store`. */
-export interface CheckV2storeResult {
+export interface CheckV2storeResult extends Warned {
   /** The input, as it was given. */
   path: string;
   /** `ready`: there is no v2 data. `not-ready`: v2 data prevents etcd 3.6 from starting. */
@@ -67,5 +67,5 @@ export async function checkV2store(
   // Check that the WAL reaches back to the snapshot. Without a snapshot, all entries in the WAL are examined.
   if (snap) chooseSegments(segments, snap.index, walDir);
   const verdict = storePaths.length > 0 || requestCount > 0 ? 'not-ready' : 'ready';
-  return { path, verdict, snap: snap?.name ?? null, storePaths, requestCount, firstRequest };
+  return { path, verdict, snap: snap?.name ?? null, storePaths, requestCount, firstRequest, warnings: [] };
 }

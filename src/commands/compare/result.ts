@@ -4,6 +4,7 @@ import { formatId } from '../../format/ids.ts';
 import { keyText } from '../../ui/key-text.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import { INPUT_VERDICTS, type InputVerdict } from '../verify/result.ts';
+import type { Warned } from '../../ui/options.ts';
 import type { Agreement } from './agreement.ts';
 import type { Conflict } from './conflicts.ts';
 import type { Divergence } from './divergence.ts';
@@ -12,7 +13,7 @@ import type { judgeCompleteness, RankedMember } from './ranking.ts';
 import type { RecordChange } from './records.ts';
 
 /** The result of `compare`. It names each input by its path. */
-export interface CompareResult {
+export interface CompareResult extends Warned {
   /**
    * - `same`: all inputs are undamaged and agree.
    * - `different`: their data differs, or could not be compared.
@@ -224,6 +225,7 @@ export function toCompareResult(report: CompareReport): CompareResult {
     conflicts: report.conflicts.map(({ kind, members }) => ({ kind, paths: listPaths(members) })),
     divergences: report.divergences.map(toDivergence),
     completeness: completeness ? { complete: completeness.isComplete, reason: completeness.reason } : null,
+    warnings: [],
   };
 }
 

@@ -25,7 +25,7 @@ import type { EngineName } from '../../store/backend/engine-name.ts';
 import { changedWhileRead } from '../../store/database.ts';
 import { rewrite } from '../../store/rewrite.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 import { copyFile } from '../restore/database.ts';
 import { assertFree } from '../restore/target.ts';
 import {
@@ -50,7 +50,7 @@ export interface ConvertOptions extends RunOptions {
 }
 
 /** The result of `convert`. */
-export interface ConvertResult {
+export interface ConvertResult extends Warned {
   /** The input, as it was given. */
   path: string;
   /** The new database or data directory. */
@@ -202,5 +202,6 @@ async function convertDatabase(
     hashKv,
     revision,
     compactRevision,
+    warnings: [],
   };
 }

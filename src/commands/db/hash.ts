@@ -4,11 +4,11 @@ import { affectedBy, CorruptError, type Finding } from '../../errors.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
 import { hashDatabase } from '../../store/database-hash.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 import { readDatabase } from './reading.ts';
 
 /** The hash of a database. */
-export interface DbHashResult {
+export interface DbHashResult extends Warned {
   /** The input as given. */
   path: string;
   /** Path of the database file. */
@@ -26,6 +26,7 @@ export async function dbHash(path: string, _options: RunOptions, context: Contex
       path,
       database: database.path,
       hash: await hashDatabase(new BoltFile(database.source), pacer),
+      warnings: [],
     }),
   );
 }

@@ -11,6 +11,7 @@ export const dbInfoCommand = defineOperation({
     ['db info /var/lib/etcd -w fields', 'print all fields for a data directory'],
   ],
   skipsDamage: true,
+  isList: true,
   load: async () => (await import('./info.ts')).dbInfo,
   text: ({ pageSizeBytes }) => `Page Size: ${pageSizeBytes}\n`,
 });

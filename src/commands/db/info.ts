@@ -1,11 +1,11 @@
 /** `db info`: summarizes the meta pages of a database. */
 import type { Context } from '../../context.ts';
 import { checkMetas } from '../../format/bolt/meta.ts';
-import type { Filled } from '../../ui/options.ts';
+import type { Filled, Warned } from '../../ui/options.ts';
 import { type DbOptions, readDatabase } from './reading.ts';
 
 /** The meta page of the newest transaction. */
-export interface DbInfoResult {
+export interface DbInfoResult extends Warned {
   /** The input as given. */
   path: string;
   /** Size of a page. */
@@ -44,6 +44,7 @@ export async function dbInfo(
       metaPage: page,
       rootPage: root,
       freelistPage: freelist ?? null,
+      warnings: [],
     };
   });
 }

@@ -16,7 +16,7 @@ import { assertAbsent, assertOutside } from '../../output/path.ts';
 import { assertDatabase, lockDatabase } from '../../output/rewrite/exclusive.ts';
 import { engineAt } from '../../store/backend/engine-name.ts';
 import { contradiction, flagText } from '../../ui/flags.ts';
-import type { Filled, RunOptions } from '../../ui/options.ts';
+import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { defragmentFile } from './bolt.ts';
 import { defragmentLevel } from './level.ts';
 
@@ -33,7 +33,7 @@ export interface DefragOptions extends RunOptions {
 }
 
 /** The result of `defrag`. */
-export interface DefragResult {
+export interface DefragResult extends Warned {
   /** The input, as it was given. */
   path: string;
   /** The database in the input. */
@@ -95,6 +95,7 @@ export async function defrag(
     recordCount: done.recordCount,
     hash: done.hash,
     tookMs: Math.round(performance.now() - began),
+    warnings: [],
   };
 }
 

@@ -198,6 +198,7 @@ class DiffList implements DiffForm {
       ...countsJson(report),
       sameCount: report.same,
       rewrittenCount: report.rewritten,
+      warnings: [],
     };
     writeBuffered(`,${encodeJson(toDocument(toEntry(rest))).slice(1)}\n`);
   }

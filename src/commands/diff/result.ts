@@ -3,6 +3,7 @@ import type { KeyEntry } from '../../store/mvcc/key-entry.ts';
 import { type KeyJson, keyJson } from '../../ui/key-text.ts';
 import { toLeaseId } from '../kv/stored-key.ts';
 import { type ValueChangeJson, valueChangesJson } from '../kv/value-change-json.ts';
+import type { Warned } from '../../ui/options.ts';
 import type { KeyDifference } from './diff.ts';
 
 /** A key that exists in only one state, or whose value or lease differs. */
@@ -34,7 +35,7 @@ export interface DiffVersion {
 }
 
 /** The document that the command `diff` prints. The function yields its `items`. */
-export interface DiffResult {
+export interface DiffResult extends Warned {
   /** The keys that differ, in byte order. Null if they are counted by group. */
   items: DiffItem[] | null;
   /** The groups with the most changes, if a grouping was requested. A last group holds the rest. */

@@ -25,6 +25,7 @@ export function toDoctorResult(diagnosis: Diagnosis): DoctorResult {
     verdict: VERDICTS[diagnosis.verdict],
     cause: cause ? toDoctorCause(cause) : null,
     risks: diagnosis.warnings.map(toDoctorCause),
+    warnings: diagnosis.warnings.map(({ summary, proof }) => `${summary}: ${proof.join('; ')}`),
     steps: diagnosis.steps,
     members: diagnosis.members.map((row) => ({
       name: row.name,

@@ -1,7 +1,7 @@
 /** The options and the result of `doctor`. The types of the library include this file, so it must not import the schema of the facts. */
 import type { CauseId } from '../../host/doctor/causes.ts';
 import type { HostOptions } from '../../ui/host-flags.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 
 /** The options for observing this host and its peers. */
 export interface ExamineOptions extends RunOptions, HostOptions {
@@ -20,7 +20,7 @@ export interface DoctorOptions extends ExamineOptions {
 }
 
 /** The result of `doctor`. */
-export interface DoctorResult {
+export interface DoctorResult extends Warned {
   /**
    * `healthy`: a read through the quorum has succeeded. `cause-found`: `cause` explains the fault. `undecided`: there
    * was no such read, and no check shows why.

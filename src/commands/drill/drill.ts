@@ -32,10 +32,11 @@ import { memberDatabasePath } from '../../datadir/paths.ts';
 import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
 import { freeUrls, startDrillServer } from './server.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { RestoreOptions } from '../restore/request.ts';
 import { restoreSnapshot } from '../restore/restore.ts';
+import { listDrillLimits } from './print.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {
   absent: 'no SHA-256 has confirmed its values',
@@ -64,7 +65,7 @@ export interface DrillOptions
 }
 
 /** The result of `drill`. */
-export interface DrillResult {
+export interface DrillResult extends Warned {
   /** The backup that was restored. For a folder of backups, it is the newest. */
   path: string;
   /** `comes-up`: a server has started and returned every key. Any other outcome is an error. */
@@ -174,8 +175,10 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     verdict && !until
       ? `rebuilt by a recovery (${verdict.toUpperCase()}), so the input itself may be damaged`
       : undefined;
-  const originNotes = [...(origin?.changes ?? []), origin?.doubt ?? undefined];
   const digestNote = DIGEST_NOTES[restored.digest];
+  const alarms = [...new Set(served.alarms.map(({ alarm }) => alarmName(alarm)))];
+  const lossy = verdict === 'partial' || origin?.lossy === true;
+  const doubts = [recoveryNote, digestNote, origin?.doubt].filter((note) => typeof note === 'string');
   return {
     path,
     verdict: 'comes-up',
@@ -183,10 +186,11 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     revision: served.revision,
     keyCount: served.keyCount,
     keysSha256: served.hash,
-    alarms: [...new Set(served.alarms.map(({ alarm }) => alarmName(alarm)))],
+    alarms,
     kubernetes,
-    lossy: verdict === 'partial' || origin?.lossy === true,
-    notes: [recoveryNote, ...originNotes, digestNote].filter((note) => note !== undefined),
+    lossy,
+    notes: [...(origin?.changes ?? []), ...doubts],
+    warnings: [...listDrillLimits({ lossy, alarms }), ...doubts],
     output: output ?? null,
     recoveryMs: restoreMs + startMs,
     restoreMs,

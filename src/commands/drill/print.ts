@@ -7,12 +7,15 @@ import type { DrillResult } from './drill.ts';
 
 const seconds = (tookMs: number): string => `${(tookMs / 1000).toFixed(1)}s`;
 
+/** Returns the facts that qualify the verdict. */
+export const listDrillLimits = ({ lossy, alarms }: Pick<DrillResult, 'lossy' | 'alarms'>): string[] => [
+  ...(lossy ? ['data is lost or uncertain'] : []),
+  ...alarms.map((alarm) => `alarm ${alarm} is active`),
+];
+
 export function drillText(result: DrillResult): string {
-  const { path, server, revision, keyCount, keysSha256, alarms, notes, output, restoreMs, startMs } = result;
-  const limits = [
-    ...(result.lossy ? ['data is lost or uncertain'] : []),
-    ...alarms.map((alarm) => `alarm ${alarm} is active`),
-  ];
+  const { path, server, revision, keyCount, keysSha256, notes, output, restoreMs, startMs } = result;
+  const limits = listDrillLimits(result);
   const keys = result.kubernetes?.encryptionKeys ?? [];
   const times = `restore ${seconds(restoreMs)}, start ${seconds(startMs)}`;
   return [

@@ -60,6 +60,7 @@ export const duCommand = defineOperation({
     ],
     ['du backup.db --compact-rev 1200', 'estimate the gain of a compaction to revision 1200'],
   ],
+  isList: true,
   load: async () => (await import('./du.ts')).du,
   skipsDamage: true,
   text: (result, { flags, environment }) =>

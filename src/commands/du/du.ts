@@ -3,7 +3,7 @@ import type { Context } from '../../context.ts';
 import { throwDamage, UsageError } from '../../errors.ts';
 import { flagText } from '../../ui/flags.ts';
 import { keyText } from '../../ui/key-text.ts';
-import { type DamageOptions, optionName, type RunOptions } from '../../ui/options.ts';
+import { type DamageOptions, optionName, type RunOptions, type Warned } from '../../ui/options.ts';
 import { groupsObjects } from './grouping.ts';
 import { measureSpace, type SpaceReport } from './measure.ts';
 import type { SpacePart } from './parts.ts';
@@ -31,7 +31,7 @@ export interface DuOptions extends RunOptions, DamageOptions, KeySelectionOption
 }
 
 /** The result of `du`. */
-export interface DuResult {
+export interface DuResult extends Warned {
   /** The input, as it was given, or the newest backup of a folder. */
   path: string;
   /** Current revision, or null if damage has left no record. */
@@ -195,6 +195,7 @@ function toResult(report: SpaceReport, { under, namespace }: DuOptions): DuResul
           etcdCompactedBytes: forecast.compacted.etcds,
         }
       : null,
+    warnings: [],
   };
 }
 

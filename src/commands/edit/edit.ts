@@ -45,14 +45,20 @@ import { hashKv } from '../../store/mvcc/hash.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
 import { BOLT_DRY_RUN, rewrite, viewSource } from '../../store/rewrite.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
-import { assertOriginKnown, encodeOrigin, ORIGIN_KEY, originOf } from '../../store/schema/origin.ts';
+import {
+  assertOriginKnown,
+  describeOriginDoubts,
+  encodeOrigin,
+  ORIGIN_KEY,
+  originOf,
+} from '../../store/schema/origin.ts';
 import { OutputFile } from '../../output/file.ts';
 import { detectOutputForm } from '../../output/name.ts';
 import { describeLosses } from '../../recovery/recover-summary.ts';
 import { assertSchema } from '../restore/source.ts';
 import { writeBackup } from '../../output/write-backup.ts';
 import { keyText } from '../../ui/key-text.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 import { type ChangeOptions, readChanges } from './change-options.ts';
 import { type EditChanges, makeChanges } from './changes.ts';
 import { checkedSource } from '../../output/rewrite/checked-copy.ts';
@@ -74,7 +80,7 @@ export interface EditOptions extends RunOptions, ChangeOptions {
 type FileOptions = Omit<EditOptions, keyof ChangeOptions>;
 
 /** The result of `edit`. */
-export interface EditResult {
+export interface EditResult extends Warned {
   /** The input, as it was given. */
   path: string;
   /** The new backup. */
@@ -120,6 +126,7 @@ interface Original extends Disposable {
   /** One sentence for each loss that the operator has accepted. */
   losses: string[];
   notes: string[];
+  warnings: string[];
   assertUnchanged(): void;
 }
 
@@ -238,6 +245,7 @@ async function openBackup({ files, level }: OpenedInput, pacer: Pacer): Promise<
     newestPath: files.database,
     losses: isBackup ? [] : ['a database without its WAL can lack the last writes'],
     notes: [],
+    warnings: [],
     assertUnchanged: () => assertUnchanged(database),
     [Symbol.dispose]: () => database.close(),
   };
@@ -276,7 +284,8 @@ async function openMember(input: OpenedInput, { acceptLoss }: FileOptions, pacer
       source: base.database.source,
       newestPath: base.wal.segments.at(-1)!.path,
       losses,
-      notes: [...describeReplay(replay), ...describePeers(members.length)],
+      notes: describeReplay(replay),
+      warnings: describePeers(members.length),
       assertUnchanged: () => base.assertUnchanged(),
       [Symbol.dispose]: () => base.close(),
     };
@@ -311,11 +320,14 @@ function readAge({ manifest, isUnpacked, archivePath }: OpenedInput, newestPath:
 
 /** Makes the changes in memory, and adds the origin record. */
 async function change(
-  { rows, source, losses, notes }: Original,
+  { rows, source, losses, notes, warnings }: Original,
   wanted: EditChanges,
   { ageSeconds, pacer }: { ageSeconds: number | undefined; pacer: Pacer },
 ): Promise<
-  Pick<EditResult, 'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'consistentIndex' | 'revision'>
+  Pick<
+    EditResult,
+    'changes' | 'deletedKeys' | 'deletedCount' | 'notes' | 'warnings' | 'consistentIndex' | 'revision'
+  >
 > {
   const schema = schemaOfView(rows, source.name);
   const keys = await MvccStore.open(rows, pacer);
@@ -350,7 +362,8 @@ async function change(
       keyBase64: Buffer.from(key, 'latin1').toString('base64'),
     })),
     deletedCount,
-    notes: [...losses, ...notes, ...(keepsDeleted ? [HISTORY_NOTE] : [])],
+    notes: [...notes, ...(keepsDeleted ? [HISTORY_NOTE] : [])],
+    warnings: [...losses, ...warnings, ...describeOriginDoubts(earlier)],
     consistentIndex: applier.consistentIndex,
     revision,
   };

@@ -16,6 +16,7 @@ export function editText(result: EditResult): string {
     labeledLine('size', `${humanizeBytes(result.sizeBeforeBytes)} → ${humanizeBytes(result.sizeBytes)}`) +
     labeledLine('result', `entry ${consistentIndex}, revision ${revision}, hashKV ${hashKv}`) +
     result.notes.map((note) => labeledLine('note', note)).join('') +
+    result.warnings.map((warning) => labeledLine('warning', warning)).join('') +
     tookLine(result.tookMs) +
     (next === undefined
       ? ''

@@ -14,6 +14,7 @@ export const hashkvCommand = defineOperation({
     ['hashkv backup.db', 'hash a backup at its latest revision'],
     ['hashkv backup.db --rev 1200 -w json', 'hash it at revision 1200, to compare it with a lagging member'],
   ],
+  hasEtcdutlForm: true,
   load: async () => (await import('./hashkv.ts')).hashkv,
   entries: ({ hash, hashRevision, compactRevision }) => [
     [

@@ -41,6 +41,7 @@ export const k8sDeletedCommand = defineOperation({
     ['k8s deleted /var/lib/etcd --since 1h', 'find what was deleted in the last minutes'],
     ['k8s deleted backup.db secrets -n shop --verbose', 'list the deleted secrets of a namespace'],
   ],
+  isList: true,
   load: async () => (await import('./deleted.ts')).k8sDeleted,
   skipsDamage: true,
   text(result, call) {
@@ -53,7 +54,7 @@ export const k8sDeletedCommand = defineOperation({
     const damage = new DamageReport();
     const result = await perform({ ...readOperands(call), onFinding: damage.sink });
     print(result);
-    if (chooseFormat(call) !== 'simple' && !call.flags.quiet) writeError(compactionLines(result));
+    if (chooseFormat(call) !== 'simple') writeError(compactionLines(result));
     return damage.finish([result.path, result.missingFrom ?? []].flat());
   },
 });

@@ -6,6 +6,7 @@ import { UsageError } from '../../errors.ts';
 import type { DatedRevision } from '../../check/kube-clock.ts';
 import { parseSince } from '../../replay/until-text.ts';
 import { flagText } from '../../ui/flags.ts';
+import type { Warned } from '../../ui/options.ts';
 import { deletedCommand } from './absence.ts';
 import { readCatalog } from './catalog.ts';
 import { type DeletionQuery, listDeleted, listMissing, toTimeText } from './deletions.ts';
@@ -27,7 +28,7 @@ export interface K8sDeletedOptions extends SelectionOptions, MissingOptions {
 }
 
 /** The result of `k8sDeleted`. */
-export interface K8sDeletedResult {
+export interface K8sDeletedResult extends Warned {
   /** The input. For a folder, this is its newest backup. */
   path: string;
   /** The newer input, if there are two. The times, the compaction and `next` are then not set. */
@@ -99,6 +100,7 @@ async function readComparison(
     newestAt: null,
     live: false,
     next: [],
+    warnings: [],
   };
 }
 
@@ -126,6 +128,11 @@ async function readHistory(
     newestAt: toTimeText(clock.at(-1)?.timeMs),
     live: isLive,
     next: needsOlder ? [deletedCommand(objects, selection, { ...options, isCompacted: true })] : [],
+    warnings: needsOlder
+      ? [
+          `deletions up to revision ${compactRevision} are compacted, so only an older backup has those objects`,
+        ]
+      : [],
   };
 }
 

@@ -6,6 +6,7 @@ import { UsageError } from '../../errors.ts';
 import { assertAbsentOrEmpty } from '../../output/path.ts';
 import { contradiction, flagText } from '../../ui/flags.ts';
 import type { RevisionOptions } from '../kv/read.ts';
+import type { Warned } from '../../ui/options.ts';
 import { type Deletions, findDeletions } from './absence.ts';
 import { planApplySteps } from './apply-steps.ts';
 import { readCatalog } from './catalog.ts';
@@ -29,7 +30,7 @@ export interface K8sExtractOptions extends SelectionOptions, RevisionOptions, Mi
 }
 
 /** The result of `k8sExtract`. */
-export interface K8sExtractResult {
+export interface K8sExtractResult extends Warned {
   /**
    * `complete`: every needed object has a full manifest. `partial`: an object is unreadable, or the input is damaged.
    * `empty`: there was nothing to write.
@@ -135,6 +136,12 @@ async function writeManifests(job: Extraction, context: Context): Promise<K8sExt
     referrersCommand: referrers.length > 0 ? extractReferrers(job, referrers) : null,
     deletions: selectedCount === 0 && !gone ? await findDeletions(objects, selection, options) : null,
     next: isApplyReady ? planApplySteps(manifests).map(({ command }) => command) : [],
+    warnings: [
+      ...Array.from(unreadable.values(), ({ key, reason }) => `${key} is unreadable: ${reason}`),
+      ...(unknownFields.size > 0
+        ? [`the manifests lack fields of a newer Kubernetes: ${[...unknownFields].join(', ')}`]
+        : []),
+    ],
   };
 }
 

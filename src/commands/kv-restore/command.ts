@@ -66,8 +66,14 @@ export const kvRestoreCommand = defineOperation({
   callbacks: ['onPreview'],
   load: async () => (await import('./kv-restore.ts')).kvRestore,
   inputs: ({ operands }) => operands,
-  text: (result, call) =>
-    result.dryRun ? dryRunText(describeNextRun(call, result)) : outcomeText(result, call.flags.if),
+  text(result, call) {
+    // Without --quiet, the preview is printed before the first write.
+    const preview = call.flags.quiet ? previewText(result) : '';
+    return (
+      preview +
+      (result.dryRun ? dryRunText(describeNextRun(call, result)) : outcomeText(result, call.flags.if))
+    );
+  },
   status({ missedKeys }) {
     if (missedKeys.length === 0) return 'good';
     return missedKeys.every(({ reason }) => reason === 'conflict') ? 'refused' : 'failed';

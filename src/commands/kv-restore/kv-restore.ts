@@ -30,6 +30,7 @@ import { isAsInSource, isWrite, makePlan, nameKey, type Plan } from './plan.ts';
 import { RestoreRecord } from './record.ts';
 import { splitIntoBatches, type KeySource, readBatch, type SourceKey } from './source.ts';
 import type { KvRestoreOptions, KvRestoreResult, MissReason } from './types.ts';
+import { listPreviewWarnings } from './print.ts';
 
 /**
  * Restores the keys. The caller must check `missedKeys`. Throws `CorruptError` before any write if the file is damaged,
@@ -115,7 +116,7 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
   let rejectionCount = 0;
   const onFailure = (error: unknown): void => {
     if (lacksLeader(error) && ++rejectionCount === client.endpoints.length)
-      context.notice?.(`Waiting for a leader at ${client.endpoints.join(',')}.`);
+      context.notice?.(`Waiting for a leader at ${client.endpoints.join(',')}.`, 'routine');
   };
   const { revision: clusterRevision, clusterId } = await readKeys(client, [from], 0, { onFailure });
   const header = {
@@ -144,6 +145,7 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
     previewRev: dryRun && options.if !== 'any' ? header.previewRevision : null,
     next: [],
     notes: [],
+    warnings: listPreviewWarnings(preview),
   };
   if (dryRun) return report;
   if (preview.leasedCount > 0 && options.leases === undefined) {
@@ -156,6 +158,7 @@ async function run(job: Job, context: Context): Promise<KvRestoreResult> {
   await readBack(running);
   report.complete = report.missedKeys.length === 0;
   if (report.complete) record.finish();
+  else report.warnings.push(`${plural(report.missedKeys.length, 'key')} could not be restored`);
   return report;
 }
 

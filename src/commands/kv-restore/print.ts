@@ -29,6 +29,17 @@ const MISS_REASONS: Readonly<Record<MissReason, readonly [label: string, text: s
 const keyLine = ({ keyBase64 }: NamedKey): string =>
   dataLine('', `  ${showBytes(Buffer.from(keyBase64, 'base64'))}`);
 
+const describeBypass = (objectCount: number): string =>
+  `writing ${plural(objectCount, 'Kubernetes object')} directly bypasses the checks of UIDs and owners`;
+
+/** Returns the parts of a preview that ask for attention. */
+export function listPreviewWarnings({ keepCount, kubernetesCount }: KvRestorePreview): string[] {
+  return [
+    ...(keepCount > 0 ? [`the cluster keeps its own value of ${plural(keepCount, 'key')}`] : []),
+    ...(kubernetesCount > 0 ? [describeBypass(kubernetesCount)] : []),
+  ];
+}
+
 export function previewText(preview: KvRestorePreview): string {
   const { path, sourceRevision, clusterRevision, previewedKeys, leasedCount, kubernetesCount } = preview;
   const reasons: Record<KeyAction, string> = {
@@ -61,10 +72,7 @@ export function previewText(preview: KvRestorePreview): string {
   const extract = sh`etcdkit k8s extract ${argument(path)} KIND -n NAMESPACE --rev ${sourceRevision} --apply-ready -o DIR`;
   return (
     text +
-    line(
-      'warning',
-      `writing ${plural(kubernetesCount, 'Kubernetes object')} directly bypasses the checks of UIDs and owners`,
-    ) +
+    line('warning', describeBypass(kubernetesCount)) +
     line('', `prefer manifests, for kubectl apply: ${extract}`)
   );
 }

@@ -1,7 +1,7 @@
 /** The options, the preview and the result of `kv restore`. */
 import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import type { OptionalHostOptions } from '../../ui/host-flags.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 
 /** The options of `kvRestore`. It needs `endpoints` or `host`. */
 export interface KvRestoreOptions extends RunOptions, ConnectionOptions, OptionalHostOptions {
@@ -97,7 +97,7 @@ export interface KvRestorePreview {
 }
 
 /** The result of `kvRestore`. */
-export interface KvRestoreResult extends KvRestorePreview {
+export interface KvRestoreResult extends KvRestorePreview, Warned {
   /** Whether this was a dry run. */
   dryRun: boolean;
   /** Whether the keys were restored, and none is missed. */

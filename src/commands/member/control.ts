@@ -17,7 +17,7 @@ import type {
 export function describePlan(
   member: LocalMember,
   steps: MemberStep[],
-  notes: string[] = [],
+  { notes = [], warnings = [] }: Partial<Pick<MemberControlPlan, 'notes' | 'warnings'>> = {},
 ): MemberControlPlan {
   const { facts, absent } = member.model;
   return {
@@ -28,6 +28,7 @@ export function describePlan(
     steps,
     keptPaths: member.keptPaths,
     notes,
+    warnings,
   };
 }
 
@@ -76,19 +77,21 @@ export async function isStarted(member: LocalMember): Promise<boolean> {
 export function memberStop(options: MemberStopOptions, context: Context): Promise<MemberStopResult> {
   const member = new LocalMember(options, context);
   const step = describeStop(member);
+  let warnings: string[] = [];
   const plan = async (): Promise<MemberControlPlan> => {
     assertControllable(member, 'stop');
     const model = await member.look({ isQuick: true });
     const reason = NEEDS.saved(model);
     if (reason) throw gateRefusal('stop', { need: 'saved', reason });
-    return describePlan(member, [step], NEEDS.spare(model) ? ['the cluster loses its quorum'] : []);
+    warnings = NEEDS.spare(model) ? ['the cluster loses its quorum'] : [];
+    return describePlan(member, [step], { warnings });
   };
   const run = async (): Promise<MemberControlPlan> => {
     member.setDeadline(options.deadline);
     options.onStep?.(step);
     await member.stop('stop');
     await member.look({ isQuick: true });
-    return describePlan(member, [step]);
+    return describePlan(member, [step], { warnings });
   };
   return carryOut({ lock: () => member.lock(), plan, run }, options, context);
 }

@@ -52,6 +52,7 @@ export async function installInDirectory(
     steps: isDone ? [] : [copy, moveAside, put],
     keptPaths: [],
     notes: isDone ? [ALREADY_INSTALLED] : NOT_CHECKED,
+    warnings: [],
   };
   const plan = async (): Promise<MemberControlPlan> => {
     if (isDone) {

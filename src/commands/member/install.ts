@@ -161,7 +161,7 @@ class Installation {
       assertHostFits(facts, restored);
       member.assertAllowed('start');
     }
-    return describePlan(member, this.#steps, [ALREADY_INSTALLED]);
+    return describePlan(member, this.#steps, { notes: [ALREADY_INSTALLED] });
   }
 
   async run(): Promise<MemberControlPlan> {

@@ -20,15 +20,20 @@ const keptDataText = (paths: readonly string[]): string =>
 const notesText = (notes: readonly string[]): string =>
   notes.map((note) => labeledLine('note', note)).join('');
 
-export function controlPlanText({ name, steps, notes }: MemberControlPlan, verb: string): string {
-  return wrapped('', `Plan to ${verb} ${name}:`) + numberedSteps(steps) + notesText(notes);
+const warningsText = (warnings: readonly string[]): string =>
+  warnings.map((warning) => labeledLine('warning', warning)).join('');
+
+export function controlPlanText({ name, steps, notes, warnings }: MemberControlPlan, verb: string): string {
+  return (
+    wrapped('', `Plan to ${verb} ${name}:`) + numberedSteps(steps) + notesText(notes) + warningsText(warnings)
+  );
 }
 
 /** Returns the result of `member stop`, `member start` or `member install`. */
 export function controlText(result: MemberControlPlan & MemberOutcome, verb: string): string {
   if (result.steps.length === 0) return wrapped('', stateText(result)) + notesText(result.notes);
   if (result.dryRun) return controlPlanText(result, verb) + UNCHANGED;
-  return wrapped('', stateText(result)) + keptDataText(result.keptPaths);
+  return wrapped('', stateText(result)) + keptDataText(result.keptPaths) + warningsText(result.warnings);
 }
 
 function stateText({ name, state, absentNames: absent, revision }: MemberControlPlan): string {
@@ -42,11 +47,11 @@ function stateText({ name, state, absentNames: absent, revision }: MemberControl
   return `${name} ${texts[state]}`;
 }
 
-export function replacePlanText({ name, sourceNames, steps, loss, notes }: MemberReplacePlan): string {
+export function replacePlanText({ name, sourceNames, steps, warnings, notes }: MemberReplacePlan): string {
   return [
     wrapped('', `Plan to replace ${name} with the data of ${joinWithAnd(sourceNames) || 'its cluster'}:`),
     numberedSteps(steps),
-    loss === null ? '' : labeledLine('loss', `writes of this member may be given up: ${loss}`),
+    warningsText(warnings),
     notesText(notes),
   ].join('');
 }
@@ -57,13 +62,14 @@ export function replaceText(result: MemberReplaceResult): string {
     const remedy = 'To replace it anyway, add --copy-from with the name of another member.';
     return (
       wrapped('', `${name} serves in its cluster, so nothing was changed. ${remedy}`) +
-      notesText(result.notes)
+      notesText(result.notes) +
+      warningsText(result.warnings)
     );
   }
   if (result.dryRun) return replacePlanText(result) + UNCHANGED;
   return [
     wrapped('', `${name} is replaced: it serves as member ${memberId}, at revision ${revision}`),
     keptDataText(result.keptPaths),
-    ...result.alarms.map((alarm) => labeledLine('alarm', `${alarm} is still active; run: etcdkit doctor`)),
+    warningsText(result.warnings),
   ].join('');
 }

@@ -115,7 +115,7 @@ class Replacement {
     this.#member.setDeadline(this.#options.deadline);
     const before = this.#member.model;
     let ids = planReplacement(before, this.#options);
-    const { steps } = this.#report(ids);
+    const { steps, loss } = this.#report(ids);
     try {
       if (ids.includes('stop')) ids = await this.#stopAndPlan();
       await this.#runSteps(ids.filter((id) => REVERSIBLE_STEPS.includes(id)));
@@ -127,7 +127,7 @@ class Replacement {
     await this.#runSteps(ids.filter((id) => !REVERSIBLE_STEPS.includes(id)));
     await this.#member.waitFor(() => this.#describeUnfinished());
     await this.#member.waitForApi();
-    return { ...this.#report([]), steps, notes: describeUncompared(before) };
+    return { ...this.#report([], loss), steps, notes: describeUncompared(before) };
   }
 
   async #runSteps(ids: readonly ReplaceStepId[]): Promise<void> {
@@ -148,19 +148,26 @@ class Replacement {
     }
   }
 
-  #report(ids: readonly ReplaceStepId[]): MemberReplacePlan {
+  /** `earlierLoss` is that of the plan, which the replaced data no longer shows. */
+  #report(ids: readonly ReplaceStepId[], earlierLoss: string | null = null): MemberReplacePlan {
     const model = this.#member.model;
     const { facts, serving, entry } = model;
-    const alarms = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type.toUpperCase()));
+    const types = statusesOf(model).flatMap((status) => status.alarms.map(({ type }) => type.toUpperCase()));
+    const alarms = [...new Set(types)];
+    const loss = (ids.includes('stop') && NEEDS.nothingLost(model)) || earlierLoss;
     return {
       name: facts.settings.name,
       memberId: entry?.id ?? null,
       revision: facts.status?.revision ?? null,
       steps: ids.map((id) => ({ id, text: STEP_TEXTS[id](model) })),
       sourceNames: serving.map(nameOfPeer),
-      loss: (ids.includes('stop') && NEEDS.nothingLost(model)) || null,
+      loss,
       keptPaths: this.#member.keptPaths,
-      alarms: [...new Set(alarms)],
+      alarms,
+      warnings: [
+        ...(loss === null ? [] : [`writes of this member may be given up: ${loss}`]),
+        ...alarms.map((alarm) => `alarm ${alarm} is active; afterwards, run: etcdkit doctor`),
+      ],
       notes: describeUncompared(model),
     };
   }

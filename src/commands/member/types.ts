@@ -3,6 +3,7 @@
  * this file, so it must not import the schema of the facts.
  */
 import type { ExamineOptions } from '../doctor/types.ts';
+import type { Warned } from '../../ui/options.ts';
 
 /** A step of a plan. */
 export interface MemberStep<Id extends string = string> {
@@ -37,7 +38,7 @@ export interface MemberOutcome {
 }
 
 /** The plan of `memberStop`, `memberStart` or `memberInstall`, with the state of the member. */
-export interface MemberControlPlan {
+export interface MemberControlPlan extends Warned {
   /** Name of the member. */
   name: string;
   /**
@@ -97,7 +98,7 @@ export interface MemberReplaceOptions extends MemberChangeOptions<MemberReplaceP
 }
 
 /** The plan of `memberReplace`, with the state of the member. */
-export interface MemberReplacePlan {
+export interface MemberReplacePlan extends Warned {
   /** Name of the member. */
   name: string;
   /** Id of the member. After a replacement, it is the new one. */

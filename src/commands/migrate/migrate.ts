@@ -50,7 +50,7 @@ import {
   assertNothingReceived,
 } from '../../output/rewrite/exclusive.ts';
 import { removeLeftovers } from '../../output/rewrite/replacement.ts';
-import type { Filled, RunOptions } from '../../ui/options.ts';
+import type { Filled, RunOptions, Warned } from '../../ui/options.ts';
 
 /** The options of `migrate`. */
 export interface MigrateOptions extends RunOptions {
@@ -71,7 +71,7 @@ export interface MigrateOptions extends RunOptions {
 type FilledOptions = Filled<MigrateOptions, 'timeout'>;
 
 /** The result of `migrate`. */
-export interface MigrateResult {
+export interface MigrateResult extends Warned {
   /** The data directory, as it was given. */
   path: string;
   /** The database in it. */
@@ -143,10 +143,11 @@ export async function migrate(
     fixes: [],
     remaining: [],
     notes: [],
+    warnings: [],
     tookMs: 0,
   };
   if (isUpToDate && !existsSync(paths.walDir))
-    result.notes.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
+    result.warnings.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
   else await migrateMember({ paths, schema, from, target, result, pacer }, options, context);
   return { ...result, tookMs: Math.round(performance.now() - began) };
 }
@@ -199,6 +200,10 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
   result.fixes = plan.fix?.changes ?? [];
   result.remaining = plan.remaining.map(({ message }) => message);
   result.notes.push(...plan.notes);
+  result.warnings.push(
+    ...result.remaining.map((obstacle) => `etcd ${result.to} will not start: ${obstacle}`),
+    ...plan.warnings,
+  );
   result.changed = result.storageVersions.length > 0 || result.fixes.length > 0;
   result.forced = plan.failure !== undefined || plan.remaining.length > 0;
   if (plan.failure)
@@ -250,7 +255,7 @@ async function assertMemberAgrees(
   { isForced, comparesRecords }: { isForced: boolean; comparesRecords: boolean },
 ): Promise<void> {
   using stored = openStoredRows(paths.database);
-  const sink: FindingSink = isForced ? ({ message }) => result.notes.push(message) : throwDamage;
+  const sink: FindingSink = isForced ? ({ message }) => result.warnings.push(message) : throwDamage;
   const subject = { file: paths.database, rows: stored.view, schema, wal, sink, pacer };
   if (comparesRecords) await checkAgreement(subject);
   else checkPlacement(subject);

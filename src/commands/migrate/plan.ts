@@ -32,6 +32,7 @@ export interface MigrationPlan {
   /** Obstacles that remain after the fix. The list is empty unless `--force` is set. */
   remaining: Obstacle[];
   notes: string[];
+  warnings: string[];
 }
 
 export interface PlanOptions {
@@ -96,7 +97,7 @@ export function planAll(state: MemberState, log: EffectiveWal, options: PlanOpti
     found,
     fix,
     remaining,
-    notes: notesOn(state, fix, target),
+    ...remarksOn(state, fix, target),
   };
 }
 
@@ -222,16 +223,21 @@ function explained(
   return new RefusedError(error.code, error.message, { where, hint: hints.join('\n') });
 }
 
-function notesOn({ schema }: MemberState, fix: Fix | undefined, target: MinorVersion): string[] {
+function remarksOn(
+  { schema }: MemberState,
+  fix: Fix | undefined,
+  target: MinorVersion,
+): Record<'notes' | 'warnings', string[]> {
   const notes: string[] = [];
+  const warnings: string[] = [];
   const { downgrade } = schema;
   if (downgrade?.isEnabled && !fix) notes.push(`a downgrade to ${downgrade.targetVersion} is enabled`);
   const members = fix?.store.members ?? schema.members;
   const learnerCount = members.filter(({ isLearner }) => isLearner).length;
   if (learnerCount > 1 && traitsOf(target).limitsLearners) {
-    notes.push(
+    warnings.push(
       `there are ${learnerCount} learners: etcd ${formatMinor(target)} needs --max-learners=${learnerCount}`,
     );
   }
-  return notes;
+  return { notes, warnings };
 }

@@ -4,13 +4,13 @@ import { labeledLine, tookLine } from '../../ui/print/text.ts';
 import type { MigrateResult } from './migrate.ts';
 
 export function migrateText(result: MigrateResult): string {
-  const { database, from, to, changed, fixes, remaining, notes, dryRun } = result;
+  const { database, from, to, changed, fixes, warnings, notes, dryRun } = result;
   const path = escapeControls(database);
   const done = dryRun ? 'would migrate' : 'migrated';
   return (
     `${changed ? `${done} ${path} from ${from} to ${to}` : `${path} is already at ${to} and was not changed`}\n` +
     fixes.map((fix) => labeledLine('fix', fix)).join('') +
-    remaining.map((obstacle) => labeledLine('WARNING', `etcd ${to} will not start: ${obstacle}`)).join('') +
+    warnings.map((warning) => labeledLine('WARNING', warning)).join('') +
     notes.map((note) => labeledLine('note', note)).join('') +
     tookLine(result.tookMs)
   );

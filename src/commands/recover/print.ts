@@ -38,7 +38,8 @@ export function recoverText(
   const { paths, output, appliedEntries, revision, untilDescription } = result;
   const losses = joinPageLosses(result.losses);
   let text = wrapped('', result.summary, 2) + line('inputs', paths.join(', '));
-  for (const warning of result.warnings) text += line('warning', warning);
+  const isLoss = (warning: string): boolean => result.losses.some(({ message }) => message === warning);
+  for (const warning of result.warnings) if (!isLoss(warning)) text += line('warning', warning);
   if (untilDescription !== null) text += line('until', untilDescription);
   text += line('base', describeBase(result.base));
   for (const change of result.origin ? describeOrigin(result.origin) : []) text += line('origin', change);

@@ -192,7 +192,7 @@ export async function runRecover(
     histories: report.histories,
     laterPaths: report.laterPaths,
     targetVersion: report.downgradedVersion ?? null,
-    warnings: report.warnings,
+    warnings: [...report.warnings, ...report.losses.map(({ message }) => message)],
     output: backup?.path ?? null,
     sizeBytes: backup?.sizeBytes ?? null,
     sha256: backup ? Buffer.from(backup.sha256).toString('hex') : null,

@@ -1,11 +1,11 @@
 /** `report`: writes the results of `verify`, `du` and `diff`, and a map of the pages, as one HTML file. */
 import { sh } from '../../base/text/shell.ts';
 import type { VerifyReport } from '../../check/report.ts';
-import { describeVerifyVerdict } from '../../check/verdict-text.ts';
+import { describeVerifyVerdict, listVerifyWarnings } from '../../check/verdict-text.ts';
 import type { Context } from '../../context.ts';
 import { UsageError } from '../../errors.ts';
 import { OutputFile } from '../../output/file.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 import { INPUT_VERDICTS, type InputVerdict } from '../verify/result.ts';
 import { type FigureOptions, gatherFigures } from './figures.ts';
 import { renderPage } from './page.ts';
@@ -20,7 +20,7 @@ export interface ReportOptions extends RunOptions, FigureOptions {
 }
 
 /** The result of `report`. */
-export interface ReportResult {
+export interface ReportResult extends Warned {
   /** Path of the HTML file. */
   output: string;
   /** Size of the HTML. */
@@ -56,7 +56,10 @@ export async function report(
   const text = renderPage(figures, new Redaction({ hideKeys }), Date.now());
   await file.writeText(text);
   const verified = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];
-  return { output, sizeBytes: Buffer.byteLength(text), inputs: verified.map(toInput) };
+  const warnings = verified.flatMap((input) =>
+    listVerifyWarnings(input).map((warning) => `${input.path}: ${warning}`),
+  );
+  return { output, sizeBytes: Buffer.byteLength(text), inputs: verified.map(toInput), warnings };
 }
 
 function toInput(verified: VerifyReport): ReportedInput {

@@ -165,9 +165,7 @@ async function restoreInput(input: OpenedInput, options: RestoreRequest): Promis
   if (options.skipHashCheck && !options.acceptLoss && input.damage.some(countsAsDamage))
     context.notice?.('--skip-hash-check covers no archive; --accept-loss does');
   if (!options.acceptLoss) input.assertSound();
-  for (const { message } of input.damage)
-    if (context.notice) context.notice(`Warning: ${message}`);
-    else context.log.warn({ path }, message);
+  for (const { message } of input.damage) context.notice?.(`Warning: ${message}`);
   if (input.isDirectory) recognise(path, input);
   if (input.isDirectory || options.until) return await restoreRecovered(input, options);
   const { dataDir, walDir = dataDir } = pickFirstTarget(options.target);
@@ -348,11 +346,7 @@ async function makePlan(start: Start, options: RestoreRequest, context: Context)
   const requested = requestedBump(options);
   const isRaised = requested === undefined && hasOwnDefaults(options);
   const amount = requested ?? (isRaised ? 'auto' : 0);
-  const bump = await planBump(
-    amount,
-    { revision: facts.revision, readOwnRevision, oldDirectories },
-    context,
-  );
+  const bump = await planBump(amount, { revision: facts.revision, readOwnRevision, oldDirectories }, context);
   const edits = planEdits(cluster, facts, {
     target: targetVersion,
     bump,
@@ -478,6 +472,7 @@ function summarize(
       .flatMap(({ peerUrls }) => peerUrls)
       .filter((url) => cluster.members.every(({ peerUrls }) => !peerUrls.includes(url))),
     services: options.services,
+    isCompatible: options.isCompatible ?? false,
     choices: {
       isAllMembers: 'allMembers' in options.target,
       isTokenRandom: options.initialClusterToken === undefined && hasOwnDefaults(options),

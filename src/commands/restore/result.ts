@@ -2,7 +2,7 @@
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { formatId } from '../../format/ids.ts';
 import { alarmName } from '../../format/proto/rpcpb.ts';
-import { type OriginJson, originJson, originOf } from '../../store/schema/origin.ts';
+import { describeOriginDoubts, type OriginJson, originJson, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../store/versions.ts';
 import type { Bump } from './bump.ts';
@@ -85,7 +85,7 @@ export interface RestoreResult {
   space: SpaceNeed[];
   /** Remarks on the input and on the defaults that were applied. */
   notes: string[];
-  /** Losses, and conditions under which etcd fails on the result. */
+  /** Losses, doubts about the input, and conditions that etcd needs in order to serve the result. */
   warnings: string[];
   /** Steps that lead to a running cluster, on one host or several. Empty for a dry run. */
   steps: NextStep[];
@@ -138,6 +138,7 @@ interface Facts extends Pick<
   clusterVersion: string | undefined;
   bump: Bump | undefined;
   choices: Choices;
+  isCompatible: boolean;
   oldMembers: readonly OldMembers[];
   /** Peer URLs of the members that are left out, because they have not started. */
   omittedUrls: readonly string[];
@@ -150,6 +151,7 @@ export function makeResult(facts: Facts): RestoreResult {
   const { snapshot, result, choices, members, bump, dryRun } = facts;
   const { state, revision } = snapshot;
   const restored = { ...facts, ...choices, oldMembers: state.members, databaseBytes: result.sizeBytes };
+  const cautions = listCautions(facts);
   return {
     path: facts.path,
     dryRun,
@@ -178,8 +180,10 @@ export function makeResult(facts: Facts): RestoreResult {
     kubernetes: result.kubernetes ?? null,
     includedPaths: facts.includedPaths,
     space: facts.space,
-    notes: [...choiceNotes(choices, facts), ...listNotes(facts)],
+    // etcdutl does not warn of these.
+    notes: [...choiceNotes(choices, facts), ...(facts.isCompatible ? cautions : []), ...listNotes(facts)],
     warnings: [
+      ...(facts.isCompatible ? [] : cautions),
       ...choiceWarnings(choices),
       ...leftMemberWarnings(members, facts.oldMembers),
       ...startWarnings(facts, state),
@@ -224,24 +228,32 @@ function isDowngrading({
   return isKept && goal !== undefined && compareMinor(goal, parseVersion(targetVersion)!) < 0;
 }
 
-function listNotes(facts: Facts): string[] {
-  const notes = facts.omittedUrls.map(
+/** Returns what the input lacks, and what the operator must do after the start. */
+function listCautions(facts: Facts): string[] {
+  const cautions = facts.omittedUrls.map(
     (url) => `the member at ${url} is left out: it was added, and had not started when the input was written`,
   );
   for (const { memberId, alarm } of facts.snapshot.state.alarms) {
-    notes.push(
+    cautions.push(
       `alarm ${alarmName(alarm)} of old member ${memberId.toString(16)} stays active; after the start, this prints the commands that clear it: etcdkit doctor`,
     );
   }
   if (isDowngrading(facts))
-    notes.push(
+    cautions.push(
       'the downgrade that was enabled in the old cluster goes on; to stop it: etcdctl downgrade cancel',
     );
   for (const { flag, value, reason } of neededFlags({ ...facts, databaseBytes: facts.result.sizeBytes }))
-    notes.push(`etcd needs --${flag} ${value}: ${reason}`);
-  if (facts.digest === 'absent') notes.push('the input has no SHA-256, so a changed value can go unnoticed');
-  if (facts.digest === 'skipped') notes.push('the SHA-256 of the backup was not checked');
-  if (facts.layout === 'quick') notes.push('pages and records were not checked');
+    cautions.push(`etcd needs --${flag} ${value}: ${reason}`);
+  if (facts.digest === 'absent')
+    cautions.push('the input has no SHA-256, so a changed value can go unnoticed');
+  if (facts.digest === 'skipped') cautions.push('the SHA-256 of the backup was not checked');
+  if (facts.layout === 'quick') cautions.push('pages and records were not checked');
+  const { state, revision } = facts.snapshot;
+  return [...cautions, ...describeOriginDoubts(originOf(state, revision))];
+}
+
+function listNotes(facts: Facts): string[] {
+  const notes: string[] = [];
   if (facts.members.some(isUnnamed))
     notes.push('the backup wrongly lists voters as learners without a name; each takes the name of its host');
   return [...notes, ...peerUrlNotes(facts)];

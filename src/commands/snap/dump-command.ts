@@ -17,6 +17,7 @@ export const snapDumpCommand = defineOperation({
   ],
   skipsDamage: true,
   damageCheck: sh``,
+  isList: true,
   load: async () => (await import('./dump.ts')).snapDump,
   text: snapText,
   entries: (result) => [snapEntry(result)],

@@ -10,14 +10,14 @@ import { envelope } from '../../format/proto/snappb.ts';
 import { decodeSnapFile, readSnapBytes } from '../../format/snap/file.ts';
 import { decodeV2Store } from '../../format/snap/v2store.ts';
 import { openInput } from '../../input/input.ts';
-import type { DamageOptions, Filled, RunOptions } from '../../ui/options.ts';
+import type { DamageOptions, Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { type ConfStateJson, confStateJson } from '../../ui/raft-json.ts';
 
 /** The options of `snapDump`. */
 export interface SnapDumpOptions extends RunOptions, DamageOptions {}
 
 /** The contents of a raft snapshot. */
-export interface SnapDumpResult {
+export interface SnapDumpResult extends Warned {
   /** The input as given. */
   path: string;
   /** Size of the file. */
@@ -112,6 +112,7 @@ export async function snapDump(
       value,
     })),
     v2Store: json === undefined ? null : Buffer.from(data).toString(),
+    warnings: [],
   };
 }
 

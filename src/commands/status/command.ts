@@ -21,6 +21,7 @@ export const statusCommand = defineOperation({
     ['snapshot status backup.db -w json', 'print JSON, with sizes in bytes'],
   ],
   callbacks: ['onSummary'],
+  hasEtcdutlForm: true,
   load: async () => (await import('./status.ts')).status,
   async run(call, { perform }) {
     const { compat } = call.style;

@@ -23,7 +23,7 @@ import { describeLostFlags } from '../../host/settings/known-flags.ts';
 import { readUpgradeSubject } from '../../host/upgrade-subject.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type HostOptions, readHostOptions } from '../../ui/host-flags.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { RunOptions, Warned } from '../../ui/options.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
 import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
@@ -59,7 +59,7 @@ export interface TargetServer {
 }
 
 /** The result of `upgradeCheck`. */
-export interface UpgradeCheckResult {
+export interface UpgradeCheckResult extends Warned {
   /** The input as it was given, or the data directory of this host's etcd. */
   path: string;
   /** `ready`: the version can start and work as before. `not-ready`: a finding is more than a note. */
@@ -213,6 +213,9 @@ export async function checkUpgrade(
     memberCount: memberCount ?? null,
     sizeBytes: read.sizeBytes,
     quotaBytes: quotaBytes < 0 ? null : quotaBytes,
+    warnings: findings
+      .filter(({ severity, hint }) => severity !== 'note' || hint !== undefined)
+      .map(({ message }) => message),
   };
 }
 

@@ -6,7 +6,7 @@ import { ToolError } from '../../errors.ts';
 import { operandDirectory } from '../../input/operand.ts';
 import type { CommandCall } from '../../ui/command.ts';
 import type { Flags } from '../../ui/flags.ts';
-import { defineOperation, hasWarning } from '../../ui/operation.ts';
+import { defineOperation } from '../../ui/operation.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
 import { encodeJson } from '../../ui/print/json.ts';
 import { formatOrMetrics, METRICS_FLAGS, metricsText } from '../../ui/print/metrics.ts';
@@ -65,7 +65,7 @@ export const verifyCommand = defineOperation({
   detail: [
     'Reads every byte once, without locking or changing anything, and checks the SHA-256, pages, revisions, values and schema. For a data directory it also checks the WAL and compares the database with it.',
     'An archive or a bundle is unpacked to TMPDIR first, and - reads standard input. Any other directory, and a prefix in S3, stands for the backups in it.',
-    'Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. With --quiet, it prints only warnings, the inputs that are not good or have an alarm, and a backup that is too old.',
+    'Prints one verdict per input: GOOD, DAMAGED, UNCHECKED, CHANGED WHILE READ, or with --endpoints FOREIGN. With --quiet, it prints only warnings, the inputs that are not good or have a warning, and a backup that is too old.',
     'Exits with 3 if anything is damaged. Otherwise exits with 1 if a backup is missing, unchecked, too old or of another cluster.',
   ],
   operands: { usage: '<file|dir>...', min: 1, max: Infinity, areInputs: true, upstream: 'own' },
@@ -125,7 +125,7 @@ export function toExitStatus(verdict: VerifyResult['verdict']): 'good' | 'damage
 }
 
 function isShown({ flags }: VerifyCall, input: VerifiedInput): boolean {
-  return !flags.quiet || input.verdict !== 'good' || hasWarning(input);
+  return !flags.quiet || input.verdict !== 'good' || input.warnings.length > 0;
 }
 
 /** Prints one input while the check runs, in the formats that allow it. */

@@ -2,7 +2,6 @@
 import { escapeControls } from '../../base/text/go-text.ts';
 import { plural } from '../../base/text/humanize.ts';
 import type { CommandCall } from '../../ui/command.ts';
-import { hasWarning } from '../../ui/operation.ts';
 import { writeNotice, writeReport } from '../../ui/output.ts';
 import { encodeJson } from '../../ui/print/json.ts';
 import type { Format } from '../../ui/print/printer.ts';
@@ -17,7 +16,7 @@ type Call = Pick<CommandCall, 'flags' | 'environment'>;
 const VERDICT_WIDTH = 'UNCHECKED'.length;
 
 const isShown = ({ flags }: Call, series: VerifiedSeries): boolean =>
-  !flags.quiet || series.verdict !== 'good' || hasWarning(series);
+  !flags.quiet || series.verdict !== 'good' || series.warnings.length > 0;
 
 const verdictWords = ({ verdict }: VerifiedSeries): string => verdict.replace('-', ' ');
 

@@ -7,7 +7,7 @@ import { isOutsideLayout } from '../../input/layouts.ts';
 import { flagText } from '../../ui/flags.ts';
 import { wrapped } from '../../ui/print/text.ts';
 import type { ReportEntry } from '../../ui/report-entry.ts';
-import type { VerifiedInput, VerifyResult } from './result.ts';
+import { summarizeWarnings, type VerifiedInput, type VerifyResult } from './result.ts';
 import type { VerifiedSeries } from './series-row.ts';
 import { BACKUP_STATES, type BackupState, timeText } from './states.ts';
 
@@ -125,6 +125,7 @@ export function noticeLines(
   { quiet, maxAge }: { quiet: boolean; maxAge: string | undefined },
 ): string[] {
   const { inputs, skipped, warnings, tooOld } = result;
+  const inVerdicts = summarizeWarnings(inputs);
   const mayBeOther = (input: VerifiedInput): boolean =>
     toState(input) === 'unchecked' && isOutsideLayout(input.path, inputs);
   const skippedLines = quiet ? [] : skipped.map(({ path, reason }) => `skipped ${path}: ${reason}`);
@@ -132,7 +133,7 @@ export function noticeLines(
   if (result.fleet) return skippedLines;
   return [
     ...skippedLines,
-    ...warnings.map((warning) => `Warning: ${warning}`),
+    ...warnings.filter((warning) => !inVerdicts.includes(warning)).map((warning) => `Warning: ${warning}`),
     ...(inputs.some(mayBeOther)
       ? [`To skip a file that is not meant to be a backup, add ${flagText('exclude')} GLOB.`]
       : []),

@@ -4,7 +4,7 @@ import type { ShellText } from '../../base/text/shell.ts';
 import { type Advice, adviceParts } from '../../check/advice.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import type { Layer, Verdict, VerifyReport } from '../../check/report.ts';
-import { describeVerifyVerdict } from '../../check/verdict-text.ts';
+import { describeVerifyVerdict, listVerifyWarnings } from '../../check/verdict-text.ts';
 import type { InputKind } from '../../datadir/paths.ts';
 import { splitCommand } from '../../ui/print/text.ts';
 import { type FindingJson, findingJson } from '../../ui/report-entry.ts';
@@ -43,7 +43,7 @@ export interface VerifyResult {
   maxAgeMs: number | null;
   /** Whether there is a maximum age, and no input is within it. */
   tooOld: boolean;
-  /** Doubts about the inputs as a series of backups. They do not change the verdict. */
+  /** Doubts about the inputs as a series of backups, and the warnings of each input. They do not change the verdict. */
   warnings: string[];
   /** With `recursive`, the series. `inputs` is then empty, and the fields about the newest input are null. */
   fleet: VerifiedFleet | null;
@@ -85,6 +85,8 @@ export interface VerifiedInput {
   facts: VerifiedFacts;
   /** Names of the alarms that are active once etcd has started, such as `NOSPACE`. */
   alarms: string[];
+  /** The facts that limit the use of a good input, such as an alarm. */
+  warnings: string[];
   /** For a directory, the start of each etcd version. */
   starts: VerifiedStart[];
   /** The source of a backup that etcdkit has derived from another input. */
@@ -258,6 +260,7 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
     })),
     facts: listFacts(report),
     alarms: report.facts.alarms ?? [],
+    warnings: listVerifyWarnings(report),
     starts: report.starts.map(({ version, from = null, obstacle = null }) => ({
       etcdVersion: version,
       from,
@@ -279,6 +282,14 @@ export function toVerifiedInput(report: VerifyReport, backup: CheckedBackup): Ve
     steps,
     next: steps.flatMap(({ text, commands }) => commands[0] ?? splitCommand(text.trimStart()).command ?? []),
   };
+}
+
+/** Returns each warning of the inputs once, with the first input that has it. */
+export function summarizeWarnings(inputs: readonly VerifiedInput[]): string[] {
+  return [...new Set(inputs.flatMap(({ warnings }) => warnings))].map((warning) => {
+    const [first, ...others] = inputs.filter(({ warnings }) => warnings.includes(warning));
+    return `${first!.path}${others.length > 0 ? ` and ${others.length} more` : ''}: ${warning}`;
+  });
 }
 
 function listFacts({ facts, findings }: VerifyReport): VerifiedFacts {

@@ -23,7 +23,7 @@ import {
   summarizeBackups,
 } from './backup-summary.ts';
 import type { FleetOptions } from './fleet.ts';
-import { toVerifiedInput, type VerifiedInput, type VerifyResult } from './result.ts';
+import { summarizeWarnings, toVerifiedInput, type VerifiedInput, type VerifyResult } from './result.ts';
 import { unreadableReport } from './verdict.ts';
 import { isWholeWal, verifySnapshot, type VerifySnapshotOptions } from './verify.ts';
 
@@ -201,7 +201,7 @@ function toResult(lists: readonly BackupList[], series: Series): VerifyResult {
     advanced: series.hasAdvanced ?? null,
     maxAgeMs: series.maxAgeMs ?? null,
     tooOld: series.isTooOld,
-    warnings: listWarnings(series),
+    warnings: [...listWarnings(series), ...summarizeWarnings(inputs)],
     fleet: null,
   };
 }

@@ -15,6 +15,7 @@ export const walLsCommand = defineOperation({
   ],
   skipsDamage: true,
   damageCheck: sh`verify --layers WAL`,
+  isList: true,
   load: async () => (await import('./ls.ts')).walLs,
   text: walText,
   entries: ({ segments }) => segments.map(segmentEntry),

@@ -7,7 +7,7 @@ import { oldSegments } from '../../format/wal/name.ts';
 import { highestIndex, type WalEvent } from '../../format/wal/reader.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
-import type { DamageOptions, Filled, RunOptions } from '../../ui/options.ts';
+import type { DamageOptions, Filled, RunOptions, Warned } from '../../ui/options.ts';
 import { openWal, walkWal } from './walk.ts';
 
 /** The options of `walLs`. */
@@ -17,7 +17,7 @@ export interface WalLsOptions extends RunOptions, DamageOptions {
 }
 
 /** The contents of a WAL directory. */
-export interface WalLsResult {
+export interface WalLsResult extends Warned {
   /** The directory that was read. */
   walDir: string;
   /** Id of the member that wrote the WAL. */
@@ -113,6 +113,7 @@ export async function walLs(
       const sizeBytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
       return { name, kind: kindOfPath(file), sizeBytes };
     }),
+    warnings: [],
   };
 }
 

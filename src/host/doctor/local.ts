@@ -4,6 +4,7 @@ import { lacksSettings } from '../host.ts';
 import type { CauseId } from './causes.ts';
 import type { LocalFault } from './facts.ts';
 import type { Observation } from './gather/observation.ts';
+import { checkBackupAhead } from './local/backups.ts';
 import type { LocalCheck } from './local/check.ts';
 import * as machine from './local/machine.ts';
 import { checkPermissions } from './local/permissions.ts';
@@ -47,6 +48,7 @@ const CHECKS: readonly Row[] = [
   ['client-url', 'cause', settings.checkClientUrls],
   ['slow-disk', 'symptom', storage.checkStallingDisk],
   ['killed', 'symptom', machine.checkKills],
+  ['backup-ahead', 'warning', checkBackupAhead],
   ['not-loaded', 'warning', settings.checkUnloadedSettings],
   ['unused-restore', 'warning', storage.checkUnusedRestores],
   ['certificate-expiring', 'warning', tls.checkComingExpiry],

@@ -151,6 +151,14 @@ export function describeOrigin({ command, changes, doubt = null }: Origin | Orig
   return [`written by etcdkit ${command}`, ...changes, ...(doubt === null ? [] : [doubt])];
 }
 
+/** Returns a warning for each doubt that the record casts on an input. */
+export function describeOriginDoubts(origin: Origin | undefined): string[] {
+  return [
+    ...(origin?.isLossy ? ['the input comes from a partial recovery, so keys may be missing or old'] : []),
+    ...(origin?.doubt === undefined ? [] : [`the input is in doubt: ${origin.doubt}`]),
+  ];
+}
+
 /** Returns why a derived backup cannot be combined with the files of the history that it left. */
 export function describeUnused(name: string, { command }: Origin): string {
   return `${name} is not used: etcdkit ${command} started another history with it; restore it on its own`;

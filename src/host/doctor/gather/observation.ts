@@ -59,6 +59,8 @@ export interface Observation extends PeerResults {
   /** The files of the unit, if they no longer describe its etcd. `host` is then the running process. */
   editedHost?: Host;
   nowMs: number;
+  /** Time before the first request. */
+  beganMs: number;
   version: MinorVersion | undefined;
   /** Undefined for the files of another machine. No member is asked then. */
   machine: MachineFacts | undefined;
@@ -78,6 +80,7 @@ export interface Observation extends PeerResults {
 
 export async function observe(host: Host, options: ObserveOptions): Promise<Observation> {
   const { timeoutMs, signal } = options;
+  const beganMs = Date.now();
   const machine = host.root.isForeign ? undefined : await readMachine(host);
   const running = findOutdatedProcess(host, machine);
   if (running)
@@ -127,6 +130,7 @@ export async function observe(host: Host, options: ObserveOptions): Promise<Obse
     ...results,
     host,
     nowMs: Date.now(),
+    beganMs,
     version: version ?? parseVersion(peerAnswer?.release ?? ''),
     machine,
     isRunning,
