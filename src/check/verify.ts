@@ -3,7 +3,7 @@
  * verdict. A file that changes during the pass is reported as neither good nor damaged.
  */
 import { isDirectory } from '../base/fs/directory.ts';
-import { compareBytes, fromLatin1, showBytes } from '../base/bytes/order.ts';
+import { fromLatin1, showBytes } from '../base/bytes/order.ts';
 import { Pacer, type ProgressSink } from '../base/work/pacer.ts';
 import { affectedBy, type Finding, findingOf, ToolError } from '../errors.ts';
 import { containerOfName } from '../format/archive/container.ts';
@@ -20,7 +20,8 @@ import type { EffectiveWal } from '../datadir/effective-wal.ts';
 import { readMemberFingerprint } from '../datadir/fingerprint.ts';
 import { type InputPaths, recognise, type RecogniseOptions } from '../datadir/paths.ts';
 import { BoltView } from '../store/backend/bolt-view.ts';
-import { type Database, hasChanged, openDatabase, startDigest } from '../store/database.ts';
+import { type Database, hasChanged, openDatabase } from '../store/database.ts';
+import { DigestCheck } from '../store/digest-check.ts';
 import { compactRevisionOf } from '../store/mvcc/marks.ts';
 import { EMPTY_STORE_REVISION } from '../store/mvcc/newest-revision.ts';
 import { type Origin, originOf } from '../store/schema/origin.ts';
@@ -180,11 +181,11 @@ class Pass {
 
   async #check(database: Database, sinks: DatabaseSinks): Promise<VerifyReport | typeof CHANGED> {
     const pacer = new Pacer({ signal: this.#options.signal, progress: this.#options.progress });
-    using digest = this.#layers.has('SHA-256') ? startDigest(database) : undefined;
+    using digest = this.#layers.has('SHA-256') ? new DigestCheck(database) : undefined;
     this.#reportKnown();
     this.#checkSize(database);
     const state = await this.#walk(database, sinks, pacer);
-    const isSealed = digest !== undefined && (await this.#checkDigest(database, digest.result));
+    const isSealed = digest !== undefined && (await this.#checkDigest(database, digest));
     // Every row of a LevelDB has a checksum.
     if (this.#facts.keys !== undefined)
       this.#facts.valuesWithoutChecksum = isSealed || this.#options.level ? 0 : this.#facts.keys;
@@ -368,12 +369,12 @@ class Pass {
   /** Returns whether the SHA-256 confirms the content. */
   async #checkDigest(
     { source, trailer, contentSize }: Database,
-    digest: Promise<Uint8Array>,
+    digest: DigestCheck,
   ): Promise<boolean> {
     const sink = this.#sink('SHA-256');
     if (!sink || !trailer) return false;
     this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'checked' });
-    if (compareBytes(await digest, trailer) === 0) return true;
+    if (await digest.matches(this.#options.signal)) return true;
     sink({
       code: 'backup.digest',
       severity: 'lossy',

@@ -2,13 +2,14 @@
  * Opens a consistent, read-only state of an input. For a backup or database, this is the file's content. For a stopped
  * member, it includes entries that are only in the WAL. For a running member, it is the last committed transaction. The
  * input is never written or locked. Damage is reported, and the remaining data stays readable.
+ * The SHA-256 of a backup is checked beside the read, and a mismatch is the last finding.
  */
 import { isThere } from '../base/fs/directory.ts';
 import type { Source } from '../base/fs/source.ts';
 import { argument, sh, type ShellText } from '../base/text/shell.ts';
 import { Pacer } from '../base/work/pacer.ts';
 import { withVerify } from '../check/advice.ts';
-import { checkSize, checkTruncation } from '../check/database.ts';
+import { checkTruncation } from '../check/database.ts';
 import {
   CorruptError,
   type ErrorCode,
@@ -16,7 +17,6 @@ import {
   findingOf,
   type FindingSink,
   ToolError,
-  throwDamage,
 } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { checkMetas } from '../format/bolt/meta.ts';
@@ -26,14 +26,13 @@ import { type InputOptions, openInput, type OpenedInput } from '../input/input.t
 import { type InputPaths, recognise } from '../datadir/paths.ts';
 import type { BackendView } from '../store/backend/backend.ts';
 import {
-  assertDigest,
   assertHasRoot,
   assertUnchanged,
   checkLostBuckets,
   type Database,
   openDatabase,
-  startDigest,
 } from '../store/database.ts';
+import { DigestCheck } from '../store/digest-check.ts';
 import { AtRevision } from '../store/mvcc/at-revision.ts';
 import { assertHeldRevision } from '../store/mvcc/held-revision.ts';
 import type { KeyEntry } from '../store/mvcc/key-directory.ts';
@@ -62,6 +61,8 @@ export interface StateOptions extends Pick<InputOptions, 'takesNewest'> {
   until?: Until | undefined;
   /** Path of a Kubernetes EncryptionConfiguration. Values that it has a key for are decrypted. */
   encryptionConfig?: string | undefined;
+  /** Whether to leave out the check of the SHA-256. Only a caller that also runs `verify` on the input sets it. */
+  isVerified?: boolean | undefined;
   /** Receives each finding once. */
   report: FindingSink;
 }
@@ -104,8 +105,13 @@ export class State {
    * `readState` calls it at the end.
    */
   readonly settle: () => void;
+  /**
+   * Waits for the SHA-256 of a backup, and reports a mismatch. `readState` calls it at the end, so only a reader that
+   * acts on {@link firstDamage} needs it.
+   */
+  readonly checkDigest: () => Promise<void>;
 
-  constructor(fields: Omit<State, 'readValue' | 'valueParts' | 'assertDigest'>) {
+  constructor(fields: Omit<State, 'readValue' | 'valueParts'>) {
     this.path = fields.path;
     this.input = fields.input;
     this.databaseName = fields.databaseName;
@@ -122,6 +128,7 @@ export class State {
     this.report = fields.report;
     this.firstDamage = fields.firstDamage;
     this.settle = fields.settle;
+    this.checkDigest = fields.checkDigest;
   }
 
   /** Returns the value of a live key. */
@@ -145,15 +152,6 @@ export class State {
       this.database.source.readInto(valueAt + at, part);
       yield part;
     }
-  }
-
-  /**
-   * Throws `CorruptError` if a backup is cut off, or its SHA-256 does not match. No other check detects a changed
-   * value.
-   */
-  async assertDigest(): Promise<void> {
-    checkSize(this.database, throwDamage);
-    await assertDigest(this.database, startDigest(this.database));
   }
 }
 
@@ -182,12 +180,19 @@ export async function readOpenedState<T>(
   const files = isWalIgnored ? recognise(input.files.database) : input.files;
   const path = isWalIgnored ? input.withDisplayPaths(files.database) : input.name;
   const isLive = input.isLocked();
-  const copy = isLive ? await openConsistentCopy(files.database, context) : undefined;
+  const copy = isLive && !hasDigest(files) ? await openConsistentCopy(files.database, context) : undefined;
   // A concurrent writer can cause false findings, so they are held back until the input is known to be unchanged.
   const findings = new Damage(copy || files.kind === 'backup' ? report : undefined);
   const base = files.walDir !== undefined && !isLive ? await tryBase(input, findings) : undefined;
   using opened = base ?? withoutWal(copy ?? openDatabase(files.database));
   const { database } = opened;
+  using digest = options.isVerified ? undefined : new DigestCheck(database);
+  const checkDigest = async (): Promise<void> => {
+    await digest?.report((finding) => {
+      opened.assertUnchanged();
+      findings.add(finding);
+    }, context.signal);
+  };
   const settle = (): void => {
     opened.assertUnchanged();
     findings.release(report);
@@ -202,6 +207,7 @@ export async function readOpenedState<T>(
         base,
         isLive,
         settle,
+        checkDigest,
       },
       options,
       findings,
@@ -209,15 +215,24 @@ export async function readOpenedState<T>(
     );
     damage.forEach(findings.add);
     const result = await read(state);
+    await checkDigest();
     settle();
     return result;
   } catch (error) {
     if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
     opened.assertUnchanged();
     damage.forEach(findings.add);
+    await checkDigest();
     findings.release(report);
     throw findings.first ? inDamaged(error, path) : error;
   }
+}
+
+/** Returns whether the input is a backup. Another reader may lock one, and a copy would lack the SHA-256. */
+function hasDigest({ kind, database: path }: InputPaths): boolean {
+  if (kind !== 'backup') return false;
+  using database = openDatabase(path);
+  return database.trailer !== undefined;
 }
 
 /**
@@ -290,12 +305,12 @@ class Damage {
   }
 }
 
-type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle'> & {
+type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle' | 'checkDigest'> & {
   base: Base | undefined;
 };
 
 async function openState(
-  { path, input, databaseName, database, base, isLive, settle }: Opening,
+  { path, input, databaseName, database, base, isLive, settle, checkDigest }: Opening,
   { revision: asked = 0, revisionFlag = '--rev', until, encryptionConfig, walDir }: StateOptions,
   damage: Damage,
   context: Context,
@@ -368,6 +383,7 @@ async function openState(
     report: damage.add,
     firstDamage: () => damage.first,
     settle,
+    checkDigest,
   });
 }
 

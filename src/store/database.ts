@@ -3,9 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { fstatSync } from 'node:fs';
 import { closing } from '../base/closing.ts';
 import { FileSource, type Source } from '../base/fs/source.ts';
-import { startSha256, type PendingDigest } from '../base/hash/sha256.ts';
 import { CorruptError, type Finding, type FindingSink, ToolError } from '../errors.ts';
-import { checkDigest } from '../format/backup/trailer.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { readMetas } from '../format/bolt/meta.ts';
 import { readFileParts } from './file-parts.ts';
@@ -62,21 +60,6 @@ export function databaseIn<S extends Source>(source: S, path: string, open: () =
     source.close();
     throw error;
   }
-}
-
-/** Starts computing the SHA-256 of the content. Returns undefined if there is no trailer. */
-export function startDigest(database: Database<Source>): PendingDigest | undefined {
-  if (!database.trailer) return undefined;
-  return startSha256({ path: database.path, length: database.contentSize });
-}
-
-/** Throws `backup.digest` unless the result of {@link startDigest} matches the trailer. */
-export async function assertDigest(
-  database: Database<Source>,
-  pending: PendingDigest | undefined,
-): Promise<void> {
-  const { source, contentSize, trailer } = database;
-  if (pending) checkDigest(source, { databaseSize: contentSize, digest: trailer! }, await pending.result);
 }
 
 /**

@@ -10,7 +10,6 @@ import {
   type Database,
   hasChanged,
   openDatabase,
-  startDigest,
 } from '../../src/store/database.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
@@ -33,20 +32,17 @@ function opened(t: Scope, bytes: Uint8Array): Database {
 }
 
 describe('openDatabase', () => {
-  test('separates the trailer from the content', async (t) => {
+  test('separates the trailer from the content', (t) => {
     const file = sealed(DATABASE);
-    const { contentSize, trailer, ...database } = opened(t, file);
+    const { contentSize, trailer } = opened(t, file);
     assert.equal(contentSize, DATABASE.length);
     assert.deepEqual(trailer, new Uint8Array(createHash('sha256').update(DATABASE).digest()));
-    const digest = startDigest({ contentSize, trailer, ...database });
-    assert.deepEqual(Buffer.from(await digest!.result), Buffer.from(trailer!));
   });
 
   test('treats a file without a trailer as content only', (t) => {
     const database = opened(t, DATABASE);
     assert.equal(database.contentSize, DATABASE.length);
     assert.equal(database.trailer, undefined);
-    assert.equal(startDigest(database), undefined);
   });
 
   test('recognises only 32 extra bytes as a trailer', (t) => {

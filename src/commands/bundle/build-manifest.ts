@@ -262,7 +262,8 @@ async function computeHash(
   context: Context,
 ): Promise<BundleHash | undefined> {
   try {
-    const { hash, hashRevision, compactRevision } = await hashkv(database, {}, context);
+    // A wrong SHA-256 is already in `damage`.
+    const { hash, hashRevision, compactRevision } = await hashkv(database, { onFinding: () => {} }, context);
     return { hash, revision: hashRevision, compactRevision };
   } catch (error) {
     if (damage.length > 0 && isDataError(error)) return undefined;

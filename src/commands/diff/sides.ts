@@ -13,7 +13,7 @@ import { parseSide } from './side-name.ts';
 
 export interface SideOptions extends Pick<
   StateOptions,
-  'until' | 'encryptionConfig' | 'walDir' | 'takesNewest'
+  'until' | 'encryptionConfig' | 'walDir' | 'takesNewest' | 'isVerified'
 > {
   /** The side as `FILE` or `FILE@REVISION`. If a file with the whole name exists, the `@` is part of its name. */
   name: string;

@@ -7,7 +7,7 @@ import type { Finding, FindingSink } from '../../errors.ts';
 import type { BoltFile } from '../../format/bolt/file.ts';
 import type { Context } from '../../context.ts';
 import { openInput, type OpenedInput } from '../../input/input.ts';
-import { readOpenedState, type State } from '../../replay/state.ts';
+import { readOpenedState, type State, type StateOptions } from '../../replay/state.ts';
 import type { Pair } from '../../store/backend/backend.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { assertHeldRevision } from '../../store/mvcc/held-revision.ts';
@@ -41,7 +41,7 @@ export interface TopOptions {
   to?: number | undefined;
 }
 
-export interface SpaceOptions {
+export interface SpaceOptions extends Pick<StateOptions, 'isVerified'> {
   grouping: GroupingOptions;
   /** The keys that the rows cover. If set, it also decides the prefix of Kubernetes keys for `grouping`. */
   selection?: KeySelectionOptions | undefined;
@@ -121,7 +121,8 @@ export async function measureOpened(
   const { kind, memberDir } = input.files;
   const directory = memberDir && (kind === 'data directory' ? dirname(memberDir) : memberDir);
   const files = directory ? groupMemberFiles(directory, input.walDir) : [];
-  const report = await readOpenedState(input, { report: options.report, isWalIgnored: true }, (state) =>
+  const reading = { report: options.report, isVerified: options.isVerified, isWalIgnored: true };
+  const report = await readOpenedState(input, reading, (state) =>
     measureState(state, options, input.context, observer),
   );
   return {

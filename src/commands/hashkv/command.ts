@@ -5,7 +5,7 @@ export const hashkvCommand = defineOperation({
   name: 'hashkv',
   summary: 'Print the hash of all keys and their history',
   detail:
-    'The hash equals that of `etcdctl endpoint hashkv` on a server with the same data. The file is not changed. Its SHA-256 is not checked; verify does that.',
+    'The hash equals that of `etcdctl endpoint hashkv` on a server with the same data. The file is not changed. A SHA-256 mismatch is damage (exit code 3).',
   operands: { usage: '<file>', min: 1, max: 1, upstream: 'cobra' },
   flags: {
     rev: { kind: 'integer', min: 0, default: '0', text: 'Hash up to this revision; 0 is the latest' },
@@ -16,6 +16,13 @@ export const hashkvCommand = defineOperation({
   ],
   hasEtcdutlForm: true,
   load: async () => (await import('./hashkv.ts')).hashkv,
+  skipsDamage: true,
+  async run(call, { perform, print }) {
+    if (!call.style.compat) return print(await perform());
+    // etcdutl does not check the SHA-256.
+    const { log } = await call.context();
+    return print(await perform({ onFinding: ({ message }) => log.warn({ path: call.operands[0] }, message) }));
+  },
   entries: ({ hash, hashRevision, compactRevision }) => [
     [
       { field: 'Hash', column: 'hash', value: hash },

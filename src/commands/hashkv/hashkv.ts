@@ -9,13 +9,14 @@ import { openInput, type OpenedInput } from '../../input/input.ts';
 import { openBase } from '../../replay/base.ts';
 import { GatheredLeaves } from '../../store/backend/gathered-leaves.ts';
 import { assertUnchanged, checkLostBuckets, openDatabase } from '../../store/database.ts';
+import { DigestCheck } from '../../store/digest-check.ts';
 import { hashKv } from '../../store/mvcc/hash.ts';
 import { BUCKETS } from '../../store/schema/buckets.ts';
 import { readRows } from '../../store/schema/rows.ts';
-import type { RunOptions } from '../../ui/options.ts';
+import type { DamageOptions, RunOptions } from '../../ui/options.ts';
 
-/** The options of `hashkv`. */
-export interface HashkvOptions extends RunOptions {
+/** The options of `hashkv`. `onFinding` receives only a wrong SHA-256; other damage leaves no hash. */
+export interface HashkvOptions extends RunOptions, DamageOptions {
   /** Revision to hash. Defaults to 0, which is the latest. */
   rev?: number | undefined;
 }
@@ -44,12 +45,13 @@ export async function hashkv(path: string, options: HashkvOptions, context: Cont
   return await (hasStoppedWal ? hashMember : hashDatabase)(input, options);
 }
 
-async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {
+async function hashMember(input: OpenedInput, { rev = 0, onFinding = throwDamage }: HashkvOptions): Promise<HashkvResult> {
   const { name: path, context } = input;
   // The replay module is imported here, because it is not needed to hash a single file.
   const { describeReplay, isUpToDate, replayMember } = await import('../../replay/member-replay.ts');
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
   using base = await openBase(input.files, { pacer });
+  using digest = new DigestCheck(base.database);
   // The hash of a rebuilt state would hide that etcd serves other data.
   if (base.damage) throw base.damage;
   if (base.loss) throw new CorruptError('log.tail', base.loss);
@@ -61,12 +63,14 @@ async function hashMember(input: OpenedInput, { rev = 0 }: HashkvOptions): Promi
     : base.database.bolt;
   const report = await hashKv(leaves, { revision: rev, pacer });
   base.assertUnchanged();
+  await digest.report(onFinding, context.signal);
   return report;
 }
 
-async function hashDatabase(input: OpenedInput, { rev = 0 }: HashkvOptions): Promise<HashkvResult> {
+async function hashDatabase(input: OpenedInput, { rev = 0, onFinding = throwDamage }: HashkvOptions): Promise<HashkvResult> {
   const { context } = input;
   using database = openDatabase(input.database);
+  using digest = new DigestCheck(database);
   try {
     const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('hashing') });
     checkMetas(database.source, database.bolt.metas, throwDamage);
@@ -76,9 +80,12 @@ async function hashDatabase(input: OpenedInput, { rev = 0 }: HashkvOptions): Pro
     readRows(checked, 'meta');
     const report = await hashKv(database.bolt, { revision: rev, pacer });
     assertUnchanged(database);
+    await digest.report(onFinding, context.signal);
     return report;
   } catch (error) {
     assertUnchanged(database);
+    // A changed byte can be the reason why a revision is not available.
+    if (!(error instanceof CorruptError)) await digest.assertGood(context.signal);
     throw error;
   }
 }

@@ -59,7 +59,7 @@ export async function compareWithNewer(
       context.notice?.(
         `${path} is at revision ${revision}, before ${older.state.path} at ${older.state.revision}: check the order of the inputs`,
       );
-    await newer.checkDigest();
+    await newer.checkFile();
     const keys: Comparison['keys'] = new Map();
     const terminating = listTerminating(newer);
     const candidates = newer.live();

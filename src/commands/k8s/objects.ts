@@ -1,8 +1,9 @@
 /** Reads the Kubernetes objects of a state in key order. Only the keys are in memory; a value is read on request. */
 import { fromLatin1, latin1, prefixEnd } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
+import { checkSize } from '../../check/database.ts';
 import type { Context } from '../../context.ts';
-import { CorruptError, type Finding, findingOf, ToolError } from '../../errors.ts';
+import { type Finding, ToolError } from '../../errors.ts';
 import {
   parseRegistryKey,
   REGISTRY_PREFIX,
@@ -121,12 +122,10 @@ export class KubeObjects {
     return decodeKubeValue(bytes ?? this.state.readValue(entry));
   }
 
-  /** Reports a finding if the input is a backup whose SHA-256 does not match. No other check detects a changed value. */
-  async checkDigest(): Promise<void> {
-    await this.state.assertDigest().catch((error: unknown) => {
-      if (!(error instanceof CorruptError)) throw error;
-      this.state.report(findingOf(error));
-    });
+  /** Waits for the SHA-256 of a backup, and reports a mismatch or a damaged end of the file. */
+  async checkFile(): Promise<void> {
+    checkSize(this.state.database, this.state.report);
+    await this.state.checkDigest();
   }
 
   /** Reports a finding for a value without an object. */

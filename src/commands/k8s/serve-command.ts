@@ -25,8 +25,8 @@ const DEFINITION = {
   summary: 'Let kubectl, helm or k9s read a backup, through a read-only API',
   detail: [
     'Listens on loopback, with TLS and a random token. Only a private kubeconfig holds the token, and it is removed at the end.',
-    'With a command, runs it with KUBECONFIG set, and exits with its code. Without one, prints the line to paste into another shell, and serves until Ctrl-C.',
-    'Objects are served in their stored version, and writes are refused. Damage, and an object that cannot be decoded or decrypted, are warnings that kubectl shows.',
+    'With a command, runs it with KUBECONFIG set, and exits with its code, or with 3 if it has succeeded on a damaged input. Without one, prints the line to paste into another shell, and serves until Ctrl-C.',
+    'Objects are served in their stored version, and writes and impersonation (--as) are refused. Damage, and an object that cannot be decoded or decrypted, are warnings that kubectl shows.',
   ],
   operands: { usage: '<file|dir> [-- command…]', min: 1, max: Infinity, upstream: 'own' },
   flags: FLAGS,
@@ -80,7 +80,8 @@ async function run(call: CommandCall<typeof FLAGS>): Promise<Ending> {
     },
   });
   const status = finish();
-  return exitCode ?? status;
+  // A failure of the command keeps its code. Its success does not hide damage.
+  return exitCode || status;
 }
 
 /** kubectl's cache goes beside the kubeconfig, so that it is removed too. */

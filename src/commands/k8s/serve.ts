@@ -41,7 +41,7 @@ export async function serveObjects(
       url: listener.url,
       kubeconfig: listener.kubeconfig,
     };
-    const [checked, served] = await Promise.allSettled([objects.checkDigest(), options.onItem(endpoint)]);
+    const [checked, served] = await Promise.allSettled([objects.checkFile(), options.onItem(endpoint)]);
     // k9s does not show warnings.
     if (api.firstWarning)
       context.notice?.(`Warning: not every object was served in full: ${api.firstWarning}`);

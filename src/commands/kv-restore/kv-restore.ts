@@ -9,10 +9,11 @@ import type { Client } from '../../client/client.ts';
 import { grantLease, hasLease, inParts, isEtcdError, isTooLarge, readKeys } from '../../client/kv.ts';
 import { lacksLeader } from '../../client/retry.ts';
 import { withClient } from '../../client/with-client.ts';
-import { CorruptError, type Finding, UsageError } from '../../errors.ts';
+import { CorruptError, type Finding, throwDamage, UsageError } from '../../errors.ts';
 import { formatId } from '../../format/ids.ts';
 import { lease as leaseMessage } from '../../format/proto/leasepb.ts';
 import { COMPARE_RESULT, COMPARE_TARGET } from '../../format/proto/rpcpb.ts';
+import { checkSize } from '../../check/database.ts';
 import type { Context } from '../../context.ts';
 import { REPLACED_LEASE_TTL } from '../../recovery/salvage/small-buckets.ts';
 import { readState } from '../../replay/state.ts';
@@ -62,8 +63,9 @@ export async function kvRestore(
   };
   return await readState(path, { walDir, revision, until, report }, context, async (state) => {
     const pacer = new Pacer({ signal });
-    await state.assertDigest();
+    checkSize(state.database, throwDamage);
     using directory = await KeyDirectory.read(state.rows, { disk, pacer, range, report: state.report });
+    await state.checkDigest();
     assertUndamaged(state.firstDamage(), path);
     return await withClient(server, signal, (client) =>
       run({ path, key, range, state, directory, client, options }, context),

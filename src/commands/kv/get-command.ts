@@ -61,7 +61,7 @@ export const kvGetCommand = defineListing({
   detail: [
     'Reads a backup, a database, or a data directory including its WAL. Flags and output match `etcdctl get` on a server with the same data.',
     '-w jsonl prints one line per key, and -w table a summary of each.',
-    'The input is not changed. Its SHA-256 is not checked; verify does that.',
+    'The input is not changed. A SHA-256 mismatch is damage (exit code 3).',
   ],
   operands: { usage: '<file|dir> <key> [range_end]', min: 2, max: 3, areKeys: true, upstream: 'own' },
   flags: FLAGS,

@@ -64,6 +64,7 @@ export async function holdInput(
       pacer,
       report: state.report,
     });
+    await state.checkDigest();
     const held: HeldInput = { state, directory, pacer };
     await options.onItem(held);
     if (held.failure) throw held.failure.error;

@@ -52,6 +52,7 @@ export interface Figures {
 
 /** Discards the findings of the other walks. The report lists those of `verify`, which checks more. */
 const ignore = (): void => {};
+const VERIFIED = { report: ignore, isVerified: true };
 
 /** Reads the input, and its differences to `other`. Throws if one of them is missing or cannot be accessed. */
 export async function gatherFigures(
@@ -100,7 +101,7 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
     input.isLocked() ? undefined : await verify(follower),
   );
   const measured = await attempt(
-    measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, report: ignore }, tally),
+    measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, ...VERIFIED }, tally),
   );
   const space = typeof measured === 'string' ? measured : { ...measured, ...tally.finish() };
   const verified = await verify();
@@ -156,7 +157,7 @@ async function compare(
     if (changes.length < CHANGES_SHOWN) changes.push({ key, change });
     return true;
   };
-  const sides = { before: { name: path, walDir, report: ignore }, after: { name: other, report: ignore } };
+  const sides = { before: { name: path, walDir, ...VERIFIED }, after: { name: other, ...VERIFIED } };
   const report = await diffStates(sides, { onItem }, context);
   return { ...report, groups: groups.report(ROWS_SHOWN), by: grouping.by, changes };
 }

@@ -72,7 +72,7 @@ import {
   type RestoreRequest,
 } from './request.ts';
 import { makeResult, type RestoreResult } from './result.ts';
-import { assertSchema, DigestCheck, readFacts, type SnapshotFacts } from './source.ts';
+import { assertSchema, readFacts, RequiredDigest, type SnapshotFacts } from './source.ts';
 import {
   assertFree,
   assertSpace,
@@ -232,7 +232,7 @@ async function restoreBackup(input: OpenedInput, options: RestoreRequest): Promi
   const { layout = 'packed' } = options;
   // Like etcdutl, check the flags and the target before the input.
   const given = await planGivenTargets(path, options, context);
-  using digest = new DigestCheck(path, { skipHashCheck: options.skipHashCheck ?? false });
+  using digest = new RequiredDigest(path, { skipHashCheck: options.skipHashCheck ?? false });
   try {
     using database = openDatabase(path);
     const facts = readFacts(database, { isQuick: layout === 'quick' });
@@ -501,7 +501,7 @@ function summarize(
 }
 
 interface Explained {
-  digest: DigestCheck;
+  digest: RequiredDigest;
   signal: AbortSignal | undefined;
 }
 

@@ -1,15 +1,15 @@
 /** The input of a restore: its SHA-256 and its small buckets. */
 import { fstatSync, statSync } from 'node:fs';
 import { FileSource, type Source } from '../../base/fs/source.ts';
-import { type PendingDigest, startSha256 } from '../../base/hash/sha256.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import { walkDatabase } from '../../check/database.ts';
 import { checkSchema } from '../../check/schema.ts';
 import { CorruptError, type FindingSink, ToolError, UnsupportedError, throwDamage } from '../../errors.ts';
-import { type Backup, checkDigest, readBackup, TRAILER_SIZE } from '../../format/backup/trailer.ts';
+import { type Backup, readBackup, TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { BoltFile } from '../../format/bolt/file.ts';
 import { assertMetas, readMetas } from '../../format/bolt/meta.ts';
 import type { Database } from '../../store/database.ts';
+import { DigestCheck } from '../../store/digest-check.ts';
 import { readFileParts } from '../../store/file-parts.ts';
 import { newestRevision } from '../../store/mvcc/newest-revision.ts';
 import { readSmallRows, type Row } from '../../store/schema/rows.ts';
@@ -27,11 +27,11 @@ export interface SnapshotFacts {
   revision: number;
 }
 
-/** Hashes a file in the background and compares the result with its trailer. */
-export class DigestCheck {
+/** The check of the SHA-256 under the rules of a restore, which needs one. It starts before the database is opened. */
+export class RequiredDigest {
   readonly #source: FileSource;
   readonly #backup: Backup;
-  readonly #pending: PendingDigest | undefined;
+  readonly #check: DigestCheck | undefined;
 
   /**
    * Opens the file and starts hashing it. Throws an `io.*` error if the file is unreadable, and `kind.empty` if it is
@@ -44,8 +44,9 @@ export class DigestCheck {
       this.#backup = readBackup(this.#source);
       assertNothingAppended(this.#source);
       if (!this.#backup.digest && !options.skipHashCheck) throw missingDigest(path);
-      const isHashed = this.#backup.digest !== undefined && !options.skipHashCheck;
-      this.#pending = isHashed ? startSha256({ path, length: this.#backup.databaseSize }) : undefined;
+      const { databaseSize: contentSize, digest: trailer } = this.#backup;
+      const file = { path, source: this.#source, contentSize, trailer };
+      this.#check = options.skipHashCheck ? undefined : new DigestCheck(file);
     } catch (error) {
       this.#source.close();
       throw error;
@@ -54,14 +55,12 @@ export class DigestCheck {
 
   get kind(): 'good' | 'skipped' | 'absent' {
     if (!this.#backup.digest) return 'absent';
-    return this.#pending ? 'good' : 'skipped';
+    return this.#check ? 'good' : 'skipped';
   }
 
   /** Waits for the hash. Throws `backup.digest` if it differs from the trailer, and `interrupted` on an abort. */
   async assertGood(signal: AbortSignal | undefined): Promise<void> {
-    if (!this.#pending) return;
-    const computed = await Promise.race([this.#pending.result, ...(signal ? [untilAborted(signal)] : [])]);
-    checkDigest(this.#source, this.#backup, computed);
+    await this.#check?.assertGood(signal);
   }
 
   /** Throws `backup.changing` if the file was modified or replaced since it was opened. */
@@ -82,21 +81,13 @@ export class DigestCheck {
   }
 
   close(): void {
-    this.#pending?.cancel();
+    this.#check?.[Symbol.dispose]();
     this.#source.close();
   }
 
   [Symbol.dispose](): void {
     this.close();
   }
-}
-
-function untilAborted(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    const stop = (): void => reject(new ToolError('interrupted', 'interrupted; nothing was changed'));
-    if (signal.aborted) stop();
-    else signal.addEventListener('abort', stop, { once: true });
-  });
 }
 
 function assertNotEmpty({ name, size }: Source): void {

@@ -3,7 +3,6 @@
  * the SHA-256 trailer, and it takes no lock.
  */
 import { crc32c } from '../../base/hash/crc32c.ts';
-import { compareBytes } from '../../base/bytes/order.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { checkSize } from '../../check/database.ts';
 import { DIGEST_MISMATCH } from '../../format/backup/trailer.ts';
@@ -19,8 +18,8 @@ import {
   checkLostBuckets,
   type Database,
   openDatabase,
-  startDigest,
 } from '../../store/database.ts';
+import { DigestCheck } from '../../store/digest-check.ts';
 import { LiveKeys } from '../../store/mvcc/live-keys.ts';
 import { RecordView } from '../../store/mvcc/record.ts';
 import type { RunOptions } from '../../ui/options.ts';
@@ -78,15 +77,14 @@ export async function snapshotStatus(path: string, context: Context): Promise<Da
     if (errors.length < SHOWN_ERRORS) errors.push(finding);
   };
   using database = openDatabase(input.database, add);
-  using digest = startDigest(database);
+  using digest = new DigestCheck(database);
   checkMetas(database.source, database.bolt.metas, add);
   const report = await summarize(database, context);
   if (errorCount === 0) checkLostBuckets(database.bolt, add);
   assertUnchanged(database);
   if (errorCount > 0) throw integrityError(errors, errorCount);
   checkSize(database, ({ message }) => context.log.warn({ path: input.name }, message));
-  if (digest)
-    report.digest = compareBytes(await digest.result, database.trailer!) === 0 ? 'good' : 'mismatch';
+  if (database.trailer) report.digest = (await digest.matches(context.signal)) ? 'good' : 'mismatch';
   return report;
 }
 

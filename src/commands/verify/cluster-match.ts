@@ -147,7 +147,7 @@ function describeMismatch(
 
 function compareWithCluster(input: OpenedInput, server: EndpointOptions): Promise<ClusterMatch> {
   const { signal, disk } = input.context;
-  return readOpenedState(input, { report: () => {} }, async (state) => {
+  return readOpenedState(input, { report: () => {}, isVerified: true }, async (state) => {
     using directory = await KeyDirectory.read(state.rows, { disk, pacer: new Pacer({ signal }) });
     const sample = sampleKeys(directory, state);
     return await withClient(server, signal, async (client) => {

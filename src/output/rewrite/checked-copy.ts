@@ -4,7 +4,8 @@ import { checkSize } from '../../check/database.ts';
 import { HistoryCheck } from '../../check/history.ts';
 import { throwDamage } from '../../errors.ts';
 import { assertMetas } from '../../format/bolt/meta.ts';
-import { assertDigest, assertUnchanged, type Database, startDigest } from '../../store/database.ts';
+import { assertUnchanged, type Database } from '../../store/database.ts';
+import { DigestCheck } from '../../store/digest-check.ts';
 import {
   type CopiedRows,
   copyBolt,
@@ -29,13 +30,13 @@ async function copyChecked(
 ): Promise<CopiedRows> {
   const { bolt, source } = database;
   assertMetas(source, bolt.metas);
-  using digest = startDigest(database);
+  using digest = new DigestCheck(database);
   const copied = await copyBolt(bolt, writer, {
     edits,
     pacer,
     observers: new Map([['key', history ?? new HistoryCheck(bolt)]]),
   });
-  await assertDigest(database, digest);
+  await digest.assertGood();
   assertUnchanged(database);
   checkSize(database, throwDamage);
   return copied;

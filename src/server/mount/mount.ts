@@ -20,7 +20,8 @@ import { Applier } from '../../store/apply/applier.ts';
 import type { Backend, BackendView } from '../../store/backend/backend.ts';
 import { BoltView } from '../../store/backend/bolt-view.ts';
 import { Overlay } from '../../store/backend/overlay.ts';
-import { assertDigest, type Database, openDatabase, startDigest } from '../../store/database.ts';
+import { type Database, openDatabase } from '../../store/database.ts';
+import { DigestCheck } from '../../store/digest-check.ts';
 import { AtRevision } from '../../store/mvcc/at-revision.ts';
 import { findNewestRevision } from '../../store/mvcc/newest-revision.ts';
 import { MvccStore } from '../../store/mvcc/store.ts';
@@ -87,14 +88,13 @@ export async function openMountable(
 
 async function openUndamaged(path: string, pacer: Pacer): Promise<Database> {
   const database = openDatabase(path);
-  const digest = startDigest(database);
+  using digest = new DigestCheck(database);
   try {
     checkSize(database, throwDamage);
     await assertUndamaged(database.source, pacer);
-    await assertDigest(database, digest);
+    await digest.assertGood();
     return database;
   } catch (error) {
-    digest?.cancel();
     database.close();
     throw error;
   }

@@ -16,6 +16,8 @@ export class DamageReport {
   #damageCount = 0;
   /** False if all that was skipped is sound, like an encrypted object. */
   #hasDamagedFile = false;
+  /** Whether the SHA-256 shows a change, which can lie in any value. */
+  #hasChangedByte = false;
   readonly #nameInput: (operand: string) => string;
 
   /** `nameInput` returns the file that was read for an operand, such as the newest backup of a folder. */
@@ -28,6 +30,7 @@ export class DamageReport {
     const { severity, code, message, where } = finding;
     if (countsAsDamage({ severity })) this.#damageCount++;
     this.#hasDamagedFile ||= severity !== 'note' && affectedBy(finding) !== 'call';
+    this.#hasChangedByte ||= code === 'backup.digest';
     // A note must not hide damage that has the same code.
     const [group, shownMax] = severity === 'note' ? [`note ${code}`, SHOWN_NOTES] : [code, 1];
     const shownCount = this.#shownCounts.get(group) ?? 0;
@@ -54,7 +57,8 @@ export class DamageReport {
       check === '' || !this.#hasDamagedFile
         ? ''
         : `; to see all damage: ${sh`etcdkit ${check} ${[paths].flat().map(this.#nameInput).map(argument)}`}`;
-    writeError(hintLines(`only the readable data was shown${command}`));
+    const doubt = this.#hasChangedByte ? ', and it may be wrong' : '';
+    writeError(hintLines(`only the readable data was shown${doubt}${command}`));
     return 'damage';
   }
 }

@@ -136,6 +136,20 @@ test('refuses every write with its reason, and allows only reads in an access re
   }
 });
 
+test('refuses impersonation, because it does not evaluate roles', async (t) => {
+  const { call } = await startApi(t);
+  const review = { spec: { resourceAttributes: { verb: 'list', resource: 'secrets' } } };
+  for (const name of ['Impersonate-User', 'Impersonate-Group', 'Impersonate-Uid']) {
+    const headers = { [name]: 'web' };
+    const path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
+    const answers = [await call(path, { method: 'POST', headers }, review), await call('/api/v1/secrets', { headers })];
+    for (const { code, body } of answers) {
+      assert.equal(code, 403);
+      assert.match(body.message, /^impersonation is not supported/);
+    }
+  }
+});
+
 test('warns of each object that it cannot show, whatever the selector', async (t) => {
   const path = writeKubeBackup(join(scratch(t), 'backup.db'), [
     ['example.com/gadgets/a/locked', 'k8s:enc:aescbc:v1:key1:xyz'],

@@ -98,6 +98,7 @@ async function answer(api: KubeApi, request: IncomingMessage, token: string): Pr
       method: request.method!,
       url: new URL(request.url!, `https://${LOOPBACK}`),
       accept: request.headers.accept ?? '',
+      isImpersonating: Object.keys(request.headers).some((name) => name.startsWith('impersonate-')),
       readBody: () => readBody(request),
     });
   } catch (error) {

@@ -16,6 +16,7 @@ export interface ApiResponse {
 const STATUS_CODES = {
   BadRequest: 400,
   Unauthorized: 401,
+  Forbidden: 403,
   NotFound: 404,
   MethodNotAllowed: 405,
   InternalError: 500,

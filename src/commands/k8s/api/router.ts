@@ -14,6 +14,8 @@ export interface ApiRequest {
   url: URL;
   /** The header `Accept`. */
   accept: string;
+  /** Whether the client asks to act as another user or group, as `kubectl --as` does. */
+  isImpersonating: boolean;
   readBody: () => Promise<Uint8Array>;
 }
 
@@ -66,6 +68,13 @@ export class KubeApi {
   async #route(request: ApiRequest): Promise<ApiResponse> {
     const { path, revision } = this.#objects.state;
     const pathname = request.url.pathname.replace(/\/$/, '');
+    // kubectl hides the reason of a failed discovery, whose documents are the same for every user.
+    const document = this.#documents.get(pathname);
+    if (request.isImpersonating && !document)
+      return failureResponse(
+        'Forbidden',
+        `impersonation is not supported: etcdkit does not evaluate the roles in ${path}`,
+      );
     if (request.method === 'POST' && pathname === ACCESS_REVIEW_PATH)
       return reviewAccess(await request.readBody());
     if (request.method !== 'GET')
@@ -75,7 +84,6 @@ export class KubeApi {
       );
     // An empty protobuf message is a document without schemas.
     if (pathname === '/openapi/v2') return { status: 200, contentType: 'application/octet-stream', body: [] };
-    const document = this.#documents.get(pathname);
     return document ? jsonResponse(document) : await this.#read(pathname, request);
   }
 
