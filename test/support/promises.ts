@@ -260,6 +260,17 @@ export function onWrite({ t }: Folder, change: Change): void {
   });
 }
 
+/** Calls `see` after each rename of the program. */
+export function onRename({ t }: Folder, see: () => void): void {
+  const { renameSync } = fs;
+  patchFs(t, {
+    renameSync(from: string, to: string) {
+      renameSync(from, to);
+      see();
+    },
+  });
+}
+
 /** Makes the disk store one wrong byte wherever `text` is written, and report success. */
 export function corruptWrites(folder: Folder, text: string): void {
   const change = replacing(text, `${text.slice(0, -1)}X`);

@@ -1,5 +1,6 @@
 /** The promises of `recover`, on files of real etcd. */
 import assert from 'node:assert/strict';
+import { appendFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { internalRaftRequest } from '../../../src/format/proto/rpcpb.ts';
 import { memberDir, readFixture, unpacked } from '../../support/fixtures.ts';
@@ -16,6 +17,8 @@ import {
   fillDiskAt,
   Folder,
   hex,
+  onWrite,
+  PAGE,
   resealed,
   SEGMENT,
   userData,
@@ -223,6 +226,18 @@ failureTests('recover', [
     code: 'recover.nothing',
     prepare: (folder) => folder.change('backup.db', (bytes) => bytes.subarray(0, 8192)),
   },
+  ...['backup.db', DATABASE, SEGMENT].map((file) => ({
+    when: `a change of ${file} during the run`,
+    line: `${file.split('/')[0]} -o out.db --lost lost.jsonl`,
+    exitCode: 1,
+    code: 'backup.changing',
+    outputs: [file],
+    prepare: (folder: Folder) =>
+      onWrite(folder, (bytes) => {
+        if (bytes.includes('val5')) appendFileSync(folder.path(file), Buffer.alloc(PAGE));
+        return bytes;
+      }),
+  })),
   {
     when: 'a running etcd',
     line: 'data -o out.db',

@@ -1,6 +1,6 @@
 /** The promises of `restore`, on files of real etcd. */
 import assert from 'node:assert/strict';
-import { mkdirSync, statSync, utimesSync } from 'node:fs';
+import { existsSync, mkdirSync, statSync, utimesSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { openFile } from '../../../src/base/fs/source.ts';
@@ -23,6 +23,7 @@ import {
   fillDiskAt,
   Folder,
   hex,
+  onRename,
   onWrite,
   PAGE,
   readStart,
@@ -81,6 +82,20 @@ for (const [archive, inner, flags] of [
     );
     theirs['meta']![hex('confState')] = hex(`{"voters":[${voters.join()}],"auto_leave":false}`);
     assert.deepEqual(ours, theirs);
+  });
+}
+
+// After a crash between the renames, etcd would take a database without a WAL for a new member.
+for (const existing of [[], ['out'], ['wal'], ['out', 'wal']]) {
+  test(`restore commits the WAL before the database, with the directories [${existing.join()}]`, async (t) => {
+    const folder = new Folder(t);
+    for (const name of existing) mkdirSync(folder.path(name));
+    const states = new Set<string>();
+    const files = [FIRST_SEGMENT, RESULT];
+    onRename(folder, () => states.add(files.filter((name) => existsSync(folder.path(name))).join()));
+    await folder.run(`restore ${ALONE} --wal-dir wal`);
+    states.delete('');
+    assert.deepEqual([...states], [FIRST_SEGMENT, files.join()]);
   });
 }
 

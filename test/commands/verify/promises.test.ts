@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync, utimesSync } from 'node:fs';
 import { test } from 'node:test';
 import { encodeIndex } from '../../../src/store/schema/rows.ts';
+import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
 import { memberDir, VERSIONS } from '../../support/fixtures.ts';
 import { appendTo, editRows } from '../../support/member-copy.ts';
 import {
@@ -99,6 +100,17 @@ failureTests('verify', [
     exitCode: 3,
     code: '',
     prepare: (folder) => rmSync(folder.path(DATABASE)),
+  },
+  {
+    when: 'a Kubernetes object that was zeroed before the backup',
+    line: 'backup.db',
+    exitCode: 3,
+    code: 'mvcc.zeros',
+    prepare(folder) {
+      const value = `{"kind":"ConfigMap","data":"${'\0'.repeat(PAGE)}`;
+      const records = [put(2, '/registry/configmaps/shop/a', { value })];
+      folder.write('backup.db', sealed(buildDatabase({ records })));
+    },
   },
   archiveFailure(),
   edited('a database that lacks a write', 'mvcc.gap', 'key', { [REVISION_18]: undefined }),
