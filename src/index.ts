@@ -26,6 +26,7 @@ export type { DefragOptions, DefragResult } from './commands/defrag/defrag.ts';
 export { doctor } from './commands/doctor/command.ts';
 export type { DoctorOptions, DoctorResult } from './commands/doctor/types.ts';
 export { diff } from './commands/diff/command.ts';
+export type { DiffAuthChange } from './commands/diff/auth.ts';
 export type { DiffOptions } from './commands/diff/diff.ts';
 export type { DiffGroup, DiffItem, DiffResult, DiffSide, DiffVersion } from './commands/diff/result.ts';
 export { drill } from './commands/drill/command.ts';

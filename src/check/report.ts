@@ -217,3 +217,9 @@ export function isWalOnly({
 }): boolean {
   return !isQuick && layers?.length === 1 && layers[0] === 'WAL';
 }
+
+/** Returns whether an input of this kind has the layer. Only a backup has a SHA-256, and a file has no WAL. */
+export function hasLayer(kind: VerifyReport['kind'], layer: Layer): boolean {
+  if (layer === 'SHA-256') return kind === 'backup';
+  return layer !== 'WAL' || (kind !== 'backup' && kind !== 'database');
+}

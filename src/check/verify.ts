@@ -367,10 +367,7 @@ class Pass {
   }
 
   /** Returns whether the SHA-256 confirms the content. */
-  async #checkDigest(
-    { source, trailer, contentSize }: Database,
-    digest: DigestCheck,
-  ): Promise<boolean> {
+  async #checkDigest({ source, trailer, contentSize }: Database, digest: DigestCheck): Promise<boolean> {
     const sink = this.#sink('SHA-256');
     if (!sink || !trailer) return false;
     this.#bytes.push({ what: 'SHA-256 trailer', bytes: TRAILER_SIZE, status: 'checked' });

@@ -305,7 +305,10 @@ class Damage {
   }
 }
 
-type Opening = Pick<State, 'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle' | 'checkDigest'> & {
+type Opening = Pick<
+  State,
+  'path' | 'input' | 'databaseName' | 'database' | 'isLive' | 'settle' | 'checkDigest'
+> & {
   base: Base | undefined;
 };
 

@@ -35,7 +35,7 @@ test('damage brings no value and no hidden key into a report', async (t) => {
     const edit = flipBit(random, sound, { start, end: start + random.pick([HEAD_SIZE, PAGE_SIZE]) });
     writeFileSync(path, damage(sound, edit));
     const hideKeys = random.chance(0.5);
-    const { inputs } = await report(path, { output, hideKeys }, plainContext());
+    const { inputs } = await report(path, { output, hideKeys, showKeys: !hideKeys }, plainContext());
     if (inputs[0]!.damageCount > 0) damagedCount++;
     const html = readFileSync(output, 'utf8');
     rmSync(output);

@@ -17,7 +17,7 @@ const folder = scratch({ after });
 function reportOn(name: string, bytes: Uint8Array, ...others: string[]): string {
   const [input, output] = [join(folder, `${name}.db`), join(folder, `${name}.html`)];
   writeFileSync(input, bytes);
-  const { stdout, stderr } = runProgram(['report', input, ...others, '-o', output]);
+  const { stdout, stderr } = runProgram(['report', input, ...others, '--show-keys', '-o', output]);
   assert.match(stdout, /^wrote /m, stderr);
   return pathToFileURL(output).href;
 }

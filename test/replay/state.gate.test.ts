@@ -106,7 +106,7 @@ test('reports a damaged page once and reads the rest', async () => {
   const { keys, findings } = await see(path);
   assert.deepEqual(
     findings.map(({ code }) => code),
-    ['bolt.page.flags', 'mvcc.gap'],
+    ['bolt.page.flags', 'mvcc.gap', 'backup.digest'],
   );
   assert.equal(findings[0]!.where.offset! - (findings[0]!.where.offset! % 4096), page);
   assert.notDeepEqual(keys, before.keys);

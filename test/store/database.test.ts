@@ -5,12 +5,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { CorruptError, type Finding, ToolError } from '../../src/errors.ts';
 import { encodeMetaPage } from '../../src/format/bolt/meta.ts';
-import {
-  assertUnchanged,
-  type Database,
-  hasChanged,
-  openDatabase,
-} from '../../src/store/database.ts';
+import { assertUnchanged, type Database, hasChanged, openDatabase } from '../../src/store/database.ts';
 import { scratch } from '../support/scratch.ts';
 import { unchanged } from '../support/unchanged.ts';
 import { buildDatabase, put, sealed } from './database-builder.ts';

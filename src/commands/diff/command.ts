@@ -39,6 +39,7 @@ export const diffCommand = defineListing({
   detail: [
     'Accepts backups, databases and data directories; FILE@REVISION selects an earlier revision.',
     'Lists added (+), removed (-) and changed (~) keys, or counts them by prefix if there are many. A key rewritten with the same value is unchanged. For Kubernetes objects, metadata.managedFields is shown only if nothing else changed.',
+    'Also lists the users and roles that differ, unless only some keys or an earlier revision are compared. A format with one row for each key has them on stderr.',
     'Exits with 0 if the inputs are equal, 1 if they differ, 2 on failure and 3 on damage.',
   ],
   operands: { usage: '<before> <after>', min: 2, max: 2, upstream: 'own' },
@@ -54,6 +55,7 @@ export const diffCommand = defineListing({
   ],
   load: async () => (await import('./diff.ts')).diff,
   inputs: ({ operands }) => operands,
+  callbacks: ['onAuthChange'],
   skipsDamage: true,
   toItem: toDiffItem,
   printer(call) {
@@ -63,7 +65,7 @@ export const diffCommand = defineListing({
   },
 });
 
-/** Yields the keys that differ, in byte order. An input may be `FILE@REVISION`. Throws like `kvGet`. */
+/** Yields the keys that differ, in byte order. `onAuthChange` receives the users and roles that differ. An input may be `FILE@REVISION`. Throws like `kvGet`. */
 export const diff = diffCommand.call;
 
 /** Returns the listing mode that the flags select. Throws `usage` for conflicting flags. */

@@ -1,5 +1,5 @@
 /**
- * `diff`: compares the keys of two states. Values with the same size, CRC-32C and revision are assumed equal. If only
+ * `diff`: compares the keys, users and roles of two states. Values with the same size, CRC-32C and revision are assumed equal. If only
  * the revision differs, the values are read and compared.
  */
 import { Pacer } from '../../base/work/pacer.ts';
@@ -13,6 +13,7 @@ import { type DecryptionOptions, toStateOptions } from '../kv/read.ts';
 import { firstDifference, type StoredValue } from '../kv/value-diff/stored.ts';
 import type { ValueChange } from '../kv/value-diff/values.ts';
 import { ValueReader } from '../kv/value-reader.ts';
+import { compareAuth, type DiffAuthChange } from './auth.ts';
 import { type ChangeCounts, type ChangeKind, noChanges } from './group-counts.ts';
 import type { MatchedKey } from './pairs.ts';
 import { readSides, type Side, type SideOptions } from './sides.ts';
@@ -25,6 +26,8 @@ export interface DiffOptions extends RunOptions, DamageOptions, DecryptionOption
   ignoreLease?: boolean | undefined;
   /** Reports the differences within each changed value. */
   values?: boolean | undefined;
+  /** Receives each user and role that differs, and a change of authentication, before the first key. */
+  onAuthChange?: ((change: DiffAuthChange) => void) | undefined;
 }
 
 /** A key that exists in only one state, or whose value or lease differs. */
@@ -64,6 +67,8 @@ export interface DiffReport extends ChangeCounts {
   same: number;
   /** Number of `same` keys whose modification revision differs. */
   rewritten: number;
+  /** The users and roles that differ. Undefined if they were not compared. */
+  auth: DiffAuthChange[] | undefined;
 }
 
 /** Number of keys processed between two checks of whether it is time to yield to the event loop. */
@@ -99,6 +104,8 @@ export async function diffStates(
     context,
     async (before, after, { pairs, untouchedCount }) => {
       options.printer?.begin(describe(before), describe(after));
+      const auth = findAuthChanges([before, after], { ...options, until: sides.before.until }, context);
+      for (const change of auth ?? []) options.onAuthChange?.(change);
       const compareKey = comparison(before.state, after.state, { ignoreLease: options.ignoreLease, details });
       const pacer = new Pacer({ signal: context.signal });
       const same = untouchedCount;
@@ -118,9 +125,24 @@ export async function diffStates(
           if (pair.before?.modRevision !== pair.after?.modRevision) counts.rewritten++;
         }
       }
-      return counts;
+      return { ...counts, auth };
     },
   );
+}
+
+/** Returns undefined if only some keys are compared, or a side is an earlier state: users and roles have no history. */
+function findAuthChanges(
+  sides: readonly [Side, Side],
+  { under, namespace, until }: KeySelectionOptions & Pick<SideOptions, 'until'>,
+  { notice }: Context,
+): DiffAuthChange[] | undefined {
+  if (under || namespace) return undefined;
+  const changes = compareAuth(sides[0].state, sides[1].state);
+  const isPast = until !== undefined || sides.some(({ state, revision }) => revision < state.newestRevision);
+  if (!isPast) return changes;
+  if (changes.length > 0)
+    notice?.('users and roles have no history, so they are not compared; they differ in the newest states');
+  return undefined;
 }
 
 const describe = ({ state: { path }, revision, registryPrefix }: Side): ComparedState => ({

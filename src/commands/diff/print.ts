@@ -14,6 +14,7 @@ import { type Terminal, detectTerminal } from '../../ui/terminal.ts';
 import { chooseGrouping, type GroupingOptions, groupsObjects } from '../du/grouping.ts';
 import { COLOURS, leaseText, SIGNS, valueChangeCell, valueChangeText } from '../kv/print-value-changes.ts';
 import { toLeaseId } from '../kv/stored-key.ts';
+import { describeAuthChange, type DiffAuthChange } from './auth.ts';
 import type { ComparedState, DiffReport, KeyDifference } from './diff.ts';
 import { type ChangeCounts, CHANGES, GroupCounts, countChanges } from './group-counts.ts';
 import { type DiffGroup, type DiffResult, toDiffItem } from './result.ts';
@@ -87,7 +88,8 @@ export class DiffPrinter {
     else if (this.#listing !== 'keys') this.#form.groups(this.#groups);
     this.#form.end(report, this.#states);
     const endings = this.#damages.map((damage, side) => damage.finish(this.#states[side]!.path));
-    if (!endings.includes('damage')) return countChanges(report) > 0 ? 'different' : 'good';
+    const changeCount = countChanges(report) + (report.auth?.length ?? 0);
+    if (!endings.includes('damage')) return changeCount > 0 ? 'different' : 'good';
     writeError('  hint: damage can cause false differences or hide real ones\n');
     return 'damage';
   }
@@ -133,7 +135,7 @@ class DiffText implements DiffForm {
     }
   }
 
-  end({ before, after, same, rewritten, ...counts }: DiffReport): void {
+  end({ before, after, same, rewritten, auth = [], ...counts }: DiffReport): void {
     const changes = CHANGES.filter((change) => counts[change] > 0).map(
       (change) => `${withCommas(counts[change])} ${change}`,
     );
@@ -142,6 +144,7 @@ class DiffText implements DiffForm {
     writeBuffered(
       `${withCommas(before)} → ${withCommas(after)} keys${parts.length > 0 ? ': ' : ''}${parts.join(', ')}\n`,
     );
+    writeBuffered(authText(auth, this.#paint));
   }
 }
 
@@ -191,17 +194,27 @@ class DiffList implements DiffForm {
 
   end(report: DiffReport, [before, after]: readonly [ComparedState, ComparedState]): void {
     this.#list.end();
-    if (!this.#isDocument) return;
+    if (!this.#isDocument) return writeError(authText(report.auth ?? [], (_, text) => text));
     const rest: Omit<DiffResult, 'items' | 'groups'> = {
       before: { path: before.path, revision: before.revision, keyCount: report.before },
       after: { path: after.path, revision: after.revision, keyCount: report.after },
       ...countsJson(report),
       sameCount: report.same,
       rewrittenCount: report.rewritten,
+      authChanges: report.auth ?? null,
       warnings: [],
     };
     writeBuffered(`,${encodeJson(toDocument(toEntry(rest))).slice(1)}\n`);
   }
+}
+
+/** Returns the users and roles that differ, under a heading that tells them from keys. */
+function authText(changes: readonly DiffAuthChange[], paint: Terminal['paint']): string {
+  const lines = changes.map((authChange) => {
+    const change = CHANGES.find((kind) => kind === authChange.change) ?? 'changed';
+    return `${paint(COLOURS[change], `${SIGNS[change]} ${describeAuthChange(authChange)}`)}\n`;
+  });
+  return lines.length === 0 ? '' : `Users and roles differ:\n${lines.join('')}`;
 }
 
 function countsJson({ added, removed, changed }: ChangeCounts): Omit<DiffGroup, 'name'> {

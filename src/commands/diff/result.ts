@@ -4,6 +4,7 @@ import { type KeyJson, keyJson } from '../../ui/key-text.ts';
 import { toLeaseId } from '../kv/stored-key.ts';
 import { type ValueChangeJson, valueChangesJson } from '../kv/value-change-json.ts';
 import type { Warned } from '../../ui/options.ts';
+import type { DiffAuthChange } from './auth.ts';
 import type { KeyDifference } from './diff.ts';
 
 /** A key that exists in only one state, or whose value or lease differs. */
@@ -54,6 +55,8 @@ export interface DiffResult extends Warned {
   sameCount: number;
   /** Number of keys that do not differ, but were written again. */
   rewrittenCount: number;
+  /** The users and roles that differ. Null with `--under` or `--namespace`, and for an earlier revision. */
+  authChanges: DiffAuthChange[] | null;
 }
 
 /** One of the compared states. */

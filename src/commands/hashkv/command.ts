@@ -21,7 +21,9 @@ export const hashkvCommand = defineOperation({
     if (!call.style.compat) return print(await perform());
     // etcdutl does not check the SHA-256.
     const { log } = await call.context();
-    return print(await perform({ onFinding: ({ message }) => log.warn({ path: call.operands[0] }, message) }));
+    return print(
+      await perform({ onFinding: ({ message }) => log.warn({ path: call.operands[0] }, message) }),
+    );
   },
   entries: ({ hash, hashRevision, compactRevision }) => [
     [

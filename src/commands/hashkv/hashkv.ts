@@ -45,7 +45,10 @@ export async function hashkv(path: string, options: HashkvOptions, context: Cont
   return await (hasStoppedWal ? hashMember : hashDatabase)(input, options);
 }
 
-async function hashMember(input: OpenedInput, { rev = 0, onFinding = throwDamage }: HashkvOptions): Promise<HashkvResult> {
+async function hashMember(
+  input: OpenedInput,
+  { rev = 0, onFinding = throwDamage }: HashkvOptions,
+): Promise<HashkvResult> {
   const { name: path, context } = input;
   // The replay module is imported here, because it is not needed to hash a single file.
   const { describeReplay, isUpToDate, replayMember } = await import('../../replay/member-replay.ts');
@@ -67,7 +70,10 @@ async function hashMember(input: OpenedInput, { rev = 0, onFinding = throwDamage
   return report;
 }
 
-async function hashDatabase(input: OpenedInput, { rev = 0, onFinding = throwDamage }: HashkvOptions): Promise<HashkvResult> {
+async function hashDatabase(
+  input: OpenedInput,
+  { rev = 0, onFinding = throwDamage }: HashkvOptions,
+): Promise<HashkvResult> {
   const { context } = input;
   using database = openDatabase(input.database);
   using digest = new DigestCheck(database);

@@ -88,6 +88,8 @@ function assertGuard({ if: guard, previewRev, dryRun }: KvRestoreOptions): void 
 
 function assertUndamaged(finding: Finding | undefined, path: string): void {
   if (!finding) return;
+  // A recovery cannot find the changed byte, so this needs the usual advice.
+  if (finding.code === 'backup.digest') throwDamage(finding);
   throw new CorruptError(finding.code, `${path} is damaged, so keys may be old: ${finding.message}`, {
     hint: 'write a sound backup with etcdkit recover first, and restore the keys from that',
   });

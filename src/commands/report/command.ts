@@ -14,6 +14,7 @@ const FLAGS = {
     text: 'Write the HTML to this new file; - is stdout, and .gz is gzip',
     isRequired: true,
   },
+  'show-keys': { kind: 'boolean', text: 'Name all keys, also those that are not Kubernetes objects' },
   'hide-keys': { kind: 'boolean', text: 'Replace the names of keys, prefixes and namespaces with numbers' },
   depth: {
     kind: 'integer',
@@ -30,6 +31,7 @@ export const reportCommand = defineOperation({
   summary: 'Write an HTML report on a backup or a data directory',
   detail: [
     'Writes one file that needs no network: the verdict and findings of snapshot verify, the next command, the space by prefix, kind and namespace, a map of the pages, the writes and the busiest keys. Values are never included.',
+    'Kubernetes objects are named. Other keys can hold tokens or addresses, so only the prefixes that many of them share are shown.',
     'With a second input, it adds the differences from the first to the second. A damaged input also gets a report, and the exit code is then 3.',
   ],
   operands: { usage: '<file|dir> [other]', min: 1, max: 2, areInputs: true, upstream: 'own' },

@@ -16,6 +16,7 @@ import { measureOpened, type SpaceReport } from '../du/measure.ts';
 import { chooseGrouping, type GroupingOptions } from '../du/grouping.ts';
 import { verifyOpened, verifySnapshot } from '../verify/verify.ts';
 import { unreadableReport, withRecoverCommand, withRepairAdvice } from '../verify/verdict.ts';
+import { SharedPrefixes } from './shared-prefixes.ts';
 import { ROWS_SHOWN, type Usage, UsageTally } from './usage.ts';
 
 const CHANGES_SHOWN = 100;
@@ -39,6 +40,8 @@ export interface DiffFigures extends DiffReport {
   by: 'prefix' | 'kind';
   /** The first changes in key order. */
   changes: Array<Pick<KeyDifference, 'key' | 'change'>>;
+  /** The prefixes that many of the changed keys share. */
+  sharedPrefixes: string[];
 }
 
 export interface Figures {
@@ -97,12 +100,10 @@ async function inspectOpened(input: OpenedInput, { grouping, walDir }: Inspectio
   const verify = (follower?: WalkFollower): Promise<VerifyReport> =>
     (verifying ??= input.withDisplayPaths(verifyOpened(input, { follower })));
   // For a running member, `du` reads a copy, which can be older than the file that `verify` reads.
-  const tally = new UsageTally(grouping.registryPrefix, async (follower) =>
+  const tally = new UsageTally(grouping, async (follower) =>
     input.isLocked() ? undefined : await verify(follower),
   );
-  const measured = await attempt(
-    measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, ...VERIFIED }, tally),
-  );
+  const measured = await attempt(measureOpened(input, { grouping, rowsMax: ROWS_SHOWN, ...VERIFIED }, tally));
   const space = typeof measured === 'string' ? measured : { ...measured, ...tally.finish() };
   const verified = await verify();
   // Damaged pages need another walk, which locates them.
@@ -151,15 +152,23 @@ async function compare(
   const { diffStates } = await import('../diff/diff.ts');
   const changes: DiffFigures['changes'] = [];
   const groups = new GroupCounts();
+  const prefixes = new SharedPrefixes(grouping.depth);
   const nameGroup = chooseGrouping(grouping);
   const onItem = ({ key, change, before, after }: KeyDifference): boolean => {
     groups.add(nameGroup((after ?? before)!), change);
+    prefixes.add(key);
     if (changes.length < CHANGES_SHOWN) changes.push({ key, change });
     return true;
   };
   const sides = { before: { name: path, walDir, ...VERIFIED }, after: { name: other, ...VERIFIED } };
   const report = await diffStates(sides, { onItem }, context);
-  return { ...report, groups: groups.report(ROWS_SHOWN), by: grouping.by, changes };
+  return {
+    ...report,
+    groups: groups.report(ROWS_SHOWN),
+    by: grouping.by,
+    changes,
+    sharedPrefixes: prefixes.list(),
+  };
 }
 
 async function attempt<T extends object>(work: Promise<T>): Promise<SectionFigures<T>> {

@@ -1,11 +1,12 @@
 /** Renders a report as one HTML document. The document has no script and loads nothing. */
 import { createHash } from 'node:crypto';
+import { latin1 } from '../../base/bytes/order.ts';
 import { plural, withCommas } from '../../base/text/humanize.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { formatTime } from '../../base/text/time.ts';
 import { adviceParts } from '../../check/advice.ts';
 import { countsAsDamage, worstOutcome } from '../../check/outcome.ts';
-import type { Facts, VerifyReport } from '../../check/report.ts';
+import { type Facts, hasLayer, type VerifyReport } from '../../check/report.ts';
 import { describeVerifyVerdict, listVerdictLimits } from '../../check/verdict-text.ts';
 import { describeCode } from '../../errors.ts';
 import { isDirectoryKind } from '../../datadir/paths.ts';
@@ -15,12 +16,14 @@ import { explainSpace } from './explanation.ts';
 import type { SectionFigures, DiffFigures, Figures } from './figures.ts';
 import { collapsed, type Content, countData, htmlTable, Markup, markup, sizeData } from './markup.ts';
 import { pagesSection } from './pages-section.ts';
-import type { Redaction } from './redaction.ts';
+import type { Redaction, ShownNames } from './redaction.ts';
+import { SHARING_KEYS_MIN } from './shared-prefixes.ts';
 import { busiestSection, spaceSection, writesSection } from './space-sections.ts';
 import { STYLESHEET } from './stylesheet.ts';
 
 const FINDINGS_SHOWN = 50;
 const FINDINGS_EXPANDED = 5;
+const AUTH_CHANGES_SHOWN = 50;
 
 const FACTS = {
   revision: 'revision',
@@ -31,6 +34,12 @@ const FACTS = {
   members: 'members',
   consistentIndex: 'consistent index',
 } satisfies Partial<Record<keyof Facts, string>>;
+
+const NAME_NOTES: Record<ShownNames, string> = {
+  all: '',
+  common: ` It names Kubernetes objects, and prefixes with ${SHARING_KEYS_MIN} keys or more. Numbers replace other names; --show-keys shows them.`,
+  none: ' Numbers replace the names of keys, prefixes and namespaces.',
+};
 
 export function renderPage(
   { verified, space, pages, other, digest }: Figures,
@@ -68,7 +77,7 @@ export function renderPage(
     <main>${inputs.map((input) => verdict(input, input === verified ? explanation : markup`The second input, ${input.path}. ${firstFinding(input) || 'Only a report on it alone shows its space.'}`))}${facts(verified)}
     ${verified.verdict === 'DAMAGED' && markup`<p class="note">The figures below count only the readable data.</p>`}
     ${sections.map(([id, title, content]) => markup`<section id="${id}"><h2>${title}</h2>${content}</section>`)}
-    </main><footer>This report holds no values.${redaction.hideKeys && ' Numbers replace the names of keys, prefixes and namespaces.'}
+    </main><footer>This report holds no values.${NAME_NOTES[redaction.shown]}
     ${isDirectoryKind(verified.kind) && ' Space, pages, writes and busiest keys describe the database without the WAL.'}
     </footer></body></html>`;
   return `${page.text}\n`;
@@ -80,14 +89,17 @@ function ifRead<T extends object>(figures: SectionFigures<T>, render: (figures: 
 }
 
 function verdict(report: VerifyReport, explanation?: Content): Markup {
-  const { damageCount, layers, starts } = report;
+  const { kind, damageCount, layers, starts } = report;
   const [word, ...limit] = describeVerifyVerdict(report).split(', ');
   const tone = listVerdictLimits(report).length > 0 ? 'failed' : worstOutcome([report]);
   const next = adviceParts(report.next).map((part) =>
     typeof part === 'string' ? part : markup`<code class="command">${part.command}</code>`,
   );
   const checked = layers
-    .filter(({ status }) => status !== 'skipped')
+    .filter(
+      ({ layer, status, fatal, lossy }) =>
+        status !== 'skipped' && (hasLayer(kind, layer) || fatal + lossy > 0),
+    )
     .map(({ layer, status, fatal, lossy }) => {
       const state =
         fatal + lossy > 0 ? plural(fatal + lossy, 'finding') : status === 'checked' ? 'ok' : status;
@@ -142,8 +154,23 @@ function differences(
     ${verdict(verified)}${verified.findings.length > 0 && findings(verified, redaction)}
     ${digest && markup`<p class="note">SHA-256 of its ${digest.subject}: <code>${digest.sha256}</code></p>`}
     ${!isSound && markup`<p class="bad">An input is not known to be good, so differences can be false or hidden.</p>`}
-    ${ifRead(diff, (read) => changes(read, redaction))}
+    ${ifRead(diff, (read) => markup`${changes(read, redaction)}${authChanges(read, redaction)}`)}
     <p class="note">To compare the values, run <code>${sh`etcdkit diff ${argument(first.path)} ${argument(verified.path)} --values`}</code></p>`;
+}
+
+function authChanges({ auth = [] }: DiffFigures, redaction: Redaction): Content {
+  const rows = auth
+    .slice(0, AUTH_CHANGES_SHOWN)
+    .map(({ subject, name, change }) => [
+      subject,
+      subject === 'authentication' ? '' : redaction.name(subject, latin1(Buffer.from(name!))),
+      change,
+    ]);
+  return (
+    auth.length > 0 &&
+    markup`<p>Users and roles have ${plural(auth.length, 'difference')}.</p>
+    ${htmlTable('diff-auth', ['subject', 'name', 'change'], rows)}`
+  );
 }
 
 function changes(diff: DiffFigures, redaction: Redaction): Markup {

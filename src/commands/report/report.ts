@@ -17,6 +17,8 @@ export interface ReportOptions extends RunOptions, FigureOptions {
   output: string;
   /** Replaces the names of keys, prefixes, namespaces and custom resources with numbers. */
   hideKeys?: boolean | undefined;
+  /** Names all keys, users and roles. By default only Kubernetes objects, and the prefixes that many keys share, are named. */
+  showKeys?: boolean | undefined;
 }
 
 /** The result of `report`. */
@@ -47,13 +49,15 @@ export async function report(
   options: ReportOptions,
   context: Context,
 ): Promise<ReportResult> {
-  const { output, walDir, hideKeys = false } = options;
+  const { output, walDir, hideKeys, showKeys, registryPrefix } = options;
   const paths = [inputs].flat();
   if (paths.length > 2) throw new UsageError('usage.arguments', 'report takes one or two inputs');
+  if (hideKeys && showKeys) throw new UsageError('usage', '--show-keys cannot be combined with --hide-keys');
   const file = new OutputFile(output, { inputs: paths.concat(walDir ?? []) }, context);
   const figures = await gatherFigures(paths[0]!, { ...options, other: paths[1] }, context);
   figures.verified.next.inputFlags = context.inputFlags ?? sh``;
-  const text = renderPage(figures, new Redaction({ hideKeys }), Date.now());
+  const shown = showKeys ? 'all' : hideKeys ? 'none' : 'common';
+  const text = renderPage(figures, new Redaction(figures, { shown, registryPrefix }), Date.now());
   await file.writeText(text);
   const verified = [figures.verified, ...(figures.other ? [figures.other.verified] : [])];
   const warnings = verified.flatMap((input) =>

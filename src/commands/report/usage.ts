@@ -6,7 +6,7 @@ import type { RecordView } from '../../store/mvcc/record.ts';
 import type { PageSurvey } from '../db/survey.ts';
 import type { SpaceObserver } from '../du/measure.ts';
 import type { LeadingWalk } from '../du/follow.ts';
-import { kindGroup, namespaceGroup } from '../du/grouping.ts';
+import { type GroupingOptions, kindGroup, namespaceGroup } from '../du/grouping.ts';
 import {
   addSums,
   sumBytes,
@@ -17,6 +17,7 @@ import {
   type SpaceSums,
   measureKey,
 } from '../du/rows.ts';
+import { SharedPrefixes } from './shared-prefixes.ts';
 
 /** Number of rows in a table of groups. */
 export const ROWS_SHOWN = 20;
@@ -55,6 +56,10 @@ export interface Usage {
   busiest: SpaceRow[];
   /** The writes since the last compaction. */
   writes: WriteBin[];
+  /** The prefixes that many keys share. */
+  sharedPrefixes: string[];
+  /** Whether there is a Namespace. Every Kubernetes has one, and another program can use a folder such as `/registry/services`. */
+  hasNamespaces: boolean;
 }
 
 interface PairSums {
@@ -81,13 +86,16 @@ export class UsageTally implements SpaceObserver {
   readonly #folders = new Map<string, PairSums>();
   readonly #busiest: SpaceRow[] = [];
   readonly #bins: WriteBin[] = [];
+  readonly #prefixes: SharedPrefixes;
   #largest: SpaceRow | undefined;
   #first = 0;
   #binWidth = 1;
   #isKubernetes = false;
+  #hasNamespaces = false;
 
-  constructor(registryPrefix: string | undefined, lead: LeadingWalk) {
+  constructor({ registryPrefix, depth }: GroupingOptions, lead: LeadingWalk) {
     this.lead = lead;
+    this.#prefixes = new SharedPrefixes(depth);
     this.#registryPrefix = registryPrefix;
     this.#root = registryPrefix === undefined ? undefined : registryRoot(registryPrefix);
   }
@@ -115,6 +123,7 @@ export class UsageTally implements SpaceObserver {
   readonly key = (entry: KeyEntry): void => {
     const sums = measureKey(entry);
     addSums(this.#findPair(entry.key).sums, sums);
+    this.#prefixes.add(entry.key);
     if (!this.#largest || sumBytes(sums) > sumBytes(this.#largest))
       this.#largest = { name: entry.key, ...sums };
     const busiest = this.#busiest;
@@ -129,7 +138,14 @@ export class UsageTally implements SpaceObserver {
 
   finish(): Usage {
     this.#flush();
-    return { objects: this.#objects(), largest: this.#largest, busiest: this.#busiest, writes: this.#bins };
+    return {
+      objects: this.#objects(),
+      largest: this.#largest,
+      busiest: this.#busiest,
+      writes: this.#bins,
+      sharedPrefixes: this.#prefixes.list(),
+      hasNamespaces: this.#hasNamespaces,
+    };
   }
 
   #findPair(key: string): PairSums {
@@ -141,6 +157,7 @@ export class UsageTally implements SpaceObserver {
     if (this.#pending.size + this.#folders.size >= PENDING_MAX) this.#flush();
     const object = parseRegistryKey(key, this.#registryPrefix);
     if (object?.kind !== undefined) this.#isKubernetes = true;
+    if (object?.kind === 'Namespace') this.#hasNamespaces = true;
     const [kind, namespace] = [kindGroup(object), namespaceGroup(object)];
     const name = `${kind}/${namespace}`;
     const pair = this.#pending.get(name) ?? { kind, namespace, sums: emptySums() };

@@ -13,12 +13,7 @@ import type { Page } from '../../format/bolt/page.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { hashLeaf } from '../../store/database-hash.ts';
-import {
-  assertUnchanged,
-  checkLostBuckets,
-  type Database,
-  openDatabase,
-} from '../../store/database.ts';
+import { assertUnchanged, checkLostBuckets, type Database, openDatabase } from '../../store/database.ts';
 import { DigestCheck } from '../../store/digest-check.ts';
 import { LiveKeys } from '../../store/mvcc/live-keys.ts';
 import { RecordView } from '../../store/mvcc/record.ts';

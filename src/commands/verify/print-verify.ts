@@ -2,7 +2,7 @@
 import { humanizeBytes, plural, withCommas } from '../../base/text/humanize.ts';
 import { describeKeys } from '../../check/kube-needs.ts';
 import { countsAsDamage } from '../../check/outcome.ts';
-import type { Layer } from '../../check/report.ts';
+import { hasLayer } from '../../check/report.ts';
 import { describeCode, type ErrorCode } from '../../errors.ts';
 import { compareMinor, formatMinor, parseVersion, VERSIONS } from '../../store/versions.ts';
 import { flagText } from '../../ui/flags.ts';
@@ -96,11 +96,9 @@ function isPlainMatch({ cluster, damageCount }: VerifiedInput): boolean {
 
 function checkedLines(input: VerifiedInput): string {
   const { kind, layers, cluster } = input;
-  const hasLayer = (layer: Layer): boolean =>
-    layer === 'SHA-256' ? kind === 'backup' : layer !== 'WAL' || (kind !== 'backup' && kind !== 'database');
   const listLayers = (isChecked: boolean): string =>
     layers
-      .filter(({ layer, status }) => hasLayer(layer) && (status === 'checked') === isChecked)
+      .filter(({ layer, status }) => hasLayer(kind, layer) && (status === 'checked') === isChecked)
       .map(({ layer }) => layer)
       .join(', ');
   const rest = listLayers(false) && `; not checked: ${listLayers(false)}`;

@@ -39,9 +39,12 @@ export function openStoredRows(path: string): StoredRows {
   }
 }
 
-/** Returns the rows of all small buckets of a view, by bucket. */
-export function schemaRows(view: BackendView): Map<string, Row[]> {
-  return new Map(SMALL_BUCKETS.map((name) => [name, copiedRows(view, name)]));
+/** Returns the rows of the small buckets of a view, by bucket. */
+export function schemaRows(
+  view: BackendView,
+  buckets: readonly BucketName[] = SMALL_BUCKETS,
+): Map<string, Row[]> {
+  return new Map(buckets.map((name) => [name, copiedRows(view, name)]));
 }
 
 function copiedRows(view: BackendView, name: BucketName): Row[] {

@@ -142,7 +142,10 @@ test('refuses impersonation, because it does not evaluate roles', async (t) => {
   for (const name of ['Impersonate-User', 'Impersonate-Group', 'Impersonate-Uid']) {
     const headers = { [name]: 'web' };
     const path = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';
-    const answers = [await call(path, { method: 'POST', headers }, review), await call('/api/v1/secrets', { headers })];
+    const answers = [
+      await call(path, { method: 'POST', headers }, review),
+      await call('/api/v1/secrets', { headers }),
+    ];
     for (const { code, body } of answers) {
       assert.equal(code, 403);
       assert.match(body.message, /^impersonation is not supported/);

@@ -9,6 +9,7 @@ const TESTS = flagEffectTests(
   reportCommand,
   {
     output: ['report backup.db -o a.html', '-o b.html', /^file b\.html$/m],
+    'show-keys': ['report backup.db -o -', '--show-keys', /key5/],
     'hide-keys': ['report k8s.db -o -', '--hide-keys', /kube-system/],
     depth: ['report k8s.db -o -', '--depth 1', />\/registry\/pods\/</],
     'registry-prefix': ['report k8s.db -o -', '--registry-prefix /other', /space-namespace/],

@@ -30,12 +30,17 @@ function fileOf(bytes: Uint8Array): string {
 const backupOf = (records: Pair[]): string => fileOf(sealed(buildDatabase({ records })));
 const DAMAGED = fileOf(readFileSync(AFTER).fill(0, 101 * PAGE, 102 * PAGE));
 
+/** Returns a report with all names, unless they are hidden. redaction.test.ts has the default. */
 async function htmlOf(
   path: string,
   { other, ...options }: Partial<ReportOptions> & { other?: string } = {},
 ): Promise<string> {
   const { output = join(folder, `report-${fileCount++}.html`) } = options;
-  await report([path].concat(other ?? []), { ...options, output }, plainContext());
+  await report(
+    [path].concat(other ?? []),
+    { showKeys: !options.hideKeys, ...options, output },
+    plainContext(),
+  );
   return readFileSync(output, 'utf8');
 }
 

@@ -73,7 +73,7 @@ export class KubeApi {
     if (request.isImpersonating && !document)
       return failureResponse(
         'Forbidden',
-        `impersonation is not supported: etcdkit does not evaluate the roles in ${path}`,
+        `impersonation is not supported: the roles in ${path} are not evaluated`,
       );
     if (request.method === 'POST' && pathname === ACCESS_REVIEW_PATH)
       return reviewAccess(await request.readBody());
