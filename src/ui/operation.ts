@@ -160,11 +160,10 @@ export function defineOperation<const F extends Flags, Op extends Operation>(
       const { perform, finish, notices } = startCommand(definition, call);
       const print = (result: Result<Op>): ExitStatus => {
         const status = definition.status?.(result) ?? 'good';
-        const whole = withNotices(result, notices);
-        const isPlainSuccess = status === 'good' && !(whole as Partial<Warned>).warnings?.length;
         // The notices are already on stderr, so a text does not repeat them.
-        if (!call.flags.quiet || !isPlainSuccess || definition.isList)
-          writeResult(call, chooseFormat(call) === 'simple' ? result : whole, definition);
+        const shown = chooseFormat(call) === 'simple' ? result : withNotices(result, notices);
+        const isPlainSuccess = status === 'good' && !(shown as Partial<Warned>).warnings?.length;
+        if (!call.flags.quiet || !isPlainSuccess || definition.isList) writeResult(call, shown, definition);
         return status;
       };
       return finish(definition.run ? await definition.run(call, { perform, print }) : print(await perform()));

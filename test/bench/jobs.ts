@@ -231,7 +231,7 @@ kill -KILL "$pid"; wait; exit "$status"`;
       theirs: fresh(theirs('3.6', 'etcdutl', 'snapshot', 'status', database), withDatabase, database),
     }),
     coreJob('restore', 'etcdutl 3.6', {
-      ours: fresh(ours('restore', 'restore', backup, '--data-dir', target), withScratch),
+      ours: fresh(ours('restore', 'restore', backup, '--bump-revision=0', '--data-dir', target), withScratch),
       theirs: fresh(restore, withScratch),
     }),
     {
@@ -277,7 +277,16 @@ kill -KILL "$pid"; wait; exit "$status"`;
     {
       name: 'restore --quick --preserve-layout (theirs: etcdutl 3.6)',
       ours: fresh(
-        ours('restore', 'restore', backup, '--quick', '--preserve-layout', '--data-dir', target),
+        ours(
+          'restore',
+          'restore',
+          backup,
+          '--quick',
+          '--preserve-layout',
+          '--bump-revision=0',
+          '--data-dir',
+          target,
+        ),
         withScratch,
       ),
       theirs: fresh(restore, withScratch),

@@ -34,7 +34,7 @@ test('verifies and restores a sound backup, and defragments the result', async (
   const { backup, target } = place(t, BACKUP);
   await unchanged(backup, () => {
     assert.match(run(0, 'verify', backup), /GOOD/);
-    run(0, 'restore', backup, '--data-dir', target);
+    run(0, 'restore', backup, '--data-dir', target, '--bump-revision=0');
   });
   const database = join(target, 'member', 'snap', 'db');
   const { ino } = statSync(database);

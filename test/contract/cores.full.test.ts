@@ -30,7 +30,14 @@ function largeBackup(name: string, { missing = 0, isAltered = false }): string {
 const COMMANDS = [
   (path: string) => ['snapshot', 'verify', path],
   (path: string) => ['defrag', path, '-o', 'out.db'],
-  (path: string) => ['snapshot', 'restore', path, '--data-dir=out', '--initial-cluster-token=fixed'],
+  (path: string) => [
+    'snapshot',
+    'restore',
+    path,
+    '--data-dir=out',
+    '--initial-cluster-token=fixed',
+    '--bump-revision=0',
+  ],
 ];
 
 function run(

@@ -135,6 +135,8 @@ for (const command of (await loadCommands()).filter((defined) => functionName(de
       const line = VALUES.reduce((text, [pattern, value]) => text.replace(pattern, value), example);
       const argv = line.split(' ').map((word) => (word === "''" ? '' : word));
       const folder = join(scratch(t), 'work');
+      // A restore takes its revision from the clock.
+      if (command.name === 'snapshot restore') t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
       const returned = await withInputs(folder, argv, () => callLibrary(command, argv));
       // The library has its own form of these, so only the call is checked.
       if (command.name in FOREIGN_FORMS) return;

@@ -103,7 +103,7 @@ const MORE: readonly { on: Target; args: readonly string[] }[] = [
   'hashkv PATH',
   'report PATH -o OUT -w json',
   'defrag PATH --dry-run -w json',
-  'snapshot restore PATH --data-dir OUT --initial-cluster-token fixed',
+  'snapshot restore PATH --data-dir OUT --initial-cluster-token fixed --bump-revision 0',
 ].map((line) => ({ on: 'state', args: line.split(' ') }));
 
 /** Output may differ for a LevelDB: it has other files and another size, and etcd cannot start from it. */

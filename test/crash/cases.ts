@@ -88,13 +88,14 @@ const CLUSTER = {
 
 type RestoreCase = Omit<Case, 'run' | 'isRefusedOnceDone'>;
 
+/** Two runs must write the same bytes, so neither the token nor the revision has its default. */
 function restoreCase(options: (root: string) => RestoreRequest, more: RestoreCase): Case {
   return {
     ...more,
     run: (root, context) =>
       restoreSnapshot(
         join(root, 'backup.db'),
-        { initialClusterToken: CLUSTER.initialClusterToken, ...options(root) },
+        { initialClusterToken: CLUSTER.initialClusterToken, bump: 0, ...options(root) },
         context,
       ),
     isRefusedOnceDone: true,
@@ -168,7 +169,11 @@ const RESTORES: Case[] = [
     run: (root, context) =>
       restoreSnapshot(
         join(root, 'data'),
-        { initialClusterToken: CLUSTER.initialClusterToken, target: { dataDir: join(root, 'here/data') } },
+        {
+          initialClusterToken: CLUSTER.initialClusterToken,
+          bump: 0,
+          target: { dataDir: join(root, 'here/data') },
+        },
         context,
       ),
     checked: [{ path: 'data' }, { path: 'here/data' }],

@@ -111,14 +111,11 @@ describe('an input', () => {
     const path = given('crc.db.gz', packed);
     const options = { target: { dataDir: join(folder, 'restored-unhashed') } };
     await assert.rejects(restoreSnapshot(path, options, context), { code: 'bundle.gzip' });
-    const warnings: string[] = [];
-    const log = { ...context.log, warn: (_: object, message: string) => void warnings.push(message) };
     await assert.rejects(restoreSnapshot(path, { ...options, skipHashCheck: true }, context), {
       code: 'bundle.gzip',
     });
-    const report = await restoreSnapshot(path, { ...options, acceptLoss: true }, plainContext({ log }));
-    assert.match(report.warnings.join('\n'), /a value may be wrong/);
-    assert.match(warnings.join('\n'), /the CRC-32 of the content/);
+    const report = await restoreSnapshot(path, { ...options, acceptLoss: true }, plainContext());
+    assert.match(report.warnings.join('\n'), /a value may be wrong: .*the CRC-32 of the content/);
   });
 
   test('requires a choice among several databases and ignores links beside them', async () => {

@@ -69,13 +69,13 @@ test('reads a LevelDB directly, in a member directory and in an archive', async 
 
 test('restores a LevelDB member with its WAL to an etcd data directory', async () => {
   const dataDir = join(folder, 'restored');
-  await restoreSnapshot(level, { target: { dataDir } }, context);
+  await restoreSnapshot(level, { target: { dataDir }, bump: 0 }, context);
   assert.deepEqual(await hashkv(dataDir, newest, context), await hashkv(plain, newest, context));
 });
 
 test('restores a bare LevelDB without a SHA-256', async () => {
   const dataDir = join(folder, 'restored-bare');
-  await restoreSnapshot(join(level, database), { target: { dataDir } }, context);
+  await restoreSnapshot(join(level, database), { target: { dataDir }, bump: 0 }, context);
   assert.equal((await hashkv(dataDir, newest, context)).hash, (await hashkv(plain, newest, context)).hash);
 });
 

@@ -125,7 +125,7 @@ async function restoreOne(
   const target = { name: 'm1', dataDir, peerUrls, walDir };
   const report = await restoreSnapshot(
     snapshot,
-    { target, initialCluster: `m1=${peerUrls}`, ...over },
+    { target, initialCluster: `m1=${peerUrls}`, bump: 0, ...over },
     plainContext(),
   );
   return { report, start: { name: 'm1', ports, dataDir, ...(walDir === undefined ? {} : { walDir }) } };
@@ -309,9 +309,10 @@ describe('a bumped revision', { concurrency: 2 }, () => {
     const { header } = await getAll(old);
     await old.kill();
 
-    const { report, start } = await restoreOne(dir, snapshot, { oldDataDir: [oldDataDir] });
-    assert.ok(report.bump!.newRevision >= header.revision + 1e9, JSON.stringify(report.bump));
-    assert.ok(report.bump!.newRevision < header.revision + 1e9 + 3000);
+    const { report, start } = await restoreOne(dir, snapshot, { bump: undefined, oldDataDir: [oldDataDir] });
+    const { old: bounds, newRevision } = report.bump!;
+    assert.ok(bounds[0]!.revision >= header.revision && bounds[0]!.revision < header.revision + 3000);
+    assert.ok(newRevision > header.revision + 1e9);
     const server = await started(t, '3.6', start);
     assert.equal((await getAll(server)).header.revision, report.bump!.newRevision);
   });

@@ -102,7 +102,7 @@ async function makeMember(folder: string, truth: Map<string, LastWrite>): Promis
   const peerUrls = peerUrlOf(ports);
   await restoreSnapshot(
     backup,
-    { target: { name: 'm', dataDir, peerUrls }, initialCluster: `m=${peerUrls}` },
+    { target: { name: 'm', dataDir, peerUrls }, initialCluster: `m=${peerUrls}`, bump: 0 },
     plainContext(),
   );
   const server = await startEtcd('3.6', { name: 'm', dataDir, ports });

@@ -36,7 +36,7 @@ test('restores, defragments and migrates a member from which etcd starts', async
   const ports = await freeMemberPorts();
   const peer = peerUrlOf(ports);
   const member = ['--name=a', `--initial-cluster=a=${peer}`, `--initial-advertise-peer-urls=${peer}`];
-  etcdkit(cwd, 'restore', 'backup.db', '--data-dir=data', ...member);
+  etcdkit(cwd, 'restore', 'backup.db', '--data-dir=data', '--bump-revision=0', ...member);
   etcdkit(cwd, 'defrag', '--data-dir=data');
   etcdkit(cwd, 'migrate', '--data-dir=data', '--target-version=3.7');
   const etcd = await startAlone('3.7', { dataDir: join(cwd, 'data'), name: 'a', ports });

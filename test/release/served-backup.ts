@@ -17,6 +17,7 @@ export async function assertServesRestored(
   restore([
     `--data-dir=${dataDir}`,
     '--name=a',
+    '--bump-revision=0',
     `--initial-cluster=a=${peerUrlOf(ports)}`,
     `--initial-advertise-peer-urls=${peerUrlOf(ports)}`,
   ]);

@@ -178,7 +178,7 @@ test('copied-while-running: reports the damage and restores revision 9924', asyn
     /etcd would apply 101 writes again[^]*9,913 of 9,913 revisions above the last compaction/,
   );
   const dataDir = join(scratch(t), 'restored');
-  await restoreSnapshot(archive, { target: { dataDir } }, plainContext());
+  await restoreSnapshot(archive, { target: { dataDir }, bump: 0 }, plainContext());
   // etcd 3.6 computes this hash when it starts from the WAL alone.
   const { hash, hashRevision } = await hashkv(dataDir, {}, plainContext());
   assert.deepEqual([hash, hashRevision], [1191945329, 9924]);
@@ -186,7 +186,7 @@ test('copied-while-running: reports the damage and restores revision 9924', asyn
 
 test('restored-member-without-database: refuses to serve or restore', async (t) => {
   const dataDir = join(scratch(t), 'data');
-  await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir } }, plainContext());
+  await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir }, bump: 0 }, plainContext());
   await (await serveAt(dataDir)).server.stop(1000);
   const snapDir = dirname(databasePath(dataDir));
   // Without the raft snapshot, even etcd starts with the wrong keys.
@@ -200,7 +200,7 @@ test('restored-member-without-database: refuses to serve or restore', async (t) 
 
 test('does not rebuild a restored member from a WAL that lost the record of its restore', async (t) => {
   const dataDir = join(scratch(t), 'data');
-  await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir } }, plainContext());
+  await restoreSnapshot(fixture('snap/snap-3.6.db'), { target: { dataDir }, bump: 0 }, plainContext());
   const { segments } = listSegments(walPath(dataDir));
   const record = [...new WalReader(segments).events()].findLast(({ kind }) => kind === 'snapshot')!;
   truncateSync(record.at.file, record.at.offset);
@@ -276,7 +276,16 @@ test('restores from a separate WAL into an empty --wal-dir, after a dry run that
   rmSync(walPath(source), { recursive: true });
   const [dataDir, walDir] = [`${source}.restored`, `${source}.wal`];
   mkdirSync(join(walDir, 'lost+found'), { recursive: true });
-  const args = ['snapshot', 'restore', source, '--data-dir', dataDir, '--wal-dir', walDir];
+  const args = [
+    'snapshot',
+    'restore',
+    source,
+    '--data-dir',
+    dataDir,
+    '--wal-dir',
+    walDir,
+    '--bump-revision=0',
+  ];
   assert.match((await runCommand(args)).stderr, /--source-wal-dir/);
   args.push('--source-wal-dir', walPath(await member.directory()));
   assert.match((await runCommand([...args, '--dry-run'])).stdout, /revision 31/);

@@ -36,7 +36,7 @@ import type { RunOptions, Warned } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
 import type { RestoreOptions } from '../restore/request.ts';
 import { restoreSnapshot } from '../restore/restore.ts';
-import { listDrillLimits } from './print.ts';
+import { listDrillLimits } from './limits.ts';
 
 const DIGEST_NOTES: Partial<Record<string, string>> = {
   absent: 'no SHA-256 has confirmed its values',

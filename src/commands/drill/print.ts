@@ -4,14 +4,9 @@ import { plural } from '../../base/text/humanize.ts';
 import { describeKeys } from '../../check/kube-needs.ts';
 import { labeledLine } from '../../ui/print/text.ts';
 import type { DrillResult } from './drill.ts';
+import { listDrillLimits } from './limits.ts';
 
 const seconds = (tookMs: number): string => `${(tookMs / 1000).toFixed(1)}s`;
-
-/** Returns the facts that qualify the verdict. */
-export const listDrillLimits = ({ lossy, alarms }: Pick<DrillResult, 'lossy' | 'alarms'>): string[] => [
-  ...(lossy ? ['data is lost or uncertain'] : []),
-  ...alarms.map((alarm) => `alarm ${alarm} is active`),
-];
 
 export function drillText(result: DrillResult): string {
   const { path, server, revision, keyCount, keysSha256, notes, output, restoreMs, startMs } = result;

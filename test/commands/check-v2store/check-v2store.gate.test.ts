@@ -22,6 +22,7 @@ test('does not count the keys of 3.5 itself as custom content, with or without a
   assert.deepEqual(await check(dataDir), {
     path: dataDir,
     verdict: 'ready',
+    warnings: [],
     snap: SNAP,
     storePaths: [],
     requestCount: 0,

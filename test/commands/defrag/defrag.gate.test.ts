@@ -197,7 +197,7 @@ describe('a dry run', () => {
     const { dryRun, tookMs: _, diskFreeBytes, historyBytes, ...same } = predicted;
     assert.deepEqual([dryRun, diskFreeBytes > 0, historyBytes! > 0], [true, true, true]);
     for (const [name, value] of Object.entries(same))
-      assert.equal(done[name as keyof typeof same], value, name);
+      assert.deepEqual(done[name as keyof typeof same], value, name);
   });
 
   test('does not wait for the lock', async (t) => {

@@ -19,7 +19,7 @@ const TESTS = flagEffectTests(
     'to-rev': ['du backup.db --top 1 --top-by churn', '--to-rev 17', / to 17:/],
     'compact-rev': ['du backup.db', '--compact-rev 17', /to revision 17/],
     'wal-dir': ['du data', '--wal-dir data/member/snap', /member\/wal \(not used by this member\)/],
-    quiet: ['du backup.db', '--quiet', /would leave/],
+    quiet: 'contract/quiet.test.ts',
   },
   { prepare: (directory) => copyFileSync(kubernetesDatabase('k8s-small'), join(directory, 'k8s.db')) },
 );

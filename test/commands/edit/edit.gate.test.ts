@@ -284,7 +284,10 @@ describe('edit of a data directory', () => {
     const file = await member.directory({ database });
     await assert.rejects(edit({ file }, { disarm: true }), { code: 'recover.loss' });
     const options = { changes: { disarm: true }, dryRun: true, acceptLoss: true };
-    assert.match((await editDatabase(file, options, plainContext())).notes.join(), /depends on the release/);
+    assert.match(
+      (await editDatabase(file, options, plainContext())).warnings.join(),
+      /depends on the release/,
+    );
     assert.equal((await recover([file], {}, plainContext())).verdict, 'PARTIAL');
   });
 

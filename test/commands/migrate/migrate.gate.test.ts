@@ -213,7 +213,7 @@ test('does not change a member that is up to date', async (t) => {
   assert.deepEqual([report.storageVersions, report.fixes], [[], []]);
   assert.deepEqual(lines, ['storage version up-to-date {"storage-version":"3.6"}']);
   rmSync(join(dataDir, 'member', 'wal'), { recursive: true });
-  assert.match((await run(dataDir, '3.6')).notes.join(), /there is no WAL/);
+  assert.match((await run(dataDir, '3.6')).warnings.join(), /there is no WAL/);
   assert.equal(treeOf(dataDir)['member/snap/db'], before['member/snap/db']);
 });
 

@@ -17,6 +17,7 @@ import { put } from '../../store/apply/state-machine.ts';
 import { sealed } from '../../store/database-builder.ts';
 import { scratch } from '../../support/scratch.ts';
 import { type Request, SimulatedMember } from '../../support/simulated-member.ts';
+import { CLOCK_REVISION_MIN } from '../../../src/commands/restore/bump.ts';
 
 const POD = put('/registry/pods/default/web', '{}');
 const ONE_OF_TWO = {
@@ -61,7 +62,7 @@ describe('a restore of the whole cluster', () => {
 
   test('raises the revision of any data, unless the bump is 0', async (t) => {
     for (const write of [POD, put('key', 'value')])
-      assert.equal((await rehearse(t, [write])).bump?.amount, 1e9);
+      assert.ok((await rehearse(t, [write])).bump!.newRevision > CLOCK_REVISION_MIN);
     assert.equal((await rehearse(t, [POD], { bump: 0 })).bump, null);
   });
 

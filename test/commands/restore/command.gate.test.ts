@@ -39,7 +39,7 @@ const TESTS = flagEffectTests(
     'target-version': [DRY, '--to 3.5', /for etcd 3\.5$/m],
     'dry-run': ['restore backup.db', '--dry-run', /^file default\.etcd$/m],
     'skip-hash-check': ['restore plain.db --dry-run', '--skip-hash-check', /^exit 0/],
-    'bump-revision': [DRY, '--bump-revision auto', /= 1000000019, marked/],
+    'bump-revision': [DRY, '--bump-revision 0', /marked compacted/],
     'mark-compacted': [`${DRY} --bump-revision auto`, '--mark-compacted=false', /go together/],
     'old-data-dir': [DRY, '--old-data-dir data', /data reached revision/],
     'preserve-layout': [DRY, '--preserve-layout', /page for page/],

@@ -13,7 +13,6 @@ import { restoreOnHost } from '../../../src/commands/restore/restore.ts';
 import type { RestoreRequest } from '../../../src/commands/restore/request.ts';
 import type { RestoreResult } from '../../../src/commands/restore/result.ts';
 import type { RestoreTarget } from '../../../src/commands/restore/target.ts';
-import { BUMP_MARGIN } from '../../../src/commands/restore/bump.ts';
 import type { HostService } from '../../../src/commands/restore/request.ts';
 import { buildDatabase, deletion, metaRows, put, sealed, text } from '../../store/database-builder.ts';
 import { zipOf } from '../../support/archives.ts';
@@ -181,7 +180,7 @@ test('writes the wanted state and revision, each time to a new backup', async (t
   const written = await Promise.all(reports.map(({ output }) => verify(output!)));
   assert.deepEqual(
     written.map(({ facts }) => facts.revision),
-    [4 + BUMP_MARGIN, 3],
+    [reports[0]!.bump!.newRevision, 3],
   );
 });
 

@@ -34,6 +34,7 @@ import {
   userData,
   zeroing,
 } from '../../support/promises.ts';
+import { CLOCK_REVISION_MIN } from '../../../src/commands/restore/bump.ts';
 
 const ALONE = 'backup.db --data-dir out';
 const CLUSTER =
@@ -42,6 +43,9 @@ const ALL = `backup.db --all-members out ${CLUSTER}`;
 const RESULT = 'out/member/snap/db';
 const FIRST_SEGMENT = `wal/${basename(SEGMENT)}`;
 const BILLION = 1_000_000_000;
+const UNRAISED = '--bump-revision 0';
+/** A bump that the clock does not reach for a century. */
+const FAR = 50_000 * BILLION;
 const outputs = ['out'];
 
 const toRevision = (key = ''): number => Number.parseInt(key.slice(0, 16), 16);
@@ -52,7 +56,7 @@ const compactRevision = (buckets: Buckets): number =>
 for (const version of VERSIONS) {
   test(`restore keeps the keys, leases and users of a backup of ${version}`, async (t) => {
     const folder = new Folder(t, version);
-    await folder.runKeeping(`restore ${ALONE}`, { outputs });
+    await folder.runKeeping(`restore ${ALONE} ${UNRAISED}`, { outputs });
     const expected = dumpedBuckets(`expected/buckets-snap-${version}.json`);
     assert.deepEqual(userData(folder.buckets(RESULT)), userData(expected));
     assert.equal(compactRevision(folder.buckets(RESULT)), 12);
@@ -104,7 +108,8 @@ test('restore gives all members the same database, and a raised and compacted re
   await folder.runKeeping(`restore ${ALL}`, { outputs });
   const [first, ...others] = ['a', 'b', 'c'].map((name) => `out/${name}.etcd/member`);
   const buckets = folder.buckets(`${first}/snap/db`);
-  assert.deepEqual([lastRevision(buckets), compactRevision(buckets)], [BILLION + 19, BILLION + 19]);
+  assert.ok(lastRevision(buckets) > CLOCK_REVISION_MIN);
+  assert.equal(compactRevision(buckets), lastRevision(buckets));
   assert.equal(Object.keys(buckets['members']!).length, 3);
   const readWal = (member: string): Buffer => readStart(folder.path(join(member, FIRST_SEGMENT)));
   for (const other of others) {
@@ -169,20 +174,19 @@ test('restore gives the same ids to members that are restored one by one', async
   assert.deepEqual(folder.buckets('a.etcd/member/snap/db'), folder.buckets('b.etcd/member/snap/db'));
 });
 
-test('restore raises the revision of Kubernetes data, and above that of an old directory', async (t) => {
+test('restore raises the revision of one member, whatever its data', async (t) => {
   const folder = new Folder(t);
   await folder.run(`restore ${kubernetesDatabase('k8s-small')} --data-dir k8s`);
-  assert.ok(compactRevision(folder.buckets('k8s/member/snap/db')) > BILLION);
-  await folder.run('restore backup.db --data-dir old --bump-revision 5000000000 --mark-compacted');
-  await folder.run(`restore ${ALONE} --old-data-dir old`);
-  assert.ok(compactRevision(folder.buckets(RESULT)) >= 6 * BILLION + 19);
+  await folder.run(`restore ${ALONE}`);
+  for (const database of ['k8s/member/snap/db', RESULT])
+    assert.ok(compactRevision(folder.buckets(database)) > CLOCK_REVISION_MIN);
 });
 
 test('restore raises the revision above the highest of several old directories', async (t) => {
   const folder = new Folder(t);
-  await folder.run('restore backup.db --data-dir old --bump-revision 5000000000 --mark-compacted');
+  await folder.run(`restore backup.db --data-dir old --bump-revision ${FAR} --mark-compacted`);
   await folder.run(`restore ${ALONE} --old-data-dir data --old-data-dir old --old-data-dir data`);
-  assert.equal(compactRevision(folder.buckets(RESULT)), 6 * BILLION + 19);
+  assert.equal(compactRevision(folder.buckets(RESULT)), FAR + BILLION + 19);
 });
 
 test('restore writes the versions of --target-version', async (t) => {
@@ -197,10 +201,10 @@ test('restore writes the versions of --target-version', async (t) => {
 
 test('restore applies the WAL of a member as etcd does, or up to --until', async (t) => {
   const folder = new Folder(t);
-  await folder.run('restore data --data-dir early --until 15');
+  await folder.run(`restore data --data-dir early --until 15 ${UNRAISED}`);
   assert.equal(lastRevision(folder.buckets('early/member/snap/db')), 15);
   folder.useLaggingMember();
-  await folder.runKeeping('restore data --data-dir out', { outputs });
+  await folder.runKeeping(`restore data --data-dir out ${UNRAISED}`, { outputs });
   assert.deepEqual(
     userData(folder.buckets(RESULT)),
     userData(dumpedBuckets('tail/tail-after-buckets-3.6.json')),
@@ -209,7 +213,7 @@ test('restore applies the WAL of a member as etcd does, or up to --until', async
 
 test('restore continues only with the flag that a fault needs', async (t) => {
   const folder = new Folder(t);
-  await folder.run(`restore ${DATABASE} --data-dir bare --skip-hash-check`);
+  await folder.run(`restore ${DATABASE} --data-dir bare --skip-hash-check ${UNRAISED}`);
   assert.deepEqual(userData(folder.buckets('bare/member/snap/db')), userData(dumpedBuckets()));
   folder.change('backup.db', zeroing(5));
   const { stdout, stderr } = await folder.run(`restore ${ALONE} --accept-loss`);

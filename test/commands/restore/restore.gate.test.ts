@@ -149,10 +149,10 @@ describe('target versions', () => {
     const higher = await restoreA(join(dir, 'higher'), { skipHashCheck: true, targetVersion: '3.6' }, path);
     assert.equal(same.to, '3.5');
     for (const report of [same, higher]) {
-      const notes = report.notes.join('\n');
-      assert.match(notes, /alarm NOSPACE of old member \w+ stays active/);
-      assert.match(notes, /no SHA-256/);
-      assert.doesNotMatch(notes, /downgrade/);
+      const warnings = report.warnings.join('\n');
+      assert.match(warnings, /alarm NOSPACE of old member \w+ stays active/);
+      assert.match(warnings, /no SHA-256/);
+      assert.doesNotMatch(warnings, /downgrade/);
     }
     const [before, after] = [readDatabaseRows(path), readDatabaseRows(dbOf(join(dir, 'higher')))];
     assert.match(before.get('cluster/downgrade')!, /"enabled":true/);
@@ -168,8 +168,8 @@ describe('target versions', () => {
       const row = Buffer.from('{"target-version":"3.4.0","enabled":true}');
       tx.ensureBucket(Buffer.from('cluster')).put(Buffer.from('downgrade'), row);
     });
-    const { notes } = await restoreA(join(dir, 'out'), { skipHashCheck: true }, path);
-    assert.doesNotMatch(notes.join(), /downgrade/);
+    const { warnings } = await restoreA(join(dir, 'out'), { skipHashCheck: true }, path);
+    assert.doesNotMatch(warnings.join(), /downgrade/);
     assert.equal(readDatabaseRows(dbOf(join(dir, 'out'))).get('cluster/downgrade'), undefined);
   });
 
@@ -183,8 +183,8 @@ describe('target versions', () => {
     });
     const same = await restoreA(join(dir, 'same'), { skipHashCheck: true }, path);
     const lower = await restoreA(join(dir, 'lower'), { skipHashCheck: true, targetVersion: '3.5' }, path);
-    assert.match(same.notes.join('\n'), /downgrade that was enabled .* goes on/);
-    assert.doesNotMatch(lower.notes.join('\n'), /downgrade/);
+    assert.match(same.warnings.join('\n'), /downgrade that was enabled .* goes on/);
+    assert.doesNotMatch(lower.warnings.join('\n'), /downgrade/);
     assert.equal(readDatabaseRows(dbOf(join(dir, 'lower'))).get('cluster/downgrade'), undefined);
   });
 });
@@ -285,9 +285,9 @@ describe('members', () => {
     assert.match((await verify(dataDir)).verdict, /^GOOD$/);
   });
 
-  test('notes that there are more learners than etcd allows by default', async (t) => {
+  test('warns that there are more learners than etcd allows by default', async (t) => {
     const report = await restoreA(join(scratch(t), 'data'), { learner: ['a', 'b'] });
-    assert.match(report.notes.join(), /--max-learners 2/);
+    assert.match(report.warnings.join(), /--max-learners 2/);
   });
 
   test('rejects member names that are not valid directory names', async (t) => {

@@ -97,7 +97,7 @@ test('restores a directory with its WAL and leaves no temporary files', async (t
   const { folder, dataDir, output } = given(t);
   appendPuts(dataDir, ['x'], 34);
   const target = join(folder, 'new');
-  const report = await restoreSnapshot(dataDir, { target: { dataDir: target } }, context);
+  const report = await restoreSnapshot(dataDir, { target: { dataDir: target }, bump: 0 }, context);
   assert.deepEqual([report.path, report.revision], [dataDir, 20]);
   assert.match(report.notes[0]!, /^entry 34 of the WAL was applied to the database .*db$/);
   assert.deepEqual(readdirSync(folder).sort(), ['data', 'new']);

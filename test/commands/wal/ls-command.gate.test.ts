@@ -6,7 +6,7 @@ import { assertSameJson } from '../../support/same-json.ts';
 
 const TESTS = flagEffectTests(walLsCommand, {
   'wal-dir': ['wal ls data', '--wal-dir missing', /^exit 0$/m],
-  quiet: ['wal ls data', '--quiet', /committed to/],
+  quiet: 'contract/quiet.test.ts',
 });
 for (const [title, run] of TESTS) test(title, run);
 
