@@ -35,6 +35,12 @@ export function assertOutputName(name: string, kind: OutputKind, label: string):
   };
   if (/^[a-z][a-z0-9]+:\//i.test(name))
     refuse('to this URL', 'pass a local path; only the command backup writes to s3://BUCKET/PREFIX');
+  // A shell leaves the tilde after "=" and in quotes, and a unit or a CronJob has no shell.
+  if (/^~[\w.-]*\/|^~$/.test(name))
+    refuse(
+      `to ${name}, because its ~ was not expanded`,
+      'give the full path; for a folder with that name, begin it with ./',
+    );
   const form = detectOutputForm(name);
   if (form === 'stdout') {
     if (!ACCEPTED[kind].includes(form)) refuse('to standard output', 'give a path');

@@ -69,9 +69,21 @@ test('every flag with a free value is declared as an output or listed as none', 
 
 test('every output refuses the names that it cannot follow, before any work', async () => {
   const REFUSED = {
-    plain: ['-', '/dev/stdout', 'a.gz', 'a.GZ', 'a.tgz', 'a.tar', 'a.zip', '/dev/null'],
-    stream: ['a.tar.gz', 'a.TGZ', 'a.tar', 'a.zip', 'a.zst', '/dev/null', '/dev/stderr'],
-    archive: ['/dev/null'],
+    plain: [
+      '~/a',
+      '~',
+      '~root/a',
+      '-',
+      '/dev/stdout',
+      'a.gz',
+      'a.GZ',
+      'a.tgz',
+      'a.tar',
+      'a.zip',
+      '/dev/null',
+    ],
+    stream: ['~/a', 'a.tar.gz', 'a.TGZ', 'a.tar', 'a.zip', 'a.zst', '/dev/null', '/dev/stderr'],
+    archive: ['~/a.tar', '/dev/null'],
   };
   for (const { name, flags, operands, required = [] } of commands) {
     for (const [flag, { writes }] of Object.entries(flags)) {

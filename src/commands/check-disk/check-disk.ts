@@ -15,6 +15,7 @@ import { describeProcess, listOpenFiles, listPids, readProcessFile } from '../..
 import { P99_MS_MAX } from '../../host/sync-limits.ts';
 import { flagText } from '../../ui/flags.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
+import { linkAt } from '../../host/root.ts';
 
 /** The options of `checkDisk`. */
 export interface CheckDiskOptions extends RunOptions {
@@ -56,6 +57,10 @@ const WRITES_MIN = 100;
 const SLOW_WRITES_ENOUGH = 10;
 /** Room for the temporary file, and for the next segment of a member. */
 const FREE_BYTES_MIN = 2 * SEGMENT_SIZE;
+/** No disk confirms a write this fast. A volatile overlay or a preloaded library ignores the sync instead. */
+const SYNC_MS_MIN = 0.01;
+/** The end of the link in /sys/dev/block for a block device in memory. */
+const MEMORY_DEVICE = /\/z?ram\d+$/;
 const RAMFS_MAGIC = 0x858458f6;
 const MEMBER_FILE = /\/snap\/db$|\/[\da-f]{16}-[\da-f]{16}\.wal$/;
 /** The names of the programs that run a member. */
@@ -72,6 +77,8 @@ export async function checkDisk(
   const times = (await timeSyncs(path, began + duration, context)).sort((a, b) => a - b);
   const percentile = (share: number): number =>
     Number(times[Math.ceil(share * times.length) - 1]!.toFixed(3));
+  if (percentile(0.5) < SYNC_MS_MIN)
+    throw inMemory(`the syncs in ${path} reach no disk: half of them took at most ${percentile(0.5)} ms`);
   return {
     path,
     verdict: percentile(0.99) <= P99_MS_MAX.WAL ? 'fast-enough' : 'too-slow',
@@ -112,12 +119,19 @@ async function timeSyncs(directory: string, deadline: number, { disk, signal }: 
   return times;
 }
 
+const inMemory = (message: string): RefusedError =>
+  new RefusedError('disk.in-memory', message, { hint: 'name a directory on the disk that etcd is to use' });
+
+function isOnMemoryDevice(path: string): boolean {
+  const { dev } = statSync(path);
+  const [major, minor] = [(dev >> 8) & 0xfff, (dev & 0xff) | ((dev >> 12) & 0xfff00)];
+  return MEMORY_DEVICE.test(linkAt(`/sys/dev/block/${major}:${minor}`) ?? '');
+}
+
 function assertMeasurable(path: string): void {
   const { type, bavail, bsize } = readFileSystem(path);
-  if (type === TMPFS_MAGIC || type === RAMFS_MAGIC)
-    throw new RefusedError('disk.in-memory', `${path} is in memory, where a sync stores nothing`, {
-      hint: 'name a directory on the disk that etcd is to use',
-    });
+  if (type === TMPFS_MAGIC || type === RAMFS_MAGIC || isOnMemoryDevice(path))
+    throw inMemory(`${path} is in memory, where a sync stores nothing`);
   if (bavail * bsize < FREE_BYTES_MIN) {
     const [free, needed] = [bavail * bsize, FREE_BYTES_MIN].map(humanizeBytes);
     throw new RefusedError(

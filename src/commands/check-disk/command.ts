@@ -16,7 +16,7 @@ export const checkDiskCommand = defineOperation({
   summary: 'Check whether a disk is fast enough for etcd',
   detail: [
     'Appends 2,300 bytes at a time to a temporary file in the directory, as etcd does to its WAL, and times the fdatasync after each write. It writes at most 64 MB, and removes the file.',
-    'Exits with 1 if the 99th percentile exceeds 10 ms. The result holds for the load that the disk has during the run.',
+    'Exits with 1 if the 99th percentile exceeds 10 ms. The result holds for the load that the disk has during the run. It refuses a directory whose syncs reach no disk.',
   ],
   operands: { usage: '<dir>', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,

@@ -47,6 +47,7 @@ test('passes a disk with one slow sync in a hundred, and leaves nothing behind',
     writeCount: 500,
     writtenBytes: 500 * 2300,
     elapsedMs: 1000,
+    warnings: [],
   });
   assert.deepEqual(readdirSync(folder), []);
 });
@@ -93,6 +94,16 @@ test('refuses a file system in memory', async (t) => {
   await assert.rejects(checkDisk(folderOn(t, TMPFS_MAGIC), OPTIONS, plainContext()), {
     code: 'disk.in-memory',
   });
+});
+
+test('gives no verdict on syncs that return faster than any disk', async (t) => {
+  const folder = folderOn(t);
+  const context = withSyncTimes(t, (index) => (index % 10 === 0 ? 5 : 0.002));
+  await assert.rejects(checkDisk(folder, OPTIONS, context), {
+    code: 'disk.in-memory',
+    message: /reach no disk/,
+  });
+  assert.deepEqual(readdirSync(folder), []);
 });
 
 test('refuses a nearly full file system', async (t) => {
