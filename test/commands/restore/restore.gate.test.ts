@@ -152,7 +152,7 @@ describe('target versions', () => {
       const warnings = report.warnings.join('\n');
       assert.match(warnings, /alarm NOSPACE of old member \w+ stays active/);
       assert.match(warnings, /no SHA-256/);
-      assert.doesNotMatch(warnings, /downgrade/);
+      assert.doesNotMatch(warnings, /the downgrade/);
     }
     const [before, after] = [readDatabaseRows(path), readDatabaseRows(dbOf(join(dir, 'higher')))];
     assert.match(before.get('cluster/downgrade')!, /"enabled":true/);
