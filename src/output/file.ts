@@ -13,7 +13,7 @@ import type { Context } from '../context.ts';
 import { assertOutputName, detectOutputForm } from './name.ts';
 import { assertAbsent, assertOutside } from './path.ts';
 
-const PRIVATE_MODE = 0o600;
+export const PRIVATE_MODE = 0o600;
 
 interface OutputFileOptions {
   /** Replaces an existing file atomically. */

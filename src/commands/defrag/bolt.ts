@@ -11,6 +11,7 @@ import type { Context } from '../../context.ts';
 import { assertUnchanged, type Database, openDatabase } from '../../store/database.ts';
 import { boltTarget } from '../../store/new-file.ts';
 import { BOLT_DRY_RUN, rewrite, type RewriteResult } from '../../store/rewrite.ts';
+import { PRIVATE_MODE } from '../../output/file.ts';
 import { checkedSource } from '../../output/rewrite/checked-copy.ts';
 import { assertNoWriter } from '../../output/rewrite/exclusive.ts';
 import { removeUnfinished, replacementOptions } from '../../output/rewrite/replacement.ts';
@@ -78,11 +79,10 @@ async function replace(
 ): Promise<RewriteResult> {
   const { path, trailer } = database;
   const isInPlace = path === output;
-  const attributes = readFileAttributes(path);
   if (isInPlace) removeUnfinished(context.disk, path);
-  // A file that replaces the database must have the same owner. A separate output file gets that owner only if the
-  // process runs as root.
-  else attributes.owner = readOwner(path);
+  // A separate file is private, because only its folder may have protected the original. It gets the owner of the
+  // original only if the process runs as root.
+  const attributes = isInPlace ? readFileAttributes(path) : { owner: readOwner(path), mode: PRIVATE_MODE };
   using staged = stageFile(context.disk, output, replacementOptions(context.disk, output, attributes));
   const target = boltTarget(staged.file, { hasTrailer: trailer !== undefined });
   const written = await rewriteCheckingHistory(database, target, (bolt, history, output) =>

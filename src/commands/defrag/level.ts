@@ -1,5 +1,5 @@
 /** `defrag` of a LevelDB: rewrites it without deleted and overwritten rows. */
-import { readOwner } from '../../base/fs/ownership.ts';
+import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { commit, stageDirectory, stagedList } from '../../base/fs/staging.ts';
 import type { Pacer } from '../../base/work/pacer.ts';
 import type { Context } from '../../context.ts';
@@ -8,7 +8,7 @@ import { levelDryRun, levelSource, levelTarget, verifyWrittenLevel } from '../..
 import { type Converted, rewrite, type RowSource } from '../../store/rewrite.ts';
 import { assertAbsent } from '../../output/path.ts';
 import { assertNoWriter } from '../../output/rewrite/exclusive.ts';
-import { diskLike, rebuildLevel } from '../../output/rewrite/level-rebuild.ts';
+import { rebuildLevel } from '../../output/rewrite/level-rebuild.ts';
 
 export interface DefragPlan {
   path: string;
@@ -52,7 +52,7 @@ async function toNew(
   pacer: Pacer,
   context: Context,
 ): Promise<Converted> {
-  const disk = diskLike(context.disk, path, readOwner(path));
+  const disk = ownedDisk(context.disk, readOwner(path));
   using staged = stageDirectory(disk, output);
   const written = await rewrite(source, undefined, levelTarget(disk, staged.temporary), pacer);
   pacer.check();

@@ -3,7 +3,7 @@
  * `CURRENT` is staged like any other file, so one rename commits the new state and one rename rolls it back.
  */
 import { join } from 'node:path';
-import type { Disk, Owner } from '../../base/fs/disk.ts';
+import type { Disk } from '../../base/fs/disk.ts';
 import { readFileAttributes, ownedDisk } from '../../base/fs/ownership.ts';
 import { readResolved } from '../../base/fs/resolution.ts';
 import { type StagedFile, stageFile } from '../../base/fs/staging.ts';
@@ -43,7 +43,7 @@ export async function rebuildLevel(
   using view = LevelView.open(path);
   let current: StagedFile | undefined;
   try {
-    const target = levelTablesTarget(diskLike(disk, path, readFileAttributes(path).owner), path, firstNumber);
+    const target = levelTablesTarget(diskLike(disk, path), path, firstNumber);
     const { current: content, ...written } = await rewrite(levelSource(view.directory), edits, target, pacer);
     if (isMoved())
       throw new RefusedError('lock.held', `${path} was opened by another process meanwhile`, {
@@ -75,12 +75,10 @@ function readCurrentFile(path: string): string | undefined {
   }
 }
 
-/** Returns a disk that creates files and directories with the modes of the LevelDB at `path`. */
-export function diskLike(disk: Disk, path: string, owner: Owner | undefined): Disk {
-  return ownedDisk(disk, owner, {
-    file: readFileAttributes(join(path, 'CURRENT')).mode,
-    directory: readFileAttributes(path).mode,
-  });
+/** Returns a disk that creates files and directories with the owner and the modes of the LevelDB at `path`. */
+function diskLike(disk: Disk, path: string): Disk {
+  const { owner, mode } = readFileAttributes(path);
+  return ownedDisk(disk, owner, { file: readFileAttributes(join(path, 'CURRENT')).mode, directory: mode });
 }
 
 /**

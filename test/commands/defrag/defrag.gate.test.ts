@@ -98,12 +98,12 @@ describe('to a new file', () => {
     assert.deepEqual(bytes.subarray(-32), createHash('sha256').update(bytes.subarray(0, -32)).digest());
   });
 
-  test('keeps the mode and leaves no other files', async (t) => {
+  test('writes a private file, and leaves no other', async (t) => {
     const file = fileOf(t, buildDatabase());
     chmodSync(file, 0o640);
     const folder = scratch(t);
     await defrag(file, { ...OPTIONS, output: join(folder, 'new.db') }, context);
-    assert.equal(statSync(join(folder, 'new.db')).mode & 0o777, 0o640);
+    assert.equal(statSync(join(folder, 'new.db')).mode & 0o777, 0o600);
     assert.deepEqual(readdirSync(folder), ['new.db']);
   });
 
@@ -114,7 +114,7 @@ describe('to a new file', () => {
     chmodSync(file, 0o640);
     const output = join(folder, 'new.db');
     await unchanged(file, () => defrag(join(folder, 'latest.db'), { ...OPTIONS, output }, context));
-    assert.equal(statSync(output).mode & 0o777, 0o640);
+    assert.equal(statSync(output).mode & 0o777, 0o600);
   });
 
   test('needs only read access to a backup', NEEDS_ROOT, async (t) => {
