@@ -110,7 +110,7 @@ test('stores an encrypted backup in a bucket, and drills it and a zstd file', as
 test('restores a zipped backup, and serves it with authentication', async (t) => {
   const cwd = workspace(t);
   writeFileSync(join(cwd, 'backup.zip'), zipOf({ 'backup.db': readFixture('snap/snap-3.6.db') }));
-  succeed(cwd, 'snapshot', 'restore', 'backup.zip', '--data-dir=data');
+  succeed(cwd, 'snapshot', 'restore', 'backup.zip', '--data-dir=data', '--bump-revision=0');
   const child = spawn(BINARY, ['serve', ...flagsAt('data', '--bcrypt-cost=4')], optionsIn(cwd));
   t.after(() => void child.kill('SIGKILL'));
   const closed = once(child, 'close');
@@ -205,6 +205,7 @@ test('with only libc6, libstdc++6 and libgcc-s1, restores a directory from which
       'restore',
       '/work/backup.db',
       '--data-dir=/work/data',
+      '--bump-revision=0',
       '--name=a',
       `--initial-cluster=a=${peer}`,
       `--initial-advertise-peer-urls=${peer}`,
