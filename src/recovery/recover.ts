@@ -340,11 +340,13 @@ async function openOneHistory(
   }
 }
 
-/** Returns a sentence for each flag that the restore of a result needs. */
+/** Returns a sentence for each alarm of a result, and each flag that its restore needs. */
 function listRestoreWarnings(schema: SchemaState): string[] {
   const warnings: string[] = [];
   if (schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.corrupt))
     warnings.push('alarm CORRUPT is active in the result, so restore needs --accept-loss');
+  if (schema.alarms.some(({ alarm }) => alarm === ALARM_TYPE.nospace))
+    warnings.push('alarm NOSPACE is active in the result, so it is read-only after a restore');
   const version = findDowngradedVersion(schema);
   if (version)
     warnings.push(

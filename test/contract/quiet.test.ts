@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { bundleCreate } from '../../src/index.ts';
+import { TRAILER_SIZE } from '../../src/format/backup/trailer.ts';
+import { bundleCreate, save } from '../../src/index.ts';
 import { runCommand } from '../support/command.ts';
-import { fixture, memberDir } from '../support/fixtures.ts';
+import { fixture, memberDir, unpacked } from '../support/fixtures.ts';
 import { listFields, readSchema } from '../support/json-schema.ts';
 import { changeValue } from '../support/promises.ts';
 import { scratch } from '../support/scratch.ts';
+import { sendBackup, startSnapshotServer } from '../support/snapshot-server.ts';
 
 const BACKUP = fixture('snap/snap-3.6.db');
 const PARTIAL = fixture('stored/0.2.0/origin-partial.db');
@@ -71,6 +73,25 @@ test('the loss in a partial recovery is printed by each command that uses it', a
   await assertWarns(t, (output) => ['restore', PARTIAL, '--data-dir', output], /partial recovery/);
   await assertWarns(t, (output) => ['edit', PARTIAL, '--compact', '-o', output], /partial recovery/);
   await assertWarns(t, (output) => ['report', PARTIAL, '-o', `${output}.html`], /partial recovery/);
+});
+
+test('an alarm is printed by each command that writes a backup with it, or compares one', async (t) => {
+  const member = join(unpacked('datadir/misc-alarm-downgrade-promote-3.6.tar.gz'), 'mi');
+  const backup = out(t);
+  await save({ dataDir: member, output: backup, keepTail: true });
+  const bytes = readFileSync(backup);
+  const sent = { database: bytes.subarray(0, -TRAILER_SIZE), digest: bytes.subarray(-TRAILER_SIZE) };
+  const { server, endpoint } = await startSnapshotServer((stream) => sendBackup(stream, sent));
+  t.after(() => server.close(0));
+  for (const words of [
+    (output: string) => ['save', '--endpoints', endpoint, '-o', output],
+    (output: string) => ['save', member, '--keep-tail', '-o', output],
+    (output: string) => ['recover', backup, '-o', output],
+    (output: string) => ['edit', backup, '--compact', '-o', output],
+    (output: string) => ['bundle', 'create', backup, '-o', `${output}.tar`],
+    () => ['compare', backup, member],
+  ])
+    await assertWarns(t, words, /NOSPACE/);
 });
 
 test('an accepted loss is printed', async (t) => {

@@ -12,6 +12,7 @@ import { Pacer } from '../../base/work/pacer.ts';
 import { assertKnownVersion } from '../../check/outcome.ts';
 import { checkFacts, hashFacts } from '../../check/manifest-facts.ts';
 import type { VerifyReport } from '../../check/report.ts';
+import { listVerifyWarnings } from '../../check/verdict-text.ts';
 import { verify } from '../../check/verify.ts';
 import { CorruptError, ToolError } from '../../errors.ts';
 import { listSegments } from '../../format/wal/reader.ts';
@@ -90,6 +91,7 @@ export async function buildManifest(options: ManifestOptions, context: Context):
     opened?.withDisplayPaths(report) ?? report,
     opened?.withDisplayPaths(options) ?? options,
   );
+  for (const warning of listVerifyWarnings(report)) context.notice?.(`Warning: ${warning}`);
   const isIncomplete = opened?.damage.some(({ severity }) => severity !== 'note');
   const hashKv = isIncomplete ? undefined : await computeHash(input.database, damage, context);
   const parts = await hashing.parts;

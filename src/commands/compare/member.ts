@@ -4,6 +4,7 @@ import { listNames } from '../../base/fs/directory.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { assertAccessible, assertKnownVersion } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
+import { listVerifyWarnings } from '../../check/verdict-text.ts';
 import { CorruptError, type Finding } from '../../errors.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { parseId } from '../../format/ids.ts';
@@ -46,6 +47,8 @@ export interface ComparedMember extends Pick<VerifyReport, 'path' | 'kind' | 've
   voterIds: readonly bigint[];
   /** The same without the changes that are not known to be committed. */
   committedVoterIds: readonly bigint[];
+  /** The facts that limit the use of an undamaged member, such as an alarm. */
+  warnings: readonly string[];
   /** Ids of members for which etcd raised a CORRUPT alarm. */
   corruptIds: readonly bigint[];
   /** Schema version, such as `3.6`, or undefined if this build does not know it. */
@@ -117,6 +120,7 @@ export async function examineMember(input: OpenedInput): Promise<ComparedMember>
     knownIds: [...members.map(({ id }) => id), ...removedMembers],
     voterIds,
     committedVoterIds: hasTail ? await votersAt(committedIndex) : voterIds,
+    warnings: listVerifyWarnings(report),
     corruptIds: alarms
       .filter(({ alarm }) => alarm === ALARM_TYPE.corrupt)
       .map((alarm) => parseId(alarm.memberId)!),

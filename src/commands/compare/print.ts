@@ -32,7 +32,8 @@ function sortByRank({ inputs }: CompareResult): ComparedInput[] {
 /** Returns the text report. */
 export function compareText(result: CompareResult): string {
   const { inputs, clusters, data, conflicts, divergences, completeness } = result;
-  const details = inputs.map(memberText).join('');
+  const warnings = result.warnings.map((warning) => wrapped('', `Warning: ${warning}`, 2));
+  const details = [...inputs.map(memberText), ...warnings].join('');
   if (clusters.length > 1) {
     const groups = clusters.map((paths) => `${listed(paths)} (${clusterText(findInput(result, paths[0]!))})`);
     return wrapped('', `These are members of different clusters: ${groups.join('; ')}`, 2) + details;

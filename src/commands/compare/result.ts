@@ -225,7 +225,9 @@ export function toCompareResult(report: CompareReport): CompareResult {
     conflicts: report.conflicts.map(({ kind, members }) => ({ kind, paths: listPaths(members) })),
     divergences: report.divergences.map(toDivergence),
     completeness: completeness ? { complete: completeness.isComplete, reason: completeness.reason } : null,
-    warnings: [],
+    warnings: report.members.flatMap(({ path, warnings }) =>
+      warnings.map((warning) => `${path}: ${warning}`),
+    ),
   };
 }
 

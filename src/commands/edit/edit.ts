@@ -15,6 +15,7 @@ import { CorruptError, type ErrorCode, RefusedError, throwDamage, UsageError } f
 import { TRAILER_SIZE } from '../../format/backup/trailer.ts';
 import { SNAP_DIRECTORY } from '../../format/datadir.ts';
 import { formatId } from '../../format/ids.ts';
+import { alarmName } from '../../format/proto/rpcpb.ts';
 import type { Context } from '../../context.ts';
 import { type OpenedInput, openInput } from '../../input/input.ts';
 import { isLocalDirectory } from '../../input/operand.ts';
@@ -355,6 +356,7 @@ async function change(
   );
   rows.put('meta', Buffer.from(ORIGIN_KEY), origin);
   const keepsDeleted = revision > Math.max(revisionBefore, keys.compactRevision);
+  const alarms = [...new Set(schemaOfView(rows, source.name).alarms.map(({ alarm }) => alarmName(alarm)))];
   return {
     changes,
     deletedKeys: deletedKeys.map((key) => ({
@@ -363,7 +365,12 @@ async function change(
     })),
     deletedCount,
     notes: [...notes, ...(keepsDeleted ? [HISTORY_NOTE] : [])],
-    warnings: [...losses, ...warnings, ...describeOriginDoubts(earlier)],
+    warnings: [
+      ...losses,
+      ...warnings,
+      ...describeOriginDoubts(earlier),
+      ...alarms.map((alarm) => `alarm ${alarm} stays active; --disarm clears it`),
+    ],
     consistentIndex: applier.consistentIndex,
     revision,
   };

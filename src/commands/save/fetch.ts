@@ -12,6 +12,7 @@ import { compareBytes } from '../../base/bytes/order.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { leavesUnchecked } from '../../check/report.ts';
+import { listVerifyWarnings } from '../../check/verdict-text.ts';
 import type { Client } from '../../client/client.ts';
 import { type EndpointOptions, withClient } from '../../client/with-client.ts';
 import { CorruptError, findingOf, RefusedError, ToolError } from '../../errors.ts';
@@ -42,6 +43,8 @@ export interface FetchReport {
   keyCount: number;
   sizeBytes: number;
   sha256: Uint8Array;
+  /** The facts that limit the use of the backup, such as an alarm. */
+  warnings: string[];
   tookMs: number;
 }
 
@@ -55,13 +58,14 @@ export async function fetchSnapshot(options: FetchOptions, context: Context): Pr
   const saved = await file.write(async (staged) => {
     const fetched = await receiveBackup(options, staged, pacer, context.signal);
     staged.seal();
-    const { facts } = await assertBackupUndamaged(staged.temporary, context).catch(async (error: unknown) => {
+    const report = await assertBackupUndamaged(staged.temporary, context).catch(async (error: unknown) => {
       // The SHA-256 was right on arrival, so a file in which it is wrong was damaged by this host's disk.
       throw error instanceof CorruptError && !(await hasWrongDigest(staged.temporary, fetched))
         ? keepFailed(error, staged, options, context)
         : error;
     });
-    return { ...fetched, revision: facts.revision ?? 0, keyCount: facts.keys ?? 0 };
+    const { revision = 0, keys: keyCount = 0 } = report.facts;
+    return { ...fetched, revision, keyCount, warnings: listVerifyWarnings(report) };
   });
   return { ...saved, endpoint, output, tookMs: performance.now() - began };
 }

@@ -22,9 +22,11 @@ function serverLines({
   revision,
   keyCount,
   sizeBytes,
+  warnings,
 }: SaveResult): string {
   return (
     `saved ${endpoint} as ${output}\n` +
+    warnings.map((warning) => line('warning', warning)).join('') +
     line('server', storageVersion === null ? 'version not reported' : `storage version ${storageVersion}`) +
     line(
       'backup',

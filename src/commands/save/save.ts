@@ -42,7 +42,7 @@ export async function save(options: SaveOptions, context: Context): Promise<Save
     hash: null,
     sha256: Buffer.from(fetched.sha256).toString('hex'),
     replay: null,
-    warnings: [],
+    warnings: fetched.warnings,
     tookMs: Math.round(fetched.tookMs),
   };
 }

@@ -21,6 +21,7 @@ function member(id: bigint, over: Partial<ComparedMember> = {}): ComparedMember 
     knownIds: VOTERS,
     voterIds: VOTERS,
     committedVoterIds: VOTERS,
+    warnings: [],
     corruptIds: [],
     schemaVersion: '3.6',
     applied: { term: 3, index: 90 },

@@ -284,10 +284,9 @@ describe('edit of a data directory', () => {
     const file = await member.directory({ database });
     await assert.rejects(edit({ file }, { disarm: true }), { code: 'recover.loss' });
     const options = { changes: { disarm: true }, dryRun: true, acceptLoss: true };
-    assert.match(
-      (await editDatabase(file, options, plainContext())).warnings.join(),
-      /depends on the release/,
-    );
+    const { notes, warnings } = await editDatabase(file, options, plainContext());
+    assert.match(notes.join(), /depends on the release/);
+    assert.match(warnings.join(), /may have applied or rejected 1 request/);
     assert.equal((await recover([file], {}, plainContext())).verdict, 'PARTIAL');
   });
 
