@@ -179,19 +179,14 @@ guarantee('writes nothing if the input changes during the run', READING_FIRST, a
   }
 });
 
-// `defrag -o` gives the new file the mode of its input.
-guarantee(
-  'creates outputs that only the owner can read',
-  [/^defrag of a file to a new one$/],
-  (_t, _of, { added }) => {
-    // A raft snapshot has etcd's mode, and lies in a directory that only the owner can enter.
-    const readable = [...added].filter(([path, { mode }]) => (mode & 0o077) !== 0 && !path.endsWith('.snap'));
-    assert.deepEqual(
-      readable.map(([path, { mode }]) => `${path} ${mode.toString(8)}`),
-      [],
-    );
-  },
-);
+guarantee('creates outputs that only the owner can read', [], (_t, _of, { added }) => {
+  // A raft snapshot has etcd's mode, and lies in a directory that only the owner can enter.
+  const readable = [...added].filter(([path, { mode }]) => (mode & 0o077) !== 0 && !path.endsWith('.snap'));
+  assert.deepEqual(
+    readable.map(([path, { mode }]) => `${path} ${mode.toString(8)}`),
+    [],
+  );
+});
 
 async function assertRefusesLocked(t: TestContext, of: Case, before: Tree, locked: string): Promise<void> {
   const root = plant(t, before);
