@@ -44,18 +44,21 @@ function run(line, { exitCode = 0, isShown = true } = {}) {
   if (status !== exitCode) fail(`etcdkit ${line} ended with ${status ?? signal}, not with ${exitCode}`);
 }
 
-/** Starts the bundled server, and returns its process and its address. */
+/** Starts the bundled server, and returns its process and the endpoint that it prints. */
 async function serve(line) {
   show(`${line} &`);
-  const server = spawn(process.execPath, argsOf(line), { env, stdio: ['ignore', 'inherit', 'pipe'] });
+  const server = spawn(process.execPath, argsOf(line), { env, stdio: ['ignore', 'pipe', 'pipe'] });
   process.on('exit', () => server.kill());
   let log = '';
-  for await (const record of createInterface({ input: server.stderr })) {
-    const address = /"address":"([^"]+)"/.exec(record)?.[1];
+  server.stderr.on('data', (text) => (log += text));
+  const closed = once(server, 'close');
+  for await (const printed of createInterface({ input: server.stdout })) {
+    print(printed);
+    const address = /--endpoints (\S+)/.exec(printed)?.[1];
     if (address) return { server, address };
-    log += `\n${record}`;
   }
-  return fail(`the server did not start${log}`);
+  await closed;
+  return fail(`the server did not start\n${log}`);
 }
 
 /** Enters ./demo, and replaces only the files of an earlier run. They are also the inputs of the README's examples. */
@@ -105,7 +108,7 @@ explain('List its Kubernetes objects, without kubectl.');
 run('k8s get rescued.db pods -n kube-system -l k8s-app=kube-dns');
 
 explain("Serve the result with etcd's API, and read from it.");
-const { server, address } = await serve('serve rescued.db --listen-client-urls http://127.0.0.1:0');
+const { server, address } = await serve('serve rescued.db');
 run(`ctl --endpoints ${address} get /registry/namespaces/default --keys-only`);
 server.kill();
 const [exitCode, signal] = await once(server, 'exit');

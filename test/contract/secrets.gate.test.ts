@@ -40,7 +40,7 @@ for (const [flags, expected] of [
   test(`serves a backup to web pages only as [${flags.join(' ')}] allows`, async (t) => {
     const served = await serveInChild(t, [BACKUP, LISTEN, ...flags]);
     assert.deepEqual(await Promise.all(HEADERS.map((one) => statusOfRange(served.endpoint, one))), expected);
-    assert.match(served.log(), /unix:.*every user of this host can read/);
+    assert.match(served.log(), /private socket.*every user of this host can read/);
   });
 }
 

@@ -9,7 +9,8 @@ interface Scope {
 }
 
 export function scratch(t: Scope): string {
-  const path = mkdtempSync(join(tmpdir(), 'etcdkit-test-'));
+  // The name is short, so that the directory can be a TMPDIR with a socket.
+  const path = mkdtempSync(join(tmpdir(), 'test-'));
   t.after(() => rmSync(path, { recursive: true, force: true }));
   return path;
 }

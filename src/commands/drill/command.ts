@@ -24,9 +24,9 @@ export const drillCommand = defineOperation({
   name: 'drill',
   summary: 'Restore a backup, start a server on it, and read every key',
   detail: [
-    'Restores the input as one member on loopback, without a revision bump and with authentication off. Starts a server on it, reads every key through the API, and compares their hash with that of the stored keys. Prints the time that the recovery took.',
+    'Restores the input as one member, without a revision bump and with authentication off. Starts a server on it, reads every key through the API, and compares their hash with that of the stored keys. Prints the time that the recovery took.',
     'Of a folder of backups, the newest is used. The member is written to TMPDIR and removed, unless -o is given. The input is not changed.',
-    'While the server runs, every user of this host can read its keys.',
+    'The server listens only on sockets in a private directory in TMPDIR, which is also its working directory.',
   ],
   operands: { usage: '<file|dir>', min: 1, max: 1, upstream: 'own' },
   flags: FLAGS,

@@ -1,9 +1,10 @@
 /**
- * `drill`: shows that a backup comes up. It restores the backup as one member on loopback, starts a server on it, and
- * compares the keys that the server returns with the stored ones. The member has a new cluster id and no peers.
+ * `drill`: shows that a backup comes up. It restores the backup as one member, starts a server on it, and compares the
+ * keys that the server returns with the stored ones. The member has a new cluster id and no peers. Its authentication is
+ * off, so it listens only on private sockets.
  */
 import { statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
 import { removeTree } from '../../base/fs/staging.ts';
 import { plural } from '../../base/text/humanize.ts';
@@ -30,7 +31,7 @@ import { isNamedAsText } from '../../input/layouts.ts';
 import { ScratchDirectory } from '../../input/scratch-directory.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { hashServedKeys, hashStoredKeys } from './key-hash.ts';
-import { freeUrls, startDrillServer } from './server.ts';
+import { CLIENT_URL, makeDrillSocket, PEER_URL, startDrillServer } from './server.ts';
 import { assertAbsent, assertOutside } from '../../output/path.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
 import { readUntil } from '../../ui/until.ts';
@@ -115,14 +116,14 @@ export async function drill(operand: string, options: DrillOptions, context: Con
     assertAbsent(output);
     assertOutside(output, operand);
   }
+  using socket = makeDrillSocket();
   const { path } = await chooseBackup(operand, options, context);
   const scratch = output === undefined ? new ScratchDirectory(path) : undefined;
   using _ = onDispose(() => scratch?.remove());
   const dataDir = output ?? join(scratch!.path, MEMBER_NAME);
-  const { clientUrl, peerUrl } = await freeUrls();
-  const initialCluster = `${MEMBER_NAME}=${peerUrl}`;
+  const initialCluster = `${MEMBER_NAME}=${PEER_URL}`;
 
-  const target = { name: MEMBER_NAME, dataDir, peerUrls: peerUrl };
+  const target = { name: MEMBER_NAME, dataDir, peerUrls: PEER_URL };
   const restoring = { ...options, until, target, initialCluster, bump: 0, disablesAuth: true };
   const [restored, restoreMs] = await timed(() => restoreSnapshot(path, restoring, context));
   using __ = onDispose(() => signal?.aborted && removeTree(context.disk, dataDir));
@@ -132,11 +133,11 @@ export async function drill(operand: string, options: DrillOptions, context: Con
 
   const flags = {
     name: MEMBER_NAME,
-    'data-dir': dataDir,
-    'listen-client-urls': clientUrl,
-    'advertise-client-urls': clientUrl,
-    'listen-peer-urls': peerUrl,
-    'initial-advertise-peer-urls': peerUrl,
+    'data-dir': resolve(dataDir),
+    'listen-client-urls': CLIENT_URL,
+    'advertise-client-urls': CLIENT_URL,
+    'listen-peer-urls': PEER_URL,
+    'initial-advertise-peer-urls': PEER_URL,
     'initial-cluster': initialCluster,
     'quota-backend-bytes': Math.max(QUOTA_BYTES_MIN, 2 * statSync(database).size),
   };
@@ -144,18 +145,11 @@ export async function drill(operand: string, options: DrillOptions, context: Con
   const program = etcd === undefined ? [...ownCommand(), 'serve', '--no-lock'] : [etcd];
   const command = [...program, ...Object.entries(flags).map(([name, value]) => `--${name}=${value}`)];
   const label = etcd ?? 'the bundled server';
-  const starting = {
-    command,
-    label,
-    clientUrl,
-    clusterId: BigInt(`0x${restored.clusterId}`),
-    timeoutMs: startTimeout,
-    signal,
-  };
+  const starting = { command, label, socket, timeoutMs: startTimeout, signal };
   const [started, startMs] = await timed(() => startDrillServer(starting));
   await using server = started;
 
-  const read = withClient({ endpoint: clientUrl }, signal, async (client) => ({
+  const read = withClient({ endpoint: socket.url }, signal, async (client) => ({
     ...(await hashServedKeys(client, stored, context)),
     alarms: (await client.call('Alarm', {})).alarms,
   }));

@@ -1,8 +1,8 @@
-/** Runs the server of a drill as a child process on loopback: real etcd, or this program's `serve`. */
+/** Runs the server of a drill as a child process in a private directory: real etcd, or this program's `serve`. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { resolve as resolvePath } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { PrivateSocket } from '../../base/fs/private-socket.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { Client } from '../../client/client.ts';
 import { ToolError } from '../../errors.ts';
@@ -16,25 +16,23 @@ const LOG_LINE_MAX = 400;
 const FATAL_LINE = /"level":"(?:fatal|panic)"|^(?:panic|Error|fatal error):| [CE] \| /;
 const TOO_OLD_LINE = /version .* is not supported|downgrade/;
 
-/** Returns two URLs on loopback whose ports were free a moment ago. */
-export async function freeUrls(): Promise<{ clientUrl: string; peerUrl: string }> {
-  const listeners = [createServer(), createServer()].map((listener) => listener.listen(0, '127.0.0.1'));
-  await Promise.all(listeners.map((listener) => once(listener, 'listening')));
-  const [clientUrl, peerUrl] = listeners.map(
-    (listener) => `http://127.0.0.1:${(listener.address() as AddressInfo).port}`,
-  );
-  await Promise.all(listeners.map((listener) => once(listener.close(), 'close')));
-  return { clientUrl: clientUrl!, peerUrl: peerUrl! };
-}
+/**
+ * The sockets are relative to the server's working directory, and have the form `host:port`. With an absolute path for
+ * the peer, etcd 3.5 and 3.6 fail, and 3.7 opens an abstract socket, which every user can reach.
+ */
+const CLIENT_SOCKET = 'client:0';
+export const CLIENT_URL = `unix://${CLIENT_SOCKET}`;
+export const PEER_URL = 'unix://peer:0';
+
+/** Creates the working directory of the server. Throws like {@link PrivateSocket}. */
+export const makeDrillSocket = (): PrivateSocket => new PrivateSocket('drill', CLIENT_SOCKET);
 
 interface ServerOptions {
   /** The program, and its arguments. */
   command: readonly string[];
   /** Name of the server in messages. */
   label: string;
-  clientUrl: string;
-  /** The cluster that must answer. Another process can have taken the port. */
-  clusterId: bigint;
+  socket: PrivateSocket;
   timeoutMs: number;
   signal: AbortSignal | undefined;
 }
@@ -53,8 +51,10 @@ export async function startDrillServer(options: ServerOptions): Promise<DrillSer
   const env = Object.fromEntries(
     Object.entries(process.env).filter(([name]) => !/^ETCD(?:KIT)?_/.test(name)),
   );
+  const file = program.includes('/') ? resolvePath(program) : program;
+  const cwd = options.socket.path;
   // The program can be a script that starts etcd, so signals go to a process group.
-  const child = spawn(program, args, { env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(file, args, { cwd, env, detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   let log = '';
   let ending: string | undefined;
   for (const stream of [child.stdout, child.stderr])
@@ -113,23 +113,20 @@ function signalGroup(child: ChildProcess, signal: NodeJS.Signals): void {
 }
 
 async function untilReady(
-  { clientUrl, clusterId, timeoutMs, signal }: ServerOptions,
+  { socket, timeoutMs, signal }: ServerOptions,
   endingOf: () => string | undefined,
   explain: DrillServer['explain'],
 ): Promise<string> {
   const deadline = performance.now() + (timeoutMs || Infinity);
-  let silence = 'did not answer within --start-timeout';
   for (;;) {
     new Pacer({ signal }).check();
     const ending = endingOf();
     if (ending !== undefined) throw explain(`did not come up: it ${ending}`);
-    if (performance.now() > deadline) throw explain(silence);
-    const client = new Client({ endpoints: [clientUrl], failsFast: true, callTimeoutMs: ANSWER_TIMEOUT_MS });
+    if (performance.now() > deadline) throw explain('did not answer within --start-timeout');
+    const client = new Client({ endpoints: [socket.url], failsFast: true, callTimeoutMs: ANSWER_TIMEOUT_MS });
     try {
-      const { header } = await client.call('Range', { key: Uint8Array.of(0), countOnly: true });
-      if (header?.clusterId === clusterId) return (await client.call('Status', {})).version;
-      // Another process may have taken the port, and then the server still exits with its own error.
-      silence = 'did not serve the restored data: another cluster answers on its port';
+      await client.call('Range', { key: Uint8Array.of(0), countOnly: true });
+      return (await client.call('Status', {})).version;
     } catch (error) {
       if (!(error instanceof ToolError) || error.code !== 'rpc.status') throw error;
     } finally {

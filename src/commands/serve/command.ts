@@ -14,7 +14,7 @@ export const serveCommand = defineCommand({
     'Runs a single member on a data directory that stays compatible with etcd.',
     "Accepts etcd's flags, its environment variables (ETCD_NAME for --name), or instead of both a YAML file with --config-file.",
     'Flags that need other members or features that Node lacks are rejected with a reason. Flags that have no effect on a single member are accepted and logged.',
-    '--snapshot serves a backup, database or data directory without writing to it; an argument means the same.',
+    '--snapshot serves a backup, database or data directory without writing to it; an argument means the same. Without --listen-client-urls, it listens on a socket that only this user can reach, and prints the --endpoints to use.',
   ],
   operands: { usage: '[backup]', min: 0, max: 1, flags: ['snapshot'], upstream: 'own' },
   flags: SERVE_FLAGS,

@@ -1,4 +1,5 @@
 /** Derives the server configuration from settings, as etcd does. */
+import { PrivateSocket } from '../../base/fs/private-socket.ts';
 import { parseDuration } from '../../base/text/duration.ts';
 import type { Context } from '../../context.ts';
 import { UnsupportedError, UsageError } from '../../errors.ts';
@@ -28,16 +29,24 @@ export interface HostDefaults {
   lockTimeoutMs: number;
   /** Receives the meaning of a time in `--until`. */
   notice?: Context['notice'];
+  /** The socket from {@link makeDefaultSocket}. */
+  socket?: Pick<PrivateSocket, 'url'> | undefined;
+}
+
+/** Returns a private socket for a snapshot without `--listen-client-urls`, because every user can connect to a port. */
+export function makeDefaultSocket(settings: Settings): PrivateSocket | undefined {
+  const isNeeded = settings.isGiven('snapshot') && !settings.isGiven('listen-client-urls');
+  return isNeeded ? new PrivateSocket('serve', 'client') : undefined;
 }
 
 /** Returns a configuration that passes {@link checkConfig}. Appends log messages to `notes`. */
 export function buildConfig(
   settings: Settings,
-  { defaultHost, lockTimeoutMs, notice }: HostDefaults,
+  { defaultHost, lockTimeoutMs, notice, socket }: HostDefaults,
   notes: SettingNote[],
 ): ServerConfig {
   const target = readTarget(settings, notes, notice);
-  const urls = readUrls(settings, target, { defaultHost, notes });
+  const urls = readUrls(settings, target, { defaultHost, socket, notes });
   const config: ServerConfig = {
     ...defaultConfig(),
     ...urls,
@@ -64,7 +73,8 @@ export function buildConfig(
     for (const output of config.log.outputs.filter((name) => name !== 'stderr' && name !== 'stdout'))
       assertOutside(output, target.path, target.walDir ?? target.path);
   notes.push(...tlsNotes(config));
-  if (target.kind === 'mount') notes.push(readersNote(config, target));
+  const isPrivate = socket !== undefined && config.listenClientHttpUrls.length === 0;
+  if (target.kind === 'mount' && !isPrivate) notes.push(readersNote(config, target));
   if (config.name === DEFAULT_NAME && target.kind === 'member') {
     notes.push({
       level: 'warn',
@@ -113,7 +123,7 @@ function readersNote(config: ServerConfig, { isAuthSkipped }: { isAuthSkipped: b
   return {
     level: 'warn',
     fields: {
-      hint: `for a private socket, pass ${flagText('listen-client-urls')} unix://$(mktemp -d)/etcd.sock`,
+      hint: `for a private socket, omit ${flagText('listen-client-urls')} and ${flagText('listen-client-http-urls')}`,
     },
     message: `${readers} can read all keys, ${condition}`,
   };
@@ -209,11 +219,11 @@ function urlList(settings: Settings, name: ServeFlag): string[] {
 function readUrls(
   settings: Settings,
   target: Target,
-  { defaultHost, notes }: { defaultHost: string | undefined; notes: SettingNote[] },
+  { defaultHost, socket, notes }: Pick<HostDefaults, 'defaultHost' | 'socket'> & { notes: SettingNote[] },
 ): Urls {
-  const listenClientUrls = urlList(settings, 'listen-client-urls');
-  const hasNoAdvertised =
-    settings.isGiven('listen-client-urls') && !settings.isGiven('advertise-client-urls');
+  const listenClientUrls = socket ? [socket.url] : urlList(settings, 'listen-client-urls');
+  const listensElsewhere = socket !== undefined || settings.isGiven('listen-client-urls');
+  const hasNoAdvertised = listensElsewhere && !settings.isGiven('advertise-client-urls');
   // etcd does not require --advertise-client-urls when the settings come from a configuration file.
   if (hasNoAdvertised && target.kind === 'member' && !settings.isFromFile) {
     throw new UsageError(

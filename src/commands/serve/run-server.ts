@@ -1,5 +1,6 @@
 /** Runs the server of `serve`: builds its configuration, starts it, logs readiness and stops it on a signal. */
 import { realDisk } from '../../base/fs/disk.ts';
+import { argument, sh } from '../../base/text/shell.ts';
 import { advised } from '../../check/advice.ts';
 import { UsageError } from '../../errors.ts';
 import { addressOf } from '../../format/urls.ts';
@@ -10,8 +11,9 @@ import { type CommandCall } from '../../ui/command.ts';
 import { endNow, EXIT_CODES } from '../../ui/exit.ts';
 import { flagText } from '../../ui/flags.ts';
 import { readInputAccess } from '../../ui/input-access.ts';
-import { writeNotice } from '../../ui/output.ts';
-import { buildConfig, logSettings } from './config.ts';
+import { writeNotice, writeOut } from '../../ui/output.ts';
+import { stepLines } from '../../ui/print/text.ts';
+import { buildConfig, logSettings, makeDefaultSocket } from './config.ts';
 import { defaultHost } from './default-host.ts';
 import { serverLog } from './log.ts';
 import { type NotifyState, notifySupervisor } from './notify.ts';
@@ -24,15 +26,19 @@ export async function serveWith(start: StartServer, call: CommandCall): Promise<
     throw new UsageError('usage', `serve prints no report and does not accept ${flagText('write-out')}`);
   const { settings, notes } = collectSettings({ flags: call.given, environment: call.environment });
   const log = serverLog(logSettings(settings));
+  // From here on, a signal lets this function return, which removes the socket.
+  const stop = stopSignal();
+  using socket = makeDefaultSocket(settings);
   const surroundings = { defaultHost: defaultHost(), lockTimeoutMs: call.flags.timeout, notice: writeNotice };
-  const config = buildConfig(settings, surroundings, notes);
+  const config = buildConfig(settings, { ...surroundings, socket }, notes);
   if (config.target.kind === 'mount') Object.assign(config.target, readInputAccess(call));
   for (const { level, fields, message } of notes) log[level](fields, message);
 
-  const stop = stopSignal();
   log.info(startFields(config), 'starting an etcd server');
   const server = await withAdvice(config, start(config, { log, disk: realDisk(), signal: stop.signal }));
   announce(server, config, log);
+  const isStdoutForJson = call.flags.json || config.log.outputs.includes('stdout');
+  if (socket && !isStdoutForJson) writeOut(describeEndpoint(socket.url));
   const notice = (state: NotifyState): Promise<void> => tellSupervisor(state, call.environment, log);
   await notice('READY=1');
   const graceMs = settings.duration('shutdown-timeout')!;
@@ -91,6 +97,11 @@ function announce(server: RunningServer, config: ServerConfig, log: ServerLog): 
         : 'serving client traffic insecurely; this is strongly discouraged!',
     );
   }
+}
+
+function describeEndpoint(url: string): string {
+  const command = sh`etcdkit ctl --endpoints ${argument(url)} get '' --prefix --keys-only`;
+  return stepLines('Only this user can connect. To list the keys', command);
 }
 
 function bracketed(host: string): string {

@@ -1,4 +1,5 @@
 /** Starts the server of `serve` for the library. It reads no variables, handles no signals and prints nothing. */
+import type { PrivateSocket } from '../../base/fs/private-socket.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import type { Log } from '../../context.ts';
 import { SERVE_FLAGS, type ServeFlag } from '../../host/settings/flags.ts';
@@ -8,7 +9,7 @@ import { readLibraryOptions } from '../../ui/call.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { type CamelCase, type RunOptions, withOptionNames } from '../../ui/options.ts';
 import { ACCESS_FLAGS } from '../../ui/shared-flags.ts';
-import { buildConfig } from './config.ts';
+import { buildConfig, makeDefaultSocket } from './config.ts';
 import { defaultHost } from './default-host.ts';
 import { withAdvice } from './run-server.ts';
 import { collectSettings } from './settings.ts';
@@ -35,7 +36,10 @@ export interface ServeOptions extends Pick<RunOptions, 'onNotice' | 'timeout' | 
   scratch?: boolean | undefined;
   /** Treats every client of `snapshot` as root, even if it has users. */
   insecureSkipAuth?: boolean | undefined;
-  /** URLs to listen on, separated by commas. Port 0 selects a free port. Defaults to `http://localhost:2379`. */
+  /**
+   * URLs to listen on, separated by commas. Port 0 selects a free port. Defaults to a private socket for `snapshot`, and
+   * otherwise to `http://localhost:2379`.
+   */
   listenClientUrls?: string | undefined;
   /** URLs that the member list shows. As in etcd, a member with `listenClientUrls` needs them. */
   advertiseClientUrls?: string | undefined;
@@ -118,33 +122,42 @@ const FLAGS: Flags = {
 };
 
 export async function startEmbedded(options: ServeOptions): Promise<Server> {
+  let socket: PrivateSocket | undefined;
   try {
-    return await start(options);
+    const call = readLibraryOptions(FLAGS, options);
+    const collected = collectSettings({ flags: call.given, environment: {} });
+    socket = makeDefaultSocket(collected.settings);
+    return await start(call, collected, socket);
   } catch (error) {
+    socket?.remove();
     throw withOptionNames(error, FLAGS);
   }
 }
 
-async function start(options: ServeOptions): Promise<Server> {
-  const { options: values, given, context } = readLibraryOptions(FLAGS, options);
+async function start(
+  { options: values, context }: ReturnType<typeof readLibraryOptions>,
+  { settings, notes }: ReturnType<typeof collectSettings>,
+  socket: PrivateSocket | undefined,
+): Promise<Server> {
   const { disk, notice, identities, networkTimeoutMs, signal = new AbortController().signal } = context;
-  const { settings, notes } = collectSettings({ flags: given, environment: {} });
   const surroundings = { defaultHost: defaultHost(), lockTimeoutMs: values['timeout'] as number, notice };
-  const config = buildConfig(settings, surroundings, notes);
+  const config = buildConfig(settings, { ...surroundings, socket }, notes);
   if (config.target.kind === 'mount') Object.assign(config.target, { identities, networkTimeoutMs });
   const log = toServerLog(context.log);
   for (const { level, fields, message } of notes) log[level](fields, message);
 
   const server = await withAdvice(config, startServer(config, { log, disk, signal }));
-  const stop = (): Promise<void> => server.stop(settings.duration('shutdown-timeout')!);
+  const stop = (): Promise<void> =>
+    server.stop(settings.duration('shutdown-timeout')!).finally(() => socket?.remove());
   if (signal.aborted) await stop();
   new Pacer({ signal }).check();
   // A failure to stop also rejects `done`.
   const stopOnAbort = (): void => void stop().catch(() => {});
   signal.addEventListener('abort', stopOnAbort);
-  const done = withAdvice(config, server.done).finally(() =>
-    signal.removeEventListener('abort', stopOnAbort),
-  );
+  const done = withAdvice(config, server.done).finally(() => {
+    signal.removeEventListener('abort', stopOnAbort);
+    socket?.remove();
+  });
   // Avoids an unhandled rejection if no caller awaits `done`.
   done.catch(() => {});
   return { urls: server.urls, done, stop, [Symbol.asyncDispose]: stop };

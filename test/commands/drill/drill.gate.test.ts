@@ -3,7 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { ownCommand } from '../../../src/base/work/program.ts';
 import * as library from '../../../src/index.ts';
@@ -93,8 +93,8 @@ test('leaves no server behind if it is killed', async (t) => {
   const fifo = join(TMPDIR, 'fifo');
   execFileSync('mkfifo', [fifo]);
   // The first request shows that the drill has finished starting its processes.
-  const listener = `require('net').createServer(() => process.kill(process.ppid, 'SIGKILL')).listen(process.argv[1], '127.0.0.1')`;
-  const etcd = scriptOf(t, `exec ${process.execPath} -e "${listener}" "\${3##*:}" 3>${fifo}`);
+  const listener = `require('net').createServer(() => process.kill(process.ppid, 'SIGKILL')).listen('client:0')`;
+  const etcd = scriptOf(t, `exec ${process.execPath} -e "${listener}" 3>${fifo}`);
   const [program, ...args] = ownCommand();
   const child = spawn(program!, [...args, 'drill', BACKUP, '--etcd', etcd], {
     env: { ...process.env, TMPDIR },
@@ -102,6 +102,12 @@ test('leaves no server behind if it is killed', async (t) => {
   });
   const [, [, signal]] = await Promise.all([readFile(fifo), once(child, 'exit')]);
   assert.equal(signal, 'SIGKILL');
+});
+
+test('finds a program and an output by relative paths', async (t) => {
+  const directory = dirname(scriptOf(t, `exec ${ownCommand().join(' ')} serve "$@"`));
+  const { stdout } = await runCommand(['drill', BACKUP, '--etcd', './etcd', '-o', 'kept'], { directory });
+  assert.match(stdout, /COMES UP/);
 });
 
 test('rejects a missing program, a damaged backup and an existing directory', async (t) => {

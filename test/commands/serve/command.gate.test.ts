@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -70,8 +70,7 @@ function run(t: TestContext, script: string, environment = process.env): Running
 
 test('keeps an archive unpacked while it is served, and removes it after a hangup', async (t) => {
   const folder = scratch(t);
-  const temporary = join(folder, 'temporary');
-  mkdirSync(temporary);
+  const temporary = scratch(t);
   const path = join(folder, 'backup.db.gz');
   writeFileSync(path, gzipSync(readFixture('snap/snap-3.6.db')));
   const looks = `
@@ -86,7 +85,8 @@ test('keeps an archive unpacked while it is served, and removes it after a hangu
     lines().flatMap(({ msg, size, name }) => (msg === 'opened' ? [size, name] : [])),
     [40_992, path],
   );
-  assert.equal(readdirSync(temporary).length, 1);
+  const purposes = readdirSync(temporary).map((name) => name.split('-')[1]);
+  assert.deepEqual(purposes, ['serve', 'unpacked']);
   child.kill('SIGHUP');
   assert.deepEqual(await once(child, 'close'), [0, null]);
   assert.deepEqual(readdirSync(temporary), []);
