@@ -74,7 +74,7 @@ export async function checkAgreement(subject: Subject): Promise<Comparison | und
 }
 
 /** Checks that the database lies on the WAL, without comparing records. Returns whether the two can be compared. */
-export function checkPlacement(subject: Subject): boolean {
+function checkPlacement(subject: Subject): boolean {
   if (!isDerivedBackup(subject)) return checkPosition(subject);
   const message = 'the database is a backup that starts a new history; restore it instead of copying it';
   subject.sink({ code: 'agreement.origin', severity: 'lossy', where: { file: subject.file }, message });

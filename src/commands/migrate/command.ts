@@ -3,6 +3,7 @@ import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
 import { SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { withVersionDoubt } from './doubt.ts';
 import { migrateText } from './print.ts';
 
 const FLAGS = {
@@ -27,7 +28,7 @@ export const migrateCommand = defineOperation({
   name: 'migrate',
   summary: "Migrate a stopped member's files to another etcd version",
   detail: [
-    'Changes the storage version as etcdutl does, and checks that the target version can start from the result. Without a fix, that is one transaction in place, and the rest of the database is not verified; --dry-run verifies it.',
+    'Changes the storage version as etcdutl does, and checks that the target version can start from the result. It first checks the pages of the database, and compares the records with the WAL. Without a fix, the change is one transaction in place.',
     'The cluster version is stored in the database, the newest .snap file and the WAL, and 3.7 cannot read v2 requests. If there are obstacles, they are reported and nothing is changed, unless --fix-cluster-version is set.',
     'In a cluster of several members, it refuses to lower the cluster version, migrate up to 3.7, cancel a downgrade or discard v2 data, even with --force; see "etcdkit runbook failed-upgrade".',
   ],
@@ -46,8 +47,12 @@ export const migrateCommand = defineOperation({
   text: migrateText,
   async run(call, { perform, print }) {
     const result = await perform();
-    // etcdutl prints nothing to stdout.
-    if (!call.style.compat || result.dryRun) print(result);
+    try {
+      // etcdutl prints nothing to stdout.
+      if (!call.style.compat || result.dryRun) print(result);
+    } catch (error) {
+      throw result.changed && !result.dryRun ? withVersionDoubt(error, result.to) : error;
+    }
   },
 });
 

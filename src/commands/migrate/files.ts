@@ -40,10 +40,16 @@ export function canEditInPlace(path: string): boolean {
  * pages and then writes the older meta page, so a crash leaves the old or the new state. An etcd that waits for the lock
  * has this same file open. Throws `migrate.failed` if the change does not read back, after rolling it back.
  */
-export async function editInPlace(disk: Disk, path: string, edits: Edits, pacer: Pacer): Promise<void> {
+export async function editInPlace(
+  disk: Disk,
+  path: string,
+  edits: Edits,
+  { pacer, onCommit }: { pacer: Pacer; onCommit: () => void },
+): Promise<void> {
   const olderMeta = readOlderMeta(path);
   const writes: Written[] = [];
   const write: Disk['write'] = (fd, bytes, position) => {
+    if (position === olderMeta.position) onCommit();
     writes.push({ bytes: Uint8Array.from(bytes), position });
     disk.write(fd, bytes, position);
   };

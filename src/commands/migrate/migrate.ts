@@ -3,9 +3,8 @@
  * and often leaves files that crash the target server. This command either produces files that the server starts from,
  * or changes nothing and reports why.
  *
- * Without a fix, the change is one transaction on the locked database, and the records are not read. A fix makes etcd
- * trust the database instead of the entries, so it verifies both and replaces the files. `rewrite/replacement.ts`
- * explains the order of the renames.
+ * Every run first checks the pages, and compares the records with the WAL. Without a fix, the change is then one
+ * transaction on the locked database. A fix replaces the files; `rewrite/replacement.ts` explains the order of the renames.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,8 +14,8 @@ import { readFileIdentity } from '../../base/fs/open-file-holders.ts';
 import { commit, stagedList, type StagedFile } from '../../base/fs/staging.ts';
 import { argument, sh } from '../../base/text/shell.ts';
 import { Pacer } from '../../base/work/pacer.ts';
-import { restoreCommand, verifyCommand } from '../../check/advice.ts';
-import { checkAgreement, checkPlacement } from '../../check/agreement.ts';
+import { restoreCommand } from '../../check/advice.ts';
+import { checkAgreement } from '../../check/agreement.ts';
 import { CorruptError, type FindingSink, RefusedError, throwDamage, ToolError } from '../../errors.ts';
 import { DATABASE_NAME, MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import { assertMetas } from '../../format/bolt/meta.ts';
@@ -40,6 +39,7 @@ import { BOLT_DRY_RUN, rewrite } from '../../store/rewrite.ts';
 import { detectSchema } from '../../store/schema/migrate.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, formatMinor, type MinorVersion, traitsOf } from '../../store/versions.ts';
+import { withVersionDoubt } from './doubt.ts';
 import { canEditInPlace, editInPlace, stageSegment, stageSnap } from './files.ts';
 import { type MigrationPlan, parseTarget, planAll } from './plan.ts';
 import { detectEngine } from '../../output/rewrite/engines.ts';
@@ -94,7 +94,7 @@ export interface MigrateResult extends Warned {
   fixes: string[];
   /** Obstacles that a forced migration left. */
   remaining: string[];
-  /** Remarks, such as what was not verified. */
+  /** Remarks on the plan. */
   notes: string[];
   /** Duration of the work. */
   tookMs: number;
@@ -105,6 +105,20 @@ export async function migrate(
   dataDir: string,
   options: FilledOptions,
   context: Context,
+): Promise<MigrateResult> {
+  let isCommitStarted = false;
+  try {
+    return await run(dataDir, options, context, () => (isCommitStarted = true));
+  } catch (error) {
+    throw isCommitStarted ? withVersionDoubt(error, options.targetVersion) : error;
+  }
+}
+
+async function run(
+  dataDir: string,
+  options: FilledOptions,
+  context: Context,
+  onCommit: Job['onCommit'],
 ): Promise<MigrateResult> {
   const { walDir, dryRun = false } = options;
   const target = parseTarget(options.targetVersion);
@@ -146,9 +160,10 @@ export async function migrate(
     warnings: [],
     tookMs: 0,
   };
-  if (isUpToDate && !existsSync(paths.walDir))
+  if (isUpToDate && !existsSync(paths.walDir)) {
+    await assertCopyable(paths.database, pacer);
     result.warnings.push(`there is no WAL at ${paths.walDir}: only the database was checked`);
-  else await migrateMember({ paths, schema, from, target, result, pacer }, options, context);
+  } else await migrateMember({ paths, schema, from, target, result, pacer, onCommit }, options, context);
   return { ...result, tookMs: Math.round(performance.now() - began) };
 }
 
@@ -183,6 +198,8 @@ interface Job {
   target: MinorVersion;
   result: MigrateResult;
   pacer: Pacer;
+  /** Is called before the first write that can change the member's version. */
+  onCommit: () => void;
 }
 
 async function migrateMember(job: Job, options: FilledOptions, context: Context): Promise<void> {
@@ -191,8 +208,7 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
   const dataDir = result.path;
   const { wal, isComplete } = await scanOnce(paths.walDir, pacer);
   const state = buildMemberState(schema, wal, readUsableSnaps(paths.snapDir, context.log));
-  const mayEditInPlace = !options.dryRun && canEditInPlace(paths.database);
-  await assertMemberAgrees(job, wal, { isForced, comparesRecords: isFixing || !mayEditInPlace });
+  await assertMemberAgrees(job, wal, { isForced });
   const plan = planAll(state, wal, { from, target, isFixing, isForced, dataDir, walDir });
   if (!isForced && !isComplete) await assertWalComplete(paths.walDir, pacer);
   result.storageVersions = plan.steps;
@@ -210,12 +226,9 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
     context.log.info({ error: plan.failure.message }, 'normal migrate failed, trying with force');
   for (const obstacle of result.remaining)
     context.log.warn({ obstacle }, `etcd ${formatMinor(target)} will not start from the result`);
-  const isInPlace = mayEditInPlace && !plan.fix;
-  if (isInPlace)
-    result.notes.push(
-      `the rest of the database was not verified; to do that: ${verifyCommand(dataDir, walDir)}`,
-    );
-  else if (options.dryRun || plan.edits.size === 0) await assertCopyable(paths.database, pacer);
+  const isInPlace = !options.dryRun && !plan.fix && canEditInPlace(paths.database);
+  const isCopied = !options.dryRun && !isInPlace && plan.edits.size > 0;
+  if (!isCopied) await assertCopyable(paths.database, pacer);
   if (options.dryRun) return;
   pacer.check();
   removeLeftovers(context.disk, paths);
@@ -223,7 +236,7 @@ async function migrateMember(job: Job, options: FilledOptions, context: Context)
   if (isInPlace) {
     // With `--no-lock`, etcd can have started during the scan.
     assertNoWriter(paths.database, readFileIdentity(paths.database));
-    await editInPlace(context.disk, paths.database, plan.edits, pacer);
+    await editInPlace(context.disk, paths.database, plan.edits, job);
   } else await write(plan, job, wal, options, context);
   logDone(plan, target, context);
 }
@@ -252,13 +265,11 @@ async function assertCopyable(path: string, pacer: Pacer): Promise<void> {
 async function assertMemberAgrees(
   { paths, schema, result, pacer }: Job,
   wal: EffectiveWal,
-  { isForced, comparesRecords }: { isForced: boolean; comparesRecords: boolean },
+  { isForced }: { isForced: boolean },
 ): Promise<void> {
   using stored = openStoredRows(paths.database);
   const sink: FindingSink = isForced ? ({ message }) => result.warnings.push(message) : throwDamage;
-  const subject = { file: paths.database, rows: stored.view, schema, wal, sink, pacer };
-  if (comparesRecords) await checkAgreement(subject);
-  else checkPlacement(subject);
+  await checkAgreement({ file: paths.database, rows: stored.view, schema, wal, sink, pacer });
 }
 
 /**
@@ -316,6 +327,7 @@ async function write(
     staged.push(await detectEngine(paths.database).stageEdited(disk, paths.database, { edits, pacer, lock }));
   }
   pacer.check();
+  job.onCommit();
   await commit(staged, {
     log: context.log,
     async verify() {

@@ -17,13 +17,13 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { readFileIdentity, findWriterPids } from '../../../src/base/fs/open-file-holders.ts';
 import { MemorySource } from '../../../src/base/fs/source.ts';
-import { CorruptError } from '../../../src/errors.ts';
+import { CorruptError, ToolError } from '../../../src/errors.ts';
 import { BoltFile } from '../../../src/format/bolt/file.ts';
 import { readMetas } from '../../../src/format/bolt/meta.ts';
 import { plainContext } from '../../../src/context.ts';
 import { readDatabaseSchema } from '../../../src/datadir/schema-reader.ts';
 import { migrate } from '../../../src/commands/migrate/migrate.ts';
-import { faultyDisk, hastyDisk } from '../../support/faulty-disk.ts';
+import { faultyDisk, hastyDisk, watchedDisk } from '../../support/faulty-disk.ts';
 import { appendTo, copyFixture, endOf, treeOf } from '../../support/member-copy.ts';
 import {
   databaseOf,
@@ -79,10 +79,7 @@ test('without a fix, appends a few pages to the database and writes one meta pag
   const path = databaseOf(dataDir);
   const [before, { ino }] = [readFileSync(path), statSync(path)];
   const { highWaterMark, pageSize, page } = readMetas(new MemorySource(before)).live;
-  const { notes } = await run(dataDir, '3.7');
-  assert.deepEqual(notes, [
-    `the rest of the database was not verified; to do that: etcdkit verify ${dataDir}`,
-  ]);
+  await run(dataDir, '3.7');
   const after = readFileSync(path);
   assert.equal(statSync(path).ino, ino);
   assert.ok(readMetas(new MemorySource(after)).live.highWaterMark <= highWaterMark + 3);
@@ -100,6 +97,36 @@ test('leaves a second hard link of the database unchanged', async (t) => {
   assert.ok(readFileSync(link).equals(before));
 });
 
+for (const [to, fixClusterVersion] of [
+  ['3.7', false],
+  ['3.5', true],
+] as const) {
+  test(`every failure that leaves version ${to} says that the version may have changed`, async (t) => {
+    const doubts = new Set<boolean>();
+    for (let first = 1, hasFailed = true; hasFailed; first++) {
+      const dataDir = copyFixture(scratch(t), '3.6');
+      hasFailed = false;
+      const disk = watchedDisk(
+        ({ number, path }, perform) => {
+          const result = number <= first ? perform() : undefined;
+          if (number < first) return result!;
+          hasFailed = true;
+          throw new ToolError('io.failed', `cannot write ${path}`);
+        },
+        { disk: hastyDisk() },
+      );
+      const options = { targetVersion: to, fixClusterVersion, timeout: 0 };
+      await migrate(dataDir, options, plainContext({ disk })).catch(({ message }: Error) => {
+        const isDoubted = message.endsWith(`may have changed to ${to}`);
+        doubts.add(isDoubted);
+        if (!isDoubted)
+          assert.equal(readDatabaseSchema(databaseOf(dataDir)).storageVersion, '3.6.0', message);
+      });
+    }
+    assert.equal(doubts.size, 2);
+  });
+}
+
 test('demands two valid meta pages', async (t) => {
   for (const page of [0, 1]) {
     const dataDir = copyFixture(scratch(t), '3.6');
@@ -111,7 +138,7 @@ test('demands two valid meta pages', async (t) => {
   }
 });
 
-test('refuses damage in a page of the last commit, and in no other page of the records', async (t) => {
+test('refuses damage in any page of the records, also outside the last commit', async (t) => {
   const member = await SimulatedMember.start(t);
   const pagesAfterPuts = async (count: number): Promise<{ database: Buffer; ids: number[] }> => {
     for (let i = 0; i < count; i++) member.apply(swap(`key${member.revision}`, 'v'.repeat(900), 0));
@@ -130,14 +157,13 @@ test('refuses damage in a page of the last commit, and in no other page of the r
     const dataDir = await member.directory({ database: damaged });
     const isShared = older.ids.includes(id);
     outcomes.add(isShared);
-    if (isShared) await run(dataDir, '3.7');
-    else await assert.rejects(run(dataDir, '3.7', { force: true }), { code: 'bolt.page.id' });
-    assert.equal(readFileSync(databaseOf(dataDir)).equals(damaged), !isShared);
+    await assert.rejects(run(dataDir, '3.7', { force: true }), { code: 'bolt.page.id' });
+    assert.ok(readFileSync(databaseOf(dataDir)).equals(damaged));
   }
   assert.equal(outcomes.size, 2);
 });
 
-test('only a dry run and a fix read the records', async (t) => {
+test('every kind of run reads the records', async (t) => {
   const dataDir = copyFixture(scratch(t), '3.6');
   const path = databaseOf(dataDir);
   const bytes = readFileSync(path);
@@ -145,7 +171,7 @@ test('only a dry run and a fix read the records', async (t) => {
   writeFileSync(path, bytes.fill(0, leaf, leaf + 4096));
   await assert.rejects(run(dataDir, '3.7', { dryRun: true }), CorruptError);
   await assert.rejects(run(dataDir, '3.5', { fixClusterVersion: true }), CorruptError);
-  assert.deepEqual((await run(dataDir, '3.7')).storageVersions, ['3.7.0']);
+  for (const to of ['3.6', '3.7'] as const) await assert.rejects(run(dataDir, to), CorruptError);
 });
 
 test('rolls back a transaction that does not read back', async (t) => {

@@ -148,7 +148,15 @@ failureTests('migrate', [
   failure('a WAL that ends before the database', UP, 3, 'log.', (folder) =>
     folder.change(SEGMENT, (bytes) => bytes.fill(0, 2160)),
   ),
-  failure('a value that differs from the WAL', FIX, 3, 'agreement.', changing(DATABASE, changeValue)),
+  ...[UP, FIX].map((line) =>
+    failure(
+      `a value that differs from the WAL, in ${line}`,
+      line,
+      3,
+      'agreement.',
+      changing(DATABASE, changeValue),
+    ),
+  ),
   ...['val5', '"Root"', 'storageVersion3.7.0'].map((text) =>
     failure(`a disk that changes ${text}`, text.endsWith('0') ? UP : FIX, 3, '', (folder) => {
       linkSync(folder.path(DATABASE), folder.path('link.db'));
