@@ -9,7 +9,7 @@ import { rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Disk, realDisk } from '../base/fs/disk.ts';
 import { openFile, readAt, type Source } from '../base/fs/source.ts';
-import { makeTemporaryDirectory } from '../base/fs/temporary-directory.ts';
+import { TemporaryDirectory } from '../base/fs/temporary-directory.ts';
 import { CorruptError, type FindingSink } from '../errors.ts';
 import { BoltFile } from '../format/bolt/file.ts';
 import { FIRST_DATA_PAGE } from '../format/bolt/layout.ts';
@@ -43,27 +43,39 @@ export async function openConsistentCopy(
   path: string,
   options: CopyOptions = {},
 ): Promise<Database | undefined> {
-  const attempt = (): Database | undefined | typeof CHANGED =>
-    statSync(path).size > SIZE_MAX ? undefined : copyOnce(path, options);
-  const copy = await retryIfChanged(attempt, { tries: TRIES, signal: options.signal });
-  return copy === CHANGED ? undefined : copy;
+  const directory = new TemporaryDirectory('copy');
+  const target = join(directory.path, 'db');
+  try {
+    const isWritten = await writeConsistentCopy(path, { ...options, target });
+    return isWritten ? openDatabase(target, options.report, path) : undefined;
+  } finally {
+    directory.remove();
+  }
 }
 
-function copyOnce(path: string, { report, disk = realDisk() }: CopyOptions): Database | typeof CHANGED {
-  const directory = makeTemporaryDirectory('copy');
-  const copy = join(directory, 'db');
+/** Creates the file `target`. Returns false, and leaves no file, if the database is too large or changes too fast. */
+export async function writeConsistentCopy(
+  path: string,
+  { target, signal, disk = realDisk() }: CopyOptions & { target: string },
+): Promise<boolean> {
+  const attempt = (): boolean | typeof CHANGED => {
+    if (statSync(path).size > SIZE_MAX) return false;
+    if (copyOnce(path, { target, disk })) return true;
+    rmSync(target);
+    return CHANGED;
+  };
+  return (await retryIfChanged(attempt, { tries: TRIES, signal })) === true;
+}
+
+/** Returns false if the copy has missed a commit. */
+function copyOnce(path: string, { target, disk }: { target: string; disk: Disk }): boolean {
+  const fd = disk.create(target, FILE_MODE);
   try {
-    const fd = disk.create(copy, FILE_MODE);
-    try {
-      const sizeBytes = copyFollowingCommits(path, (bytes, offset) => disk.write(fd, bytes, offset));
-      if (sizeBytes === undefined) return CHANGED;
-      disk.truncate(fd, sizeBytes);
-    } finally {
-      disk.close(fd);
-    }
-    return openDatabase(copy, report, path);
+    const sizeBytes = copyFollowingCommits(path, (bytes, offset) => disk.write(fd, bytes, offset));
+    if (sizeBytes !== undefined) disk.truncate(fd, sizeBytes);
+    return sizeBytes !== undefined;
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    disk.close(fd);
   }
 }
 

@@ -2,7 +2,7 @@
 import { SUPPORTED_VERSIONS } from '../../store/versions.ts';
 import type { Flags } from '../../ui/flags.ts';
 import { defineOperation } from '../../ui/operation.ts';
-import { HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
+import { CONNECTION_FLAGS, HOST_FLAGS, SHARED_FLAGS } from '../../ui/shared-flags.ts';
 import { upgradeText } from './print.ts';
 
 const FLAGS = {
@@ -27,8 +27,11 @@ const FLAGS = {
     kind: 'integer',
     text: 'Assume this learner limit (default: from the settings, or 1)',
   },
+  ...CONNECTION_FLAGS,
   verbose: SHARED_FLAGS.verbose,
 } as const satisfies Flags;
+
+const STATUSES = { ready: 'good', 'not-ready': 'damage', unchecked: 'failed' } as const;
 
 export const upgradeCheckCommand = defineOperation({
   name: 'upgrade check',
@@ -37,7 +40,8 @@ export const upgradeCheckCommand = defineOperation({
     'Applies to upgrades and downgrades. Checks the versions in the database, .snap files and WAL, v2 data and requests, membership, alarms and size.',
     "It also checks the flags and variables of this host's etcd if that uses the directory, or else the settings in --config-file. Without an argument, it checks the etcd of this host.",
     'Nothing is locked or changed, so the member may be running. Run it on every member of the cluster.',
-    'Exits with 3 if the server would fail (FATAL), or would lose data, misread it or refuse writes (LOSSY).',
+    "The pages of a running member are checked in a copy in TMPDIR. If the database is too large or too busy for that, a backup is fetched from that member, with the host's settings or --endpoints.",
+    'Exits with 3 if the server would fail (FATAL), or would lose data, misread it or refuse writes (LOSSY). Exits with 1 if the pages could not be checked (UNCHECKED).',
   ],
   operands: { usage: '[dir|file]', min: 0, max: 1, upstream: 'own' },
   flags: FLAGS,
@@ -50,7 +54,7 @@ export const upgradeCheckCommand = defineOperation({
   load: async () => (await import('./upgrade-check.ts')).upgradeCheck,
   inputs: ({ operands }) => [operands[0]],
   text: (result, { flags }) => upgradeText(result, { isVerbose: flags.verbose }),
-  status: ({ verdict }) => (verdict === 'ready' ? 'good' : 'damage'),
+  status: ({ verdict }) => STATUSES[verdict],
 });
 
 /**

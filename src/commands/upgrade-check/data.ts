@@ -6,26 +6,42 @@ import { verify } from '../../check/verify.ts';
 import { type ErrorCode, type Finding, ToolError } from '../../errors.ts';
 import { parseId } from '../../format/ids.ts';
 import type { AlarmMember } from '../../format/proto/rpcpb.ts';
+import { changedWhileRead } from '../../store/database.ts';
 import type { Context } from '../../context.ts';
 import type { UpgradeInput } from './input.ts';
+import { type MemberAccess, verifyRunning } from './running.ts';
 
 /** Codes of the findings that the caller judges for the target version. */
 const JUDGED_BY_TARGET: readonly ErrorCode[] = ['log.start', 'schema.version'];
 
-/**
- * Verifies the data and summarizes any damage in a single finding. A running member is not verified, because its files
- * keep changing. Throws if a file cannot be read.
- */
-export async function judgeData(
-  { input, isRunning, member }: UpgradeInput,
-  { signal, progress }: Context,
-): Promise<{
-  isChecked: boolean;
+interface DataVerdict {
+  /** One finding that summarizes the damage, or none. */
   findings: Finding[];
+  /** A note with the reason why the data was not checked. */
+  unchecked?: Finding;
   starts?: VerifyReport['starts'];
   alarms?: AlarmMember[];
-}> {
-  if (isRunning) return { isChecked: false, findings: [] };
+}
+
+/** Verifies the data. Throws if a file of a stopped member cannot be read. */
+export async function judgeData(
+  read: UpgradeInput,
+  access: MemberAccess,
+  context: Context,
+): Promise<DataVerdict> {
+  if (!read.isRunning) return await judgeStopped(read, context);
+  try {
+    return { findings: summarize(await verifyRunning(read, access, context)) };
+  } catch (error) {
+    if (!(error instanceof ToolError) || error.code === 'interrupted') throw error;
+    return leftUnchecked(error);
+  }
+}
+
+async function judgeStopped(
+  { input, member }: UpgradeInput,
+  { signal, progress }: Context,
+): Promise<DataVerdict> {
   const report = await verify(input.memberDir ?? input.database, {
     walDir: input.walDir,
     databaseCopy: input.database,
@@ -33,15 +49,27 @@ export async function judgeData(
     progress: progress?.('checking the data'),
   });
   assertAccessible(report);
+  if (report.verdict === 'CHANGED WHILE READ')
+    return leftUnchecked(changedWhileRead({ source: { name: input.database } }));
   const isWalReported = member instanceof ToolError;
-  const [first, ...rest] = report.findings.filter(
-    ({ severity, layer, code }) =>
-      severity !== 'note' && !JUDGED_BY_TARGET.includes(code) && !(isWalReported && layer === 'WAL'),
-  );
-  const { verdict, starts } = report;
+  const findings = summarize(report.findings.filter(({ layer }) => !(isWalReported && layer === 'WAL')));
+  if (findings.length > 0) return { findings };
   const alarms = report.alarms.map(({ memberId, alarm }) => ({ memberId: parseId(memberId)!, alarm }));
-  if (!first) return { isChecked: verdict !== 'CHANGED WHILE READ', findings: [], starts, alarms };
+  return { findings, starts: report.starts, alarms };
+}
+
+function leftUnchecked({ code, message, hint = 'stop etcd, and check again' }: ToolError): DataVerdict {
+  return {
+    findings: [],
+    unchecked: { code, severity: 'note', where: {}, message: `the pages were not checked: ${message}`, hint },
+  };
+}
+
+function summarize(findings: readonly Finding[]): Finding[] {
+  const [first, ...rest] = findings.filter(
+    ({ severity, code }) => severity !== 'note' && !JUDGED_BY_TARGET.includes(code),
+  );
+  if (!first) return [];
   const { code, severity, where, message } = first;
-  const others = andMore(rest.length, 'finding');
-  return { isChecked: true, findings: [{ code, severity, where, message: `${message}${others}` }] };
+  return [{ code, severity, where, message: `${message}${andMore(rest.length, 'finding')}` }];
 }

@@ -4,9 +4,11 @@ import { findingLines } from '../../ui/print/findings.ts';
 import { headLine, labeledLine, stepLines, wrapped } from '../../ui/print/text.ts';
 import type { UpgradeCheckResult } from './upgrade-check.ts';
 
+const VERDICTS = { ready: 'READY', 'not-ready': 'NOT READY', unchecked: 'UNCHECKED' } as const;
+
 export function upgradeText(result: UpgradeCheckResult, { isVerbose }: { isVerbose: boolean }): string {
   const { path, to, findings, checked, notChecked } = result;
-  const verdict = result.verdict === 'ready' ? 'READY' : 'NOT READY';
+  const verdict = VERDICTS[result.verdict];
   let text = headLine(path, `${verdict} for etcd ${to}`) + labeledLine('input', describeInput(result));
   for (const [at, finding] of findings.entries()) {
     // If consecutive findings have the same hint, the hint is printed only after the last of them.

@@ -21,6 +21,7 @@ import { type Obstacle, obstaclesAsIs, obstaclesInDatabase } from '../../datadir
 import { isProvisional, parseVersion, type Version, VERSIONS } from '../../store/versions.ts';
 import { describeLostFlags } from '../../host/settings/known-flags.ts';
 import { readUpgradeSubject } from '../../host/upgrade-subject.ts';
+import type { ConnectionOptions } from '../../ui/connection-flags.ts';
 import { flagText } from '../../ui/flags.ts';
 import { type HostOptions, readHostOptions } from '../../ui/host-flags.ts';
 import type { RunOptions, Warned } from '../../ui/options.ts';
@@ -29,10 +30,11 @@ import { adviceOn, type Situation } from './advice.ts';
 import { judgeData } from './data.ts';
 import { readUpgradeInput, type UpgradeInput } from './input.ts';
 import { judgeOlder, judgeOrder } from './order.ts';
+import type { MemberAccess } from './running.ts';
 import { judgeState } from './state.ts';
 
-/** The options of `upgradeCheck`. */
-export interface UpgradeCheckOptions extends RunOptions, HostOptions {
+/** The options of `upgradeCheck`. It connects only to a running member whose database cannot be copied. */
+export interface UpgradeCheckOptions extends RunOptions, HostOptions, ConnectionOptions {
   /** The etcd version that is to start. */
   targetVersion: Version;
   /** WAL directory, if it is outside the data directory. */
@@ -56,14 +58,19 @@ export interface TargetServer {
   learnersMax: number;
   /** The release that the member runs, such as `3.6.5`, if it is known. */
   release?: string | undefined;
+  /** The way to the member, if it is running. */
+  access?: MemberAccess;
 }
 
 /** The result of `upgradeCheck`. */
 export interface UpgradeCheckResult extends Warned {
   /** The input as it was given, or the data directory of this host's etcd. */
   path: string;
-  /** `ready`: the version can start and work as before. `not-ready`: a finding is more than a note. */
-  verdict: 'ready' | 'not-ready';
+  /**
+   * `ready`: the version can start and work as before. `not-ready`: a finding is more than a note. `unchecked`: no
+   * obstacle was found, but the pages could not be checked.
+   */
+  verdict: 'ready' | 'not-ready' | 'unchecked';
   /** The kind of input. */
   kind: InputKind;
   /** Whether a running etcd has locked the database. */
@@ -109,6 +116,7 @@ export async function upgradeCheck(
   const server = {
     to,
     release,
+    access: options,
     walDir: options.walDir ?? walDir,
     quotaBytes: options.quotaBackendBytes ?? config?.quotaBytes ?? 0,
     learnersMax: options.maxLearners ?? config?.learnersMax ?? 1,
@@ -118,8 +126,9 @@ export async function upgradeCheck(
     const findings = [...result.findings, ...config.findings.map(findingJson)];
     return {
       ...result,
-      verdict: judgeFindings(findings),
+      verdict: findings.some(countsAsDamage) ? 'not-ready' : result.verdict,
       findings,
+      warnings: [...result.warnings, ...listWarnings(config.findings)],
       checked: [...result.checked, 'settings'],
     };
   }
@@ -128,8 +137,10 @@ export async function upgradeCheck(
   return { ...result, notChecked: [...result.notChecked, `settings (${flagText('config-file')}${flags})`] };
 }
 
-function judgeFindings(findings: readonly Pick<Finding, 'severity'>[]): UpgradeCheckResult['verdict'] {
-  return findings.some(countsAsDamage) ? 'not-ready' : 'ready';
+function listWarnings(findings: readonly Finding[]): string[] {
+  return findings
+    .filter(({ severity, hint }) => severity !== 'note' || hint !== undefined)
+    .map(({ message }) => message);
 }
 
 const levelObstacle = (path: string): Finding => ({
@@ -143,7 +154,7 @@ const levelObstacle = (path: string): Finding => ({
 /** Checks the files alone. */
 export async function checkUpgrade(
   given: string,
-  { to, walDir, quotaBytes: quota, learnersMax, release }: TargetServer,
+  { to, walDir, quotaBytes: quota, learnersMax, release, access = {} }: TargetServer,
   context: Context,
 ): Promise<UpgradeCheckResult> {
   using opened = await openInput(given, { walDir }, context);
@@ -153,7 +164,7 @@ export async function checkUpgrade(
   const report = (finding: Finding): void =>
     void damage.push({ hint: sh`etcdkit verify ${argument(path)}`, ...finding });
   const read = await readUpgradeInput(opened, report);
-  const data = await judgeData(read, context);
+  const data = await judgeData(read, access, context);
   const isSchemaRead = [...damage, ...data.findings].every(
     ({ severity, where }) => severity === 'note' || (where.bucket ?? 'key') === 'key',
   );
@@ -189,9 +200,11 @@ export async function checkUpgrade(
   // The remedies for the obstacles refuse damaged data.
   const isDamaged = faults.some((fault) => countsAsDamage(fault) && fault.code !== 'upgrade.engine');
   const findings = [...faults, ...(isDamaged ? obstacles.map(withoutHint) : obstacles)];
+  if (data.unchecked) findings.push(data.unchecked);
+  const verdictWithoutObstacle = data.unchecked ? 'unchecked' : 'ready';
   return {
     path,
-    verdict: judgeFindings(findings),
+    verdict: findings.some(countsAsDamage) ? 'not-ready' : verdictWithoutObstacle,
     kind: input.kind,
     running: isRunning,
     from: from ?? null,
@@ -199,12 +212,12 @@ export async function checkUpgrade(
     findings: findings.map((finding) => findingJson({ ...finding, where: { file: path, ...finding.where } })),
     checked: [
       ...(isSchemaRead ? IN_DATABASE : []),
-      ...(data.isChecked ? [DATA] : []),
+      ...(data.unchecked ? [] : [DATA]),
       ...(whole ? IN_FILES : []),
     ],
     notChecked: [
       ...(isSchemaRead ? [] : IN_DATABASE),
-      ...(data.isChecked ? [] : [DATA]),
+      ...(data.unchecked ? [DATA] : []),
       ...(whole ? [] : IN_FILES),
     ],
     clusterVersion: schema.clusterVersion ?? null,
@@ -213,9 +226,7 @@ export async function checkUpgrade(
     memberCount: memberCount ?? null,
     sizeBytes: read.sizeBytes,
     quotaBytes: quotaBytes < 0 ? null : quotaBytes,
-    warnings: findings
-      .filter(({ severity, hint }) => severity !== 'note' || hint !== undefined)
-      .map(({ message }) => message),
+    warnings: listWarnings(findings),
   };
 }
 
