@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onDispose } from '../../base/closing.ts';
 import { freeTemporaryBytes, MORE_ROOM_HINT, TemporaryDirectory } from '../../base/fs/temporary-directory.ts';
+import { DisplayNames } from '../../base/text/display-names.ts';
 import { humanizeBytes } from '../../base/text/humanize.ts';
 import { assertAccessible } from '../../check/outcome.ts';
 import type { VerifyReport } from '../../check/report.ts';
@@ -35,11 +36,9 @@ export async function verifyRunning(
     await fetchFromMember(read, target, access, context);
   const report = await verify(target, { signal, progress: progress?.('checking the data') });
   assertAccessible(report);
-  return report.findings.map((finding) => ({
-    ...finding,
-    where: { ...finding.where, file: database },
-    message: finding.message.replaceAll(target, () => database),
-  }));
+  const names = new DisplayNames();
+  names.add(target, database);
+  return names.withDisplayPaths(report.findings);
 }
 
 /** Throws unless as much space stays free as the copy takes, because the member may need the same disk or memory. */
