@@ -186,6 +186,7 @@ async function readBack(running: Run): Promise<void> {
     const found = await readBatch(client, batch);
     for (const [i, source] of batch.entries()) {
       const { index, key } = source;
+      if (plan.actions[index] === 'skip') continue;
       const live = found[i];
       if (live && isAsInSource(live, source, running.options)) report.equalCount++;
       else if (plan.actions[index] !== 'keep') {

@@ -25,6 +25,9 @@ const REVIEW_AGAIN = 'review a new preview: replace --preview-rev with --dry-run
 
 export const isWrite = (action: KeyAction): boolean => action === 'create' || action === 'overwrite';
 
+/** Returns whether the key may differ from the input after a complete restore. The preview names each such key. */
+const isLeftAlone = (action: KeyAction): boolean => action === 'keep' || action === 'skip';
+
 export function nameKey(bytes: Uint8Array): NamedKey {
   const key = Buffer.from(bytes);
   return { key: key.toString(), keyBase64: key.toString('base64') };
@@ -51,6 +54,7 @@ export async function makePlan(
     keepCount: 0,
     conflictCount: 0,
     sameCount: 0,
+    skipCount: 0,
     extraCount: counted?.count ?? null,
     leasedCount: 0,
     kubernetesCount: 0,
@@ -68,7 +72,7 @@ export async function makePlan(
       plan.seenRevisions.push(found[i]?.modRevision ?? 0);
       if (counted && (found[i]?.createRevision ?? Infinity) <= counted.revision) preview.extraCount!--;
       const isExample = preview[`${action}Count`]++ < EXAMPLES_MAX && action !== 'same';
-      if (isExample || action === 'keep') preview.previewedKeys.push({ ...nameKey(item.key), action });
+      if (isExample || isLeftAlone(action)) preview.previewedKeys.push({ ...nameKey(item.key), action });
       if (!isWrite(action)) continue;
       plan.sizeBytes += item.value.length;
       if (item.lease !== 0n) preview.leasedCount++;
@@ -123,11 +127,20 @@ export function isAsInSource(
   return compareBytes(live.value, source.value) === 0 && (live.lease === 0n ? !mustExpire : mayExpire);
 }
 
+/**
+ * Returns whether a key has the form `NAME/LEASE-ID` with its own lease, as in etcd v3.6 client/v3/concurrency. No client
+ * would release a restored one, so it would block the others.
+ */
+function isContenderKey({ key, lease }: SourceKey): boolean {
+  return lease !== 0n && latin1(key).endsWith(`/${BigInt.asIntN(64, lease).toString(16)}`);
+}
+
 function actionFor(
   source: SourceKey,
   { live, hasExisted }: { live: KeyValue | undefined; hasExisted: boolean },
   { if: guard = 'absent', leases, previewRev = Infinity }: GuardOptions,
 ): KeyAction {
+  if (isContenderKey(source)) return 'skip';
   if (!live) return hasExisted ? 'conflict' : 'create';
   if (isAsInSource(live, source, { leases })) return 'same';
   if (guard === 'absent') return live.createRevision > previewRev ? 'conflict' : 'keep';

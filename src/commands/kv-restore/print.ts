@@ -26,15 +26,21 @@ const MISS_REASONS: Readonly<Record<MissReason, readonly [label: string, text: s
   lost: ['lost', 'written, but the cluster has an older state'],
 };
 
-const keyLine = ({ keyBase64 }: NamedKey): string =>
-  dataLine('', `  ${showBytes(Buffer.from(keyBase64, 'base64'))}`);
+const showKey = ({ keyBase64 }: NamedKey): string => showBytes(Buffer.from(keyBase64, 'base64'));
+const keyLine = (key: NamedKey): string => dataLine('', `  ${showKey(key)}`);
 
 const describeBypass = (objectCount: number): string =>
   `writing ${plural(objectCount, 'Kubernetes object')} directly bypasses the checks of UIDs and owners`;
 
 /** Returns the parts of a preview that ask for attention. */
-export function listPreviewWarnings({ keepCount, kubernetesCount }: KvRestorePreview): string[] {
+export function listPreviewWarnings({
+  keepCount,
+  kubernetesCount,
+  previewedKeys,
+}: KvRestorePreview): string[] {
+  const skipped = previewedKeys.filter(({ action }) => action === 'skip');
   return [
+    ...skipped.map((key) => `${showKey(key)} is skipped, because it belongs to a lock or an election`),
     ...(keepCount > 0 ? [`the cluster keeps its own value of ${plural(keepCount, 'key')}`] : []),
     ...(kubernetesCount > 0 ? [describeBypass(kubernetesCount)] : []),
   ];
@@ -48,6 +54,7 @@ export function previewText(preview: KvRestorePreview): string {
     keep: `different in the cluster; ${flagText('if')} unchanged overwrites`,
     conflict: 'changed or deleted since the reviewed preview',
     same: 'equal in the cluster',
+    skip: 'of a lock or an election, which no client would release',
   };
   const endpoints = preview.endpoints.join(',');
   let text = wrapped(

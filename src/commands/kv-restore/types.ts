@@ -32,9 +32,9 @@ export interface KvRestoreOptions extends RunOptions, ConnectionOptions, Optiona
 
 /**
  * The action for one key. `same`: the cluster has this value. `keep`: the condition `absent` protects the live key.
- * `conflict`: the key has changed since the reviewed preview.
+ * `conflict`: the key has changed since the reviewed preview. `skip`: the key belongs to a lock or an election.
  */
-export type KeyAction = 'create' | 'overwrite' | 'keep' | 'conflict' | 'same';
+export type KeyAction = 'create' | 'overwrite' | 'keep' | 'conflict' | 'same' | 'skip';
 
 /**
  * The reason why a key does not have its value. `conflict`: another client changed it, and this run did not write it.
@@ -83,6 +83,8 @@ export interface KvRestorePreview {
   conflictCount: number;
   /** Number of keys that are equal in the cluster. */
   sameCount: number;
+  /** Number of keys of locks and elections, which are never written. */
+  skipCount: number;
   /**
    * Number of live keys under the prefix that the input lacks. They are left as they are. Null without `prefix`, or if
    * the user may not read the whole range.
@@ -92,7 +94,7 @@ export interface KvRestorePreview {
   leasedCount: number;
   /** Number of keys to write that are Kubernetes objects. */
   kubernetesCount: number;
-  /** Every key that is kept, and the first ten keys of each other action except `same`. */
+  /** Every key that is kept or skipped, and the first ten keys of each other action except `same`. */
   previewedKeys: PreviewedKey[];
 }
 
@@ -110,7 +112,7 @@ export interface KvRestoreResult extends KvRestorePreview, Warned {
   equalCount: number;
   /** Number of keys that a client changed or deleted after this run wrote them. */
   changedCount: number;
-  /** All other keys, except those that the preview names as kept. */
+  /** All other keys, except those that the preview names as kept or skipped. */
   missedKeys: MissedKey[];
   /** Path of the record. Null after a dry run. */
   record: string | null;

@@ -307,3 +307,18 @@ test('restores without that count if the user may not read the whole prefix', as
   const { extraCount, complete } = await keys.restore({ user: 'app:pw' });
   assert.deepEqual([extraCount, complete], [null, true]);
 });
+
+test('skips and names the keys of locks and elections, and restores other keys with a lease', async () => {
+  const keys = new Keys({});
+  const leases = { 'job/1f': 0x1fn, 'leader/-2': -2n, 'node/1f': 0x20n, node1f: 0x1fn, 'plain/0': 0n };
+  const records = Object.entries(leases).map(([name, lease], i) => put(i + 2, keys.prefix + name, { lease }));
+  writeFileSync(keys.backup, buildDatabase({ records }));
+  const { exitCode, stdout } = await keys.run('--leases=recreate', '--quiet');
+  assert.equal(exitCode, 0);
+  assert.match(stdout, /skip +2 keys, of a lock or an election.*\s+"\d+\/job\/1f"\s+"\d+\/leader\/-2"\n/);
+  assert.match(stdout, /read back +3 keys: 3 equal\n/);
+  assert.deepEqual(Object.keys(await keys.live()), ['node/1f', 'node1f', 'plain/0']);
+  const { warnings, skipCount, writtenCount } = await keys.restore({ if: 'any', leases: 'recreate' });
+  assert.deepEqual([skipCount, writtenCount], [2, 0]);
+  assert.match(warnings.join(), /job\/1f is skipped.*leader\/-2 is skipped/);
+});
