@@ -3,6 +3,7 @@
  * client/v3/concurrency, so contenders of both clients exclude each other. Unlike a call to the Lock service, a
  * contender keeps its place in the queue when a member fails.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { prefixEnd } from '../base/bytes/order.ts';
 import { ToolError } from '../errors.ts';
 import type { RangeResponse } from '../format/proto/kvpb.ts';
@@ -14,6 +15,7 @@ import { WatchCanceledError } from './watch.ts';
 
 const OLDEST = { sortTarget: SORT_TARGET.create, sortOrder: SORT_ORDER.ascend, limit: 1n };
 const NEWEST = { ...OLDEST, sortOrder: SORT_ORDER.descend };
+const WATCH_RETRY_MS = 500;
 
 interface Range {
   key: Uint8Array;
@@ -87,6 +89,30 @@ export class Contender {
     } catch (error) {
       signal.throwIfAborted();
       throw error;
+    }
+  }
+
+  /** Returns whether the contender's key still exists. */
+  async hasKey(): Promise<boolean> {
+    return (await this.#client.call('Range', { key: this.key })).kvs.length > 0;
+  }
+
+  /** Resolves if the key is deleted or the lease can no longer be renewed. Call it after {@link win}. */
+  untilLost(): Promise<void> {
+    return Promise.race([this.expired, new Promise<void>((resolve) => void this.#watchKey(resolve))]);
+  }
+
+  async #watchKey(onDeleted: () => void): Promise<void> {
+    const { signal } = this.#renewals;
+    while (!signal.aborted) {
+      try {
+        const own = await this.#client.call('Range', { key: this.key }, { signal, timeoutMs: Infinity });
+        if (own.kvs.length === 0) return onDeleted();
+        for await (const _ of updatesOf(this.#client, own, signal));
+      } catch {
+        // A failed read says nothing about the key. If the cluster stays unreachable, the lease expires.
+        await sleep(WATCH_RETRY_MS, undefined, { signal }).catch(() => {});
+      }
     }
   }
 

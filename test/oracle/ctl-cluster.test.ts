@@ -211,14 +211,14 @@ async function checkLocks(site: Site): Promise<void> {
   }
   const holders = [
     ...TOOLS.map((tool) => site.start(tool, `lock ${tool} --ttl 5`)),
-    site.start('ctl', ['lock', 'job', '--ttl=5', '--', 'sh', '-c', 'echo $ETCD_LOCK_KEY $$; exec sleep 100']),
+    site.start('ctl', ['lock', 'job', '--ttl=5', '--', 'sh', '-c', 'echo $ETCD_LOCK_KEY; exec sleep 100']),
   ];
   for (const holder of holders) {
     await holder.printed(/\/\w+\s/);
     await site.client.call('LeaseRevoke', { id: BigInt(`0x${/\/(\w+)/.exec(holder.stdout())![1]}`) });
   }
-  await holders[2]!.printed(/sh no longer holds the lock/);
-  process.kill(Number(/ (\d+)/.exec(holders[2]!.stdout())![1]));
+  const ended = await holders[2]!.result;
+  assert.deepEqual([ended.code, ended.error], [1, 'Error: the lock was lost, so sh was ended']);
   for (const { result } of holders.slice(0, 2)) {
     const { code, error } = await result;
     assert.deepEqual([code, error], [1, 'Error: session expired']);

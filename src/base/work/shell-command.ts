@@ -3,13 +3,11 @@
  * stderr and the terminal, so it can ask for a passphrase. Its failure is thrown as `bundle.command`.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ToolError } from '../../errors.ts';
+import { stopProcessTree } from './process-tree.ts';
 
-/** Time between SIGTERM and SIGKILL. */
-const STOP_MS = 2000;
 /** Time to wait for the command's stdin to close after it exits. Its background processes may keep stdin open. */
 const CLOSE_MS = 1000;
 
@@ -62,45 +60,7 @@ class RunningCommand {
    * because the command would then store a partial bundle as if it were complete.
    */
   async stop(): Promise<void> {
-    const { pid, exitCode, signalCode } = this.child;
-    // Do not signal a process that has exited, because its pid may have been reused.
-    if (pid === undefined || exitCode !== null || signalCode !== null) return;
-    const pids = haltTree(pid);
-    for (const target of pids) for (const signal of ['SIGTERM', 'SIGCONT'] as const) kill(target, signal);
-    const timer = setTimeout(() => pids.forEach((target) => kill(target, 'SIGKILL')), STOP_MS);
-    await this.problem;
-    clearTimeout(timer);
-  }
-}
-
-function kill(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // The process has already exited.
-  }
-}
-
-/** Sends SIGSTOP to a process and its descendants, so that they cannot fork, and returns their pids. */
-function haltTree(root: number): Set<number> {
-  const halted = new Set<number>();
-  const waiting = [root];
-  for (let pid = waiting.pop(); pid !== undefined; pid = waiting.pop()) {
-    if (halted.has(pid)) continue;
-    kill(pid, 'SIGSTOP');
-    halted.add(pid);
-    waiting.push(...listChildPids(pid));
-  }
-  return halted;
-}
-
-/** Returns the pids of the children of a process. Returns an empty list on systems other than Linux. */
-function listChildPids(pid: number): number[] {
-  try {
-    const text = readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').trim();
-    return text === '' ? [] : text.split(' ').map(Number);
-  } catch {
-    return [];
+    await stopProcessTree(this.child);
   }
 }
 

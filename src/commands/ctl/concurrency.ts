@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { decodeString, encodeString } from '../../base/text/go-text.ts';
+import { stopProcessTree } from '../../base/work/process-tree.ts';
 import type { Contender } from '../../client/concurrency.ts';
 import { type RangeResponse, rangeResponse } from '../../format/proto/kvpb.ts';
 import { RpcError } from '../../rpc/status.ts';
@@ -71,10 +72,13 @@ async function untilSignal(display: Display, own: RangeResponse, { ended }: Cont
   if (!(ended.reason instanceof RpcError)) throw ended.reason;
 }
 
-/** Runs a command to its end. Throws an error with the command's exit code if it fails. */
+/**
+ * Runs a command. Throws an error with the command's exit code if it fails. If the lock is lost, ends the command and
+ * throws; under the name `etcdctl`, it only warns.
+ */
 async function runLocked(
   [file, ...args]: readonly string[],
-  environment: CtlCall['environment'],
+  { environment, program }: Pick<CtlCall, 'environment' | 'program'>,
   own: RangeResponse,
   contender: Contender,
 ): Promise<void> {
@@ -83,14 +87,26 @@ async function runLocked(
     ETCD_LOCK_KEY: decodeString(contender.key),
     ETCD_LOCK_REV: String(own.header!.revision),
   };
-  void contender.expired.then(() =>
-    writeError(`Warning: the session expired, so ${file} no longer holds the lock\n`),
-  );
   const child = spawn(file!, args, { env, stdio: ['ignore', 'inherit', 'inherit'] });
-  const [code, signal] = (await once(child, 'exit').catch((error: Error) => {
+  const exited = once(child, 'exit').catch((error: Error) => {
     throw new CtlError('failed', `cannot run ${file}: ${error.message}`);
-  })) as [number | null, string | null];
-  if (code === 0) return;
+  }) as Promise<[number | null, string | null]>;
+  const isGuarded = program !== 'etcdctl';
+  if (!isGuarded) {
+    void contender.expired.then(() =>
+      writeError(`Warning: the session expired, so ${file} no longer holds the lock\n`),
+    );
+  } else if ((await Promise.race([exited, contender.untilLost()])) === undefined) {
+    await stopProcessTree(child);
+    throw new CtlError('failed', `the lock was lost, so ${file} was ended`);
+  }
+  const [code, signal] = await exited;
+  if (code === 0) {
+    // The command can end before the news of a loss arrives.
+    if (isGuarded && !(await contender.hasKey()))
+      throw new CtlError('failed', `the lock was lost while ${file} ran`);
+    return;
+  }
   throw Object.assign(new CtlError('failed', code === null ? `signal: ${signal}` : `exit status ${code}`), {
     exitCode: code ?? KILLED,
   });
@@ -132,7 +148,7 @@ export const CONTEST_COMMANDS: readonly CtlCommand[] = [
       const ttl = call.flags.ttl > 0 ? call.flags.ttl : SESSION_TTL;
       return whileHolding(call, { name, value: '', ttl, expired: 'session expired' }, (own, contender) =>
         command.length > 0
-          ? runLocked(command, call.environment, own, contender)
+          ? runLocked(command, call, own, contender)
           : untilSignal(call.display, own, contender),
       );
     },
