@@ -320,5 +320,5 @@ test('skips and names the keys of locks and elections, and restores other keys w
   assert.deepEqual(Object.keys(await keys.live()), ['node/1f', 'node1f', 'plain/0']);
   const { warnings, skipCount, writtenCount } = await keys.restore({ if: 'any', leases: 'recreate' });
   assert.deepEqual([skipCount, writtenCount], [2, 0]);
-  assert.match(warnings.join(), /job\/1f is skipped.*leader\/-2 is skipped/);
+  assert.match(warnings.join(), /job\/1f" is skipped.*leader\/-2" is skipped/);
 });
