@@ -32,6 +32,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'member start': ONLY_SERVICE,
   'member stop': ONLY_SERVICE,
   serve: 'is covered by server-faults.test.ts, server-power.test.ts and server-kills.test.ts',
+  'upgrade check': 'writes only a temporary copy of a running member',
 };
 
 function reachesStaging(entry: string): boolean {
