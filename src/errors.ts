@@ -271,6 +271,7 @@ export const CODES = {
   'restore.token': ['call', 'the token of k3s or RKE2 is missing, or does not belong to the backup'],
   'restore.target-exists': ['call', 'the target exists and is not empty'],
   'restore.membership': ['call', 'the cluster configuration contradicts itself'],
+  'restore.record': ['call', 'the record of the source of a restore is damaged'],
   'restore.bump': ['call', 'the hosts of a restore would not reach the same revision'],
   'restore.space': ['call', 'not enough free space for the result'],
   'defrag.failed': ['call', 'the rewritten database is not equal to the original'],

@@ -25,3 +25,12 @@ export function assertReadableVersion(
     { where: { file }, hint: 'use the etcdkit that has written it, or a later one' },
   );
 }
+
+/** Returns undefined for a text that is not JSON. The error of `JSON.parse` would quote the file. */
+export function parseStored(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    return undefined;
+  }
+}

@@ -213,6 +213,7 @@ export function originOfResult(
     changes: [...changes],
     isLossy,
     doubt,
+    isEarlier: until !== undefined,
   };
 }
 

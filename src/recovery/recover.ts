@@ -194,13 +194,14 @@ export interface Recovery extends Disposable {
   affectedKeys(): Iterable<AffectedKey>;
   /** Frees memory for `write`. `affectedKeys` must not be called afterwards. */
   releaseKeys(): void;
-  /** Whether the result is certainly the state after a committed entry. */
-  isExact: boolean;
   memberCount: number;
   /** Index of the last entry in any WAL. */
   lastIndex: number;
-  /** Writes and verifies the backup. It has an origin record only if `command` is given. */
-  write(staged: StagedFile, command: string | undefined): Promise<WrittenBackup>;
+  /** The cluster of the WALs, and the term of the result's last entry, if a WAL holds that. */
+  clusterId: bigint | undefined;
+  term: number | undefined;
+  /** Writes and verifies the backup, with `command` in its origin record. */
+  write(staged: StagedFile, command: string): Promise<WrittenBackup>;
   /** Throws `backup.changing` if an input has changed since it was opened. */
   assertUnchanged(): void;
 }
@@ -310,12 +311,11 @@ async function openOneHistory(
     };
     if (verdict === 'PARTIAL' && options.refusal) throw options.refusal(report);
     const inputBytes = recoveryInputs.sizeBytes;
+    const wals = recoveryInputs.wals.map(({ wal }) => wal);
     const write: Recovery['write'] = (staged, command) => {
       const rows = new Overlay(plan.rows);
-      if (command !== undefined) {
-        const origin = originOfResult(report, audit, { command, earlier: plan.origin });
-        rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, { ...schema, revision }));
-      }
+      const origin = originOfResult(report, audit, { command, earlier: plan.origin });
+      rows.put('meta', Buffer.from(ORIGIN_KEY), encodeOrigin(origin, { ...schema, revision }));
       return writeBackup({ open: () => viewSource(rows, inputBytes), inputBytes }, staged, context);
     };
     const assertUnchanged = (): void => recoveryInputs.assertUnchanged();
@@ -323,9 +323,10 @@ async function openOneHistory(
       report,
       rows: plan.rows,
       inputBytes,
-      isExact: audit.isExact && losses.length === 0 && audit.doubt === undefined,
       memberCount: schema.members.length,
-      lastIndex: Math.max(0, ...recoveryInputs.wals.map(({ wal }) => wal.lastIndex)),
+      lastIndex: Math.max(0, ...wals.map((wal) => wal.lastIndex)),
+      clusterId: wals[0]?.reader.metadata?.clusterId,
+      term: wals.map((wal) => wal.termAt(schema.consistentIndex ?? 0)).find((term) => term !== undefined),
       affectedKeys,
       releaseKeys: plan.releaseKeys,
       write,

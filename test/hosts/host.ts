@@ -112,6 +112,13 @@ export class Host {
     outputOf(await runScript('host.sh', ['cut', this.machine]), `power cut of ${this.name}`);
   }
 
+  /** Cuts the power, and waits until the host has booted again. */
+  async reboot(): Promise<void> {
+    await this.cutPower();
+    await this.boot();
+    await this.waitUntil('systemctl is-active multi-user.target');
+  }
+
   /** Ends the host and deletes its files, so that the next boot gives a new one. */
   async remove(): Promise<void> {
     outputOf(await runScript('host.sh', ['remove', this.machine]), `removal of ${this.name}`);

@@ -72,6 +72,12 @@ export function copyOverSsh(host: string, source: string, name: string): ShellTe
   return sh`scp -rp ${argument(local)} ${argument(`${sanitizeHost(host)}:${name}`)}`;
 }
 
+/** Returns a command that copies a tree from the host of a URL. Older versions of scp pass `source` to a shell there. */
+export function copyFromSsh(host: string, source: string, name: string): ShellText {
+  const remote = PLAIN_WORD.test(source) ? source : 'PATH';
+  return sh`scp -rp ${argument(`${sanitizeHost(host)}:${remote}`)} ${argument(name)}`;
+}
+
 /**
  * Quotes a word for a POSIX shell if necessary. Control characters are written as `printf` escapes, so that the result
  * is one line, and safe to print to a terminal. It can be an option, so {@link sh} does not accept it.

@@ -1,9 +1,14 @@
 /** `member stop` and `member start`, and the plan that they share with `member install`. */
+import { join } from 'node:path';
 import { NEED_ADVICE, NEEDS } from '../../host/doctor/gate.ts';
 import { type ClusterModel, hasLeader, nameOfMember, votersIn } from '../../host/doctor/model.ts';
-import { describeUnmanaged } from '../../host/host.ts';
+import { dataPlaceOf, describeUnmanaged } from '../../host/host.ts';
 import { listLeftovers } from '../../host/service.ts';
 import type { Context } from '../../context.ts';
+import { isDirectory } from '../../base/fs/directory.ts';
+import { findMemberDir } from '../../datadir/paths.ts';
+import { readSourceRecord, SOURCE_RECORD_NAME, type SourceRecord } from '../../datadir/source-record.ts';
+import { UsageError } from '../../errors.ts';
 import { carryOut, gateRefusal, LocalMember, refusal } from './local-member.ts';
 import type {
   MemberControlPlan,
@@ -13,6 +18,7 @@ import type {
   MemberStopOptions,
   MemberStopResult,
 } from './types.ts';
+import { compareOldData } from './old-data.ts';
 
 export function describePlan(
   member: LocalMember,
@@ -73,17 +79,34 @@ export async function isStarted(member: LocalMember): Promise<boolean> {
   return isRunning && listLeftovers(host).length === 0 && (await member.describeUnreadyApi()) === undefined;
 }
 
+const GIVE_UP = 'To give them up, go on, and add --accept-loss to any install on this host';
+
+/** Reads the record in a restored directory, or that file itself. Throws `usage` if there is none. */
+function readSource(path: string): SourceRecord {
+  const memberDir = isDirectory(path) ? findMemberDir(path) : undefined;
+  const record = readSourceRecord(memberDir === undefined ? path : join(memberDir, SOURCE_RECORD_NAME));
+  if (record) return record;
+  throw new UsageError('usage', `nothing was changed: ${path} has no record of a restore`, {
+    hint: 'name a directory NAME.etcd that restore --all-members has written',
+  });
+}
+
 /** Stops etcd until {@link memberStart}. Throws `member.refused`, `member.deadline`, and `host.` errors. */
 export function memberStop(options: MemberStopOptions, context: Context): Promise<MemberStopResult> {
   const member = new LocalMember(options, context);
   const step = describeStop(member);
   let warnings: string[] = [];
+  const source = options.restored === undefined ? undefined : readSource(options.restored);
+  const compare = (start: string): Promise<string[]> =>
+    compareOldData(dataPlaceOf(member.host), { source, refusal: { start, override: GIVE_UP } }, context);
   const plan = async (): Promise<MemberControlPlan> => {
     assertControllable(member, 'stop');
     const model = await member.look({ isQuick: true });
     const reason = NEEDS.saved(model);
     if (reason) throw gateRefusal('stop', { need: 'saved', reason });
     warnings = NEEDS.spare(model) ? ['the cluster loses its quorum'] : [];
+    // A real run compares after the stop, when no further write can come.
+    if (options.dryRun) warnings.push(...(await compare('the rescue must not go on')));
     return describePlan(member, [step], { warnings });
   };
   const run = async (): Promise<MemberControlPlan> => {
@@ -91,6 +114,7 @@ export function memberStop(options: MemberStopOptions, context: Context): Promis
     options.onStep?.(step);
     await member.stop('stop');
     await member.look({ isQuick: true });
+    warnings.push(...(await compare('this member is stopped, but the rescue must not go on')));
     return describePlan(member, [step], { warnings });
   };
   return carryOut({ lock: () => member.lock(), plan, run }, options, context);

@@ -1,9 +1,8 @@
 /** The conditions of `member install`: the restored directory, this host, the old revision, and the peers. */
 import { readdirSync, statfsSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
-import { isDirectory, isFile, isWithin, listNames, resolveLinks } from '../../base/fs/directory.ts';
-import { humanizeBytes } from '../../base/text/humanize.ts';
-import { Pacer } from '../../base/work/pacer.ts';
+import { join, resolve } from 'node:path';
+import { isFile, isWithin, resolveLinks } from '../../base/fs/directory.ts';
+import { humanizeBytes, joinWithAnd } from '../../base/text/humanize.ts';
 import { describeUnusableKeys, type KubeNeeds } from '../../check/kube-needs.ts';
 import { worstOutcome } from '../../check/outcome.ts';
 import { verify } from '../../check/verify.ts';
@@ -16,24 +15,23 @@ import { SEGMENT_SIZE } from '../../format/wal/layout.ts';
 import type { ApiServerKeys } from '../../host/api-server-files.ts';
 import { CAUSES, describeFault } from '../../host/doctor/causes.ts';
 import type { DoctorFacts } from '../../host/doctor/facts.ts';
-import { isUnusedRestore, KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import { isUnusedRestore } from '../../host/doctor/gather/nearby.ts';
 import { REFUSED_CONNECTION } from '../../host/doctor/gather/probes.ts';
 import { haveCommonUrl } from '../../host/doctor/model.ts';
 import type { DataPlace, Host } from '../../host/host.ts';
 import { findMountPoint } from '../../host/mounts.ts';
 import { Root } from '../../host/root.ts';
 import type { Context } from '../../context.ts';
-import { listUnstarted } from '../../datadir/membership.ts';
-import { readFinalCluster } from '../../datadir/reader.ts';
 import { findMemberDir, memberDatabasePath } from '../../datadir/paths.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
-import { hasMemberData, type MemberSummary, readMemberSummary } from '../../datadir/summary.ts';
+import { type MemberSummary, readMemberSummary } from '../../datadir/summary.ts';
 import { CLOCK_REVISION_MIN } from '../restore/bump.ts';
-import { readRevisionBound } from '../restore/old-revision.ts';
 import { mayHaveName } from '../restore/cluster.ts';
 import { snapshotStatus } from '../status/status.ts';
+import { readSourceRecord, SOURCE_RECORD_NAME, type SourceRecord } from '../../datadir/source-record.ts';
 import { sizeOfEarlierCopy } from './exchange.ts';
 import { refusal } from './local-member.ts';
+import { findOldData, type OldCluster, type OldData } from './old-data.ts';
 
 const RESTORE_AGAIN = 'Restore again with --all-members, and without --initial-cluster-token.';
 const ASK_DOCTOR = 'Correct that first. etcdkit doctor shows how.';
@@ -54,6 +52,8 @@ export interface RestoredDirectory {
   /** The reason why a version of etcd cannot start from it, by that version. */
   obstacles: Map<string, string | undefined>;
   kubernetes: KubeNeeds | undefined;
+  /** Absent if the release that has restored it wrote no record. */
+  source: SourceRecord | undefined;
 }
 
 const refuse = (reason: string, hint: string): RefusedError => refusal('install', reason, hint);
@@ -109,6 +109,7 @@ export async function readRestoredDirectory(
     sizeBytes,
     obstacles: new Map(report.starts.map(({ version, obstacle }) => [version, obstacle])),
     kubernetes: report.facts.kubernetes,
+    source: readSourceRecord(join(memberDir, SOURCE_RECORD_NAME)),
   };
 }
 
@@ -232,32 +233,6 @@ export function assertQuota(host: Host, { sizeBytes }: RestoredDirectory): void 
     );
 }
 
-/** Returns the paths of the old data. After an interruption, that is the data which was set aside last. */
-function findOldData({ dataDir, walDir }: DataPlace): { memberDir: string; walDir: string } | undefined {
-  const latestIn = (directory: string, prefix: string): string[] =>
-    (isDirectory(directory) ? listNames(directory) : [])
-      .map((name) => join(directory, name))
-      .filter((path) => path.startsWith(prefix))
-      .sort()
-      .slice(-1);
-  const walDirs = walDir === undefined ? [] : [walDir, ...latestIn(dirname(walDir), `${walDir}.old-`)];
-  return [join(dataDir, MEMBER_DIRECTORY), ...latestIn(dataDir, join(dataDir, KEPT_PREFIX))]
-    .filter(isDirectory)
-    .map((memberDir) => ({ memberDir, walDir: walDirs.find(isDirectory) ?? join(memberDir, WAL_DIRECTORY) }))
-    .find((paths) => hasMemberData(readMemberSummary(paths)));
-}
-
-/** The old data of a place, and the highest revision that it can have reached, if that is known. */
-export interface OldData {
-  memberDir: string;
-  revision: number | undefined;
-}
-
-export async function readOldData(place: DataPlace, context: Context): Promise<OldData | undefined> {
-  const old = findOldData(place);
-  return old && { memberDir: old.memberDir, revision: await readRevisionBound(old, context) };
-}
-
 /** Throws if clients could see the revision fall. An equal one is accepted, so that mixed runs can be repaired. */
 export function assertRevisionHolds(old: OldData | undefined, { revision }: RestoredDirectory): void {
   if (!old || revision >= (old.revision ?? CLOCK_REVISION_MIN)) return;
@@ -267,27 +242,10 @@ export function assertRevisionHolds(old: OldData | undefined, { revision }: Rest
   );
 }
 
-/** The members of the old data, and those of them that were added and have not started. */
-type OldCluster = Record<'members' | 'unstarted', readonly Member[]>;
-
-/** Reads the WAL too, because the rows of the database can lack the start of a member. */
-export async function readOldCluster(
-  place: DataPlace,
-  restored: RestoredDirectory,
-  { signal }: Context,
-): Promise<OldCluster> {
-  const old = findOldData(place);
-  const schema = old && readMemberSummary(old).schema;
-  if (!schema) return { members: [], unstarted: [] };
-  const raft = await readFinalCluster(schema, old, new Pacer({ signal }));
-  const recording = [raft?.members ?? []];
-  return {
-    members: [...recording.flat(), ...schema.members],
-    unstarted: listUnstarted({ recording, others: [schema.members, restored.others] }),
-  };
-}
-
-/** Throws unless each old and new peer is stopped, runs the restored cluster, is named as gone, or is silent and unstarted. */
+/**
+ * Throws unless each old and new peer is stopped, runs the restored cluster, is named as gone, or is silent and unstarted.
+ * A refused connection does not outlast a reboot, so a member that the restore leaves out must be named as gone.
+ */
 export function assertPeersReady(
   facts: DoctorFacts,
   restored: RestoredDirectory,
@@ -320,4 +278,18 @@ export function assertPeersReady(
         'Run etcdkit member stop on its host. If that host is gone for good, name it with --gone.',
       );
   }
+  const keptUrls = [restored.own, ...restored.others].flatMap(({ peerUrls }) => peerUrls);
+  const isNamed = (member: Member): boolean =>
+    gone.some((text) =>
+      known.some((entry) => haveCommonUrl(entry.peerUrls, member.peerUrls) && isMemberCalled(entry, text)),
+    );
+  const leftOut = old.peers
+    .filter(({ peerUrls }) => !haveCommonUrl(peerUrls, [...keptUrls, ...facts.settings.peerUrls]))
+    .filter((member) => !isNamed(member) && unstarted.every(({ id }) => id !== member.id));
+  if (leftOut.length === 0) return;
+  const names = joinWithAnd([...new Set(leftOut.map(({ name, peerUrls }) => name || peerUrls.join()))]);
+  throw refuse(
+    `the restore leaves out ${names}, so the old cluster could run again after a reboot`,
+    'Run etcdkit member stop on the host of each, unless that is gone for good. Then name each with --gone.',
+  );
 }

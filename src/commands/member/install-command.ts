@@ -10,7 +10,8 @@ const FLAGS = {
   ...PLAN_FLAGS,
   'data-dir': { kind: 'text', text: 'Install into this directory, and manage no service' },
   'no-lock': SHARED_FLAGS['no-lock'],
-  gone: { kind: 'list', text: 'Go on without this member (name, id or peer URL), whose host is gone' },
+  gone: { kind: 'list', text: 'Go on without this member (name, id or peer URL), which is down for good' },
+  'accept-loss': { kind: 'boolean', text: 'Go on although the old data has writes that a rescue lacks' },
   'allow-lower-revision': { kind: 'boolean', text: 'Go on although clients can see the revision fall' },
   'allow-missing-keys': {
     kind: 'boolean',
@@ -24,6 +25,7 @@ export const memberInstallCommand = defineOperation({
   detail: [
     'Takes a directory from restore --all-members. Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root, after member stop on all other hosts.',
     'It refuses with 4 if the directory is damaged, is of another member or has a lower revision, if the disk lacks room, if a peer may run another cluster, or if the API server of kubeadm cannot decrypt its objects.',
+    'It also refuses a rescue whose source was behind the old data of this host. Each old member that the restore leaves out needs --gone.',
     'The old data is kept as member.old-TIME. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for. A second run finishes an interrupted one. It refuses a directory whose cluster has taken writes since.',
     'With --data-dir, it only exchanges the data, as in the volume of a StatefulSet. DIR can then be - for a tar stream.',
   ],

@@ -18,12 +18,12 @@ import {
   assertRoom,
   assertUnwritten,
   isInstalled,
-  readOldData,
   type RestoredDirectory,
 } from './install-checks.ts';
-import { ALREADY_INSTALLED, describeExchange } from './install-plan.ts';
+import { ALREADY_INSTALLED, describeExchange, INSTALL_REFUSAL } from './install-plan.ts';
 import { carryOut, LOCK_DIRECTORY, lockOutOthers, refusal } from './local-member.ts';
 import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult } from './types.ts';
+import { compareOldData, readOldData } from './old-data.ts';
 
 const NOT_CHECKED = [
   'not checked: whether all old members are stopped, and whether the others get this same restore',
@@ -63,6 +63,8 @@ export async function installInDirectory(
     assertNotOfOtherMember(place, restored);
     assertNotOfSameCluster(place, restored);
     assertRoom(place, restored);
+    const comparison = { source: restored.source, acceptLoss: options.acceptLoss, refusal: INSTALL_REFUSAL };
+    report.warnings = await compareOldData(place, comparison, context);
     if (!options.allowLowerRevision) assertRevisionHolds(old, restored);
     return report;
   };

@@ -12,3 +12,8 @@ export const describeExchange = ({ dataDir }: DataPlace, { revision }: RestoredD
     moveAside: { id: 'move-aside', text: `keep any old data as ${join(dataDir, KEPT_PREFIX)}TIME` },
     putInPlace: { id: 'put-in-place', text: 'put the copy in its place' },
   }) as const;
+
+export const INSTALL_REFUSAL = {
+  start: 'cannot install this member',
+  override: '--accept-loss gives them up',
+};

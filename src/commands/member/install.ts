@@ -7,7 +7,7 @@ import { isDirectory, isFile } from '../../base/fs/directory.ts';
 import { ownedDisk, readOwner } from '../../base/fs/ownership.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
-import { isMemberCalled } from '../../format/ids.ts';
+import { formatId, isMemberCalled } from '../../format/ids.ts';
 import {
   type ApiServerKeys,
   describeOtherCa,
@@ -20,6 +20,7 @@ import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { flagText } from '../../ui/flags.ts';
 import { findSetOption } from '../../ui/options.ts';
+import { readReplaced, replacedRecordPath, type ReplacedRecord } from '../../host/replaced.ts';
 import {
   assertControllable,
   describePlan,
@@ -40,15 +41,15 @@ import {
   assertUnwritten,
   isInstalled,
   nothingRestored,
-  readOldCluster,
-  readOldData,
   readRestoredDirectory,
   type RestoredDirectory,
 } from './install-checks.ts';
 import { installInDirectory } from './install-directory.ts';
-import { ALREADY_INSTALLED, describeExchange } from './install-plan.ts';
+import { ALREADY_INSTALLED, describeExchange, INSTALL_REFUSAL } from './install-plan.ts';
 import { carryOut, LocalMember } from './local-member.ts';
 import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult, MemberStep } from './types.ts';
+import { compareOldData, readOldCluster, readOldData } from './old-data.ts';
+import { writeFiles } from './host-files.ts';
 
 type InstallStepId = 'copy' | 'stop' | 'move-aside' | 'put-in-place' | 'start';
 
@@ -106,6 +107,7 @@ class Installation {
   readonly #options: InstallationOptions;
   readonly #context: Context;
   #steps: Array<MemberStep<InstallStepId>> = [];
+  #warnings: string[] = [];
 
   constructor(
     member: LocalMember,
@@ -128,8 +130,8 @@ class Installation {
     const { facts } = await this.#look();
     const place = dataPlaceOf(member.host);
     if (isInstalled(place, restored)) return await this.#planSecondRun();
-    member.assertAllowed('install');
     assertHostFits(facts, restored);
+    member.assertAllowed('install');
     assertRoom(place, restored, facts.host.freeBytes);
     assertQuota(member.host, restored);
     const { keys, allowMissingKeys } = this.#options;
@@ -137,7 +139,7 @@ class Installation {
     await this.#assertReplaceable();
     const { copy, moveAside, putInPlace: put } = describeExchange(place, restored);
     this.#steps = [copy, describeStop(member), moveAside, put, START_STEP];
-    return describePlan(member, this.#steps);
+    return describePlan(member, this.#steps, { warnings: this.#warnings });
   }
 
   /** Plans for data that is already in place. Only an unfinished run may start it. */
@@ -180,7 +182,7 @@ class Installation {
       this.#options.onStep?.(step);
       await actions[step.id]();
     }
-    const report = describePlan(member, this.#steps);
+    const report = describePlan(member, this.#steps, { warnings: this.#warnings });
     // A restored etcd knows the others only by their URLs until they have started.
     const nameOf = (text: string): string =>
       this.#restored.others.find((other) => isMemberCalled(other, text))?.name ?? text;
@@ -194,10 +196,11 @@ class Installation {
       gone = [],
       allowLowerRevision: allowsLowerRevision = false,
       allowMissingKeys: allowsMissingKeys,
+      acceptLoss: acceptsLoss,
     } = this.#options;
     const isLocal = isDirectory(path) || isFile(path);
     const install = isLocal
-      ? { path: resolve(path), gone: [...gone], allowsLowerRevision, allowsMissingKeys }
+      ? { path: resolve(path), gone: [...gone], allowsLowerRevision, allowsMissingKeys, acceptsLoss }
       : undefined;
     this.#member.record({ purpose: 'install', clusterId: this.#restored.clusterId, install });
   }
@@ -211,16 +214,34 @@ class Installation {
 
   async #assertPeersReady(): Promise<void> {
     const { host, model } = this.#member;
-    const old = await readOldCluster(dataPlaceOf(host), this.#restored, this.#context);
+    const old = await readOldCluster(dataPlaceOf(host), this.#restored.others, this.#context);
     assertPeersReady(model.facts, this.#restored, { ...old, gone: this.#options.gone ?? [] });
   }
 
   async #assertReplaceable(): Promise<void> {
     const place = dataPlaceOf(this.#member.host);
     assertNotOfSameCluster(place, this.#restored);
+    const { allowLowerRevision, acceptLoss } = this.#options;
+    const comparison = { source: this.#restored.source, acceptLoss, refusal: INSTALL_REFUSAL };
+    this.#warnings = await compareOldData(place, comparison, this.#context);
+    if (!allowLowerRevision) assertRevisionHolds(await readOldData(place, this.#context), this.#restored);
     await this.#assertPeersReady();
-    if (!this.#options.allowLowerRevision)
-      assertRevisionHolds(await readOldData(place, this.#context), this.#restored);
+  }
+
+  /** Records the old cluster, so that `doctor` knows it if it runs again. The record keeps every such cluster. */
+  async #recordReplaced(): Promise<void> {
+    const { host } = this.#member;
+    const { clusterId } = this.#restored;
+    const old = await readOldCluster(dataPlaceOf(host), [], this.#context);
+    if (old.clusterId === undefined) return;
+    const oldId = formatId(old.clusterId);
+    const earlier = readReplaced(host, [clusterId, oldId]).filter((cluster) => cluster.clusterId !== oldId);
+    const peerUrls = old.peers.flatMap((peer) => peer.peerUrls);
+    const replaced = [...earlier, { clusterId: oldId, peerUrls }].filter(
+      (one) => one.clusterId !== clusterId,
+    );
+    const record: ReplacedRecord = { clusterId, replaced };
+    writeFiles(this.#context.disk, new Map([[replacedRecordPath(host), `${JSON.stringify(record)}\n`]]));
   }
 
   async #copy(): Promise<void> {
@@ -241,6 +262,7 @@ class Installation {
     await this.#member.stop('install');
     await this.#look();
     await this.#assertReplaceable();
+    await this.#recordReplaced();
   }
 
   async #start(): Promise<void> {

@@ -12,7 +12,7 @@ import { findKubectl, listApiServers, probeApiServer, restartApiServer } from '.
 import type { StopRecord } from '../../host/doctor/facts.ts';
 import { adviceForNeed, findUnmetNeed, type GatedAction, type UnmetNeed } from '../../host/doctor/gate.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
-import { type ClusterModel, modelOf } from '../../host/doctor/model.ts';
+import { type ClusterModel, isInstallPending, modelOf } from '../../host/doctor/model.ts';
 import {
   dataDirOf,
   type DataPlace,
@@ -28,6 +28,7 @@ import { holdCommands, runServiceCommands, startCommands } from '../../host/serv
 import type { Context } from '../../context.ts';
 import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../doctor/diagnose.ts';
 import type { DoctorOptions } from '../doctor/types.ts';
+import { STOP_VERSION } from '../../host/doctor/gather/stop.ts';
 import { moveDataAside } from './exchange.ts';
 import { makeParents, writeFiles } from './host-files.ts';
 import type { MemberChangeOptions, MemberOutcome, MemberStep } from './types.ts';
@@ -218,7 +219,7 @@ export class LocalMember {
     const current = control.kind === 'container' ? control.policy : undefined;
     const earlier = this.model.facts.host.stop;
     const policy = current === 'no' ? earlier?.policy : current;
-    const json = `${JSON.stringify({ ...record, policy })}\n`;
+    const json = `${JSON.stringify({ version: STOP_VERSION, ...record, policy })}\n`;
     writeFiles(this.#context.disk, new Map([[stopRecordPath(root, control), json]]));
     // The record replaces the file that had only the policy.
     if (earlier?.purpose === 'unknown' && control.kind === 'container') this.#removeIfThere(earlier.path);
@@ -243,7 +244,9 @@ export class LocalMember {
   async stop(purpose: StopRecord['purpose']): Promise<void> {
     const { isRunning, store, host } = this.model.facts;
     // A repeated stop must not hide an unfinished restore.
-    const isRecorded = purpose === 'install' || (purpose === 'stop' && !isRunning && host.stop);
+    const isRecorded =
+      purpose === 'install' ||
+      (purpose === 'stop' && ((!isRunning && host.stop) || isInstallPending(this.model.facts)));
     if (!isRecorded) this.record({ purpose, clusterId: isRunning ? store.clusterId : undefined });
     const { control } = this.host.service!;
     await runServiceCommands(holdCommands(control, this.host.root, purpose));

@@ -10,9 +10,16 @@ export const memberStopCommand = defineOperation({
   detail: [
     'Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root.',
     'On kubeadm, it also stops the API server, the controller manager and the scheduler. It goes on even if the cluster loses its quorum, as before a restore. member start and member install undo it.',
+    'With --restored, it then compares the data with the source of that restore. If a rescue lacks writes, it exits with 4, and the member stays stopped. The flag also takes the file member/restore-source.json alone.',
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
-  flags: PLAN_FLAGS,
+  flags: {
+    ...PLAN_FLAGS,
+    restored: {
+      kind: 'text',
+      text: 'Check that the rescue in this restored directory lacks no write of this member',
+    },
+  },
   examples: [['member stop', 'show the plan, ask, and stop the member']],
   callbacks: ['onPlan', 'onConfirm', 'onStep'],
   load: async () => (await import('./control.ts')).memberStop,

@@ -59,7 +59,10 @@ export interface MemberControlPlan extends Warned {
 }
 
 /** The options of `memberStop`. */
-export interface MemberStopOptions extends MemberChangeOptions<MemberControlPlan> {}
+export interface MemberStopOptions extends MemberChangeOptions<MemberControlPlan> {
+  /** A restored directory, or its `restore-source.json`. The call fails after the stop if a rescue lacks writes of this member. */
+  restored?: string | undefined;
+}
 
 /** The result of `memberStop`. */
 export interface MemberStopResult extends MemberControlPlan, MemberOutcome {}
@@ -76,7 +79,9 @@ export interface MemberInstallOptions extends MemberChangeOptions<MemberControlP
   dataDir?: string | undefined;
   /** Continues if that directory offers no file locks. Its etcd must be stopped. */
   noLock?: boolean | undefined;
-  /** Names, ids or peer URLs of the members whose hosts are gone for good. */
+  /** Continues although the old data has writes that a rescue lacks. */
+  acceptLoss?: boolean | undefined;
+  /** Names, ids or peer URLs of the members whose hosts are gone, and of those that are left out and stopped for good. */
   gone?: readonly string[] | undefined;
   /** Continues although clients can see the revision fall. */
   allowLowerRevision?: boolean | undefined;

@@ -1,6 +1,6 @@
 /** The steps that an operator takes after a restore. They name a service of this host only if it runs one of the members. */
 import { isIP } from 'node:net';
-import { basename, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { joinWithAnd } from '../../base/text/humanize.ts';
 import { argument, copyOverSsh, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
 import { formatId } from '../../format/ids.ts';
@@ -8,6 +8,8 @@ import type { Member } from '../../format/proto/member-json.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { DEFAULT_QUOTA } from '../../datadir/start.ts';
 import { compareVersions, TRAITS, type Version } from '../../store/versions.ts';
+import { SOURCE_RECORD_NAME } from '../../datadir/source-record.ts';
+import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { mayHaveName } from './cluster.ts';
 import type { HostService } from './request.ts';
 
@@ -40,6 +42,10 @@ interface Restored extends Data {
   oldMembers: readonly Member[];
   /** Peer URLs of old members that had not started. They can have started since, so an installation asks them. */
   omittedUrls?: readonly string[];
+  /** The members in the data that this host replaces, which the new cluster lacks. */
+  leftOut?: readonly Member[];
+  /** Whether each old host must show that it has no later write. */
+  isRescue?: boolean;
   clusterId: bigint;
   token: string;
   isTokenRandom: boolean;
@@ -128,43 +134,76 @@ export function planNextSteps(restored: Restored): NextStep[] {
   ];
 }
 
-/** Returns the `member` commands. This host's members come first, so that their checks precede any start. */
-function installSteps(restored: Restored): NextStep[] {
-  // An earlier restore may have left its directory on that host.
-  const copyName = `restore-${formatId(restored.clusterId).slice(0, 8)}.etcd`;
-  const places = restored.members
+/** A member, and the service of this host that runs it. Without one, its commands go through ssh. */
+interface Place {
+  member: PlannedMember;
+  host: string;
+  service: HostService | undefined;
+}
+
+function listPlaces(members: readonly PlannedMember[], { services }: Restored, all = members): Place[] {
+  return members
     .map((member) => ({
       member,
       host: parseHost(member.peerUrls[0]!),
-      service: findServices(member, restored)[0],
+      service: findServices(member, { services, members: all })[0],
     }))
     .sort((a, b) => Number(!a.service) - Number(!b.service) || a.member.name.localeCompare(b.member.name));
-  type Place = (typeof places)[number];
-  const commandAt = ({ host, service }: Place, words: ShellText): ShellText =>
-    service ? sh`etcdkit member ${[words, service.flags]}` : overSsh(host, sh`etcdkit member ${words}`);
-  const peers = (restored.omittedUrls ?? []).map((url) => option('peer', url));
-  const installAt = (place: Place): ShellText =>
-    commandAt(place, sh`install ${[argument(place.service ? place.member.dataDir! : copyName), peers]}`);
+}
+
+const commandAt = ({ host, service }: Place, words: ShellText): ShellText =>
+  service ? sh`etcdkit member ${[words, service.flags]}` : overSsh(host, sh`etcdkit member ${words}`);
+
+/**
+ * Returns the `member` commands. This host's members come first, so that their checks precede any start. In a rescue, each
+ * stop compares the data of its host with the source, so a refusal comes before any data is replaced.
+ */
+function installSteps(restored: Restored): NextStep[] {
+  const { members, leftOut = [], isRescue = false } = restored;
+  // An earlier restore may have left its directory on that host.
+  const copyName = `restore-${formatId(restored.clusterId).slice(0, 8)}`;
+  const places = listPlaces(members, restored);
   const [first, ...others] = places as [Place, ...Place[]];
-  if (others.length === 0)
-    return [step('stop any other old member, and install the directory', [installAt(first)])];
+  const left = listPlaces(leftOut, restored, [...members, ...leftOut]);
+  const record = join(first.member.dataDir!, MEMBER_DIRECTORY, SOURCE_RECORD_NAME);
+  const directoryAt = ({ service, member }: Place): string =>
+    service ? member.dataDir! : `${copyName}.etcd`;
+  const recordAt = ({ service }: Place): string => (service ? record : `${copyName}.json`);
+  const stopAt = (place: Place, path: string): ShellText =>
+    commandAt(place, isRescue ? sh`stop ${option('restored', path)}` : sh`stop`);
+  const peers = (restored.omittedUrls ?? []).map((url) => option('peer', url));
+  const installs = places.map((place) =>
+    commandAt(place, sh`install ${[argument(directoryAt(place)), peers]}`),
+  );
+  const isRemote = ({ service }: Place): boolean => !service;
   const copies = others
-    .filter(({ service }) => !service)
-    .map(({ host, member }) => copyOverSsh(host, member.dataDir!, copyName));
-  const finish = step('wait for the API server of this host, which had no quorum at its start', [
-    commandAt(first, sh`start`),
+    .filter(isRemote)
+    .map((place) => copyOverSsh(place.host, place.member.dataDir!, directoryAt(place)));
+  const leftStops = left.flatMap((place) => [
+    ...(isRescue && isRemote(place) ? [copyOverSsh(place.host, record, recordAt(place))] : []),
+    stopAt(place, recordAt(place)),
   ]);
+  const check = isRescue ? '; each is checked for later writes' : '';
+  const names = joinWithAnd(left.map(({ member, host }) => member.name || host));
+  // Only the operator can know that a member stays down, so no command has this flag.
+  const gone = left.length > 0 ? `; add --gone NAME for ${names}, once stopped or gone for good` : '';
+  const install =
+    others.length > 0
+      ? 'install each directory; the first member waits for the next ones'
+      : 'stop any other old member, and install the directory';
   return [
-    ...(copies.length > 0
-      ? [step('copy the directories; each host needs etcdkit, and a login as root', copies)]
-      : []),
+    step('copy the directories; each host needs etcdkit, and a login as root', copies),
     step(
-      'stop the other members, and also any that joined after the backup',
-      others.map((place) => commandAt(place, sh`stop`)),
+      `stop the other members, and also any that joined after the backup${check}`,
+      others.map((place) => stopAt(place, directoryAt(place))),
     ),
-    step('install each directory; the first member waits for the next ones', places.map(installAt)),
-    ...(first.service!.isControlPlane ? [finish] : []),
-  ];
+    step(`stop the old members that are left out, unless their host is gone for good${check}`, leftStops),
+    step(install + gone, installs),
+    step(
+      'wait for the API server of this host, which had no quorum at its start',
+      others.length > 0 && first.service!.isControlPlane ? [commandAt(first, sh`start`)] : [],
+    ),
+  ].filter(({ commands }) => commands.length > 0);
 }
 
 function manualSteps(restored: Restored): NextStep[] {
@@ -176,7 +215,7 @@ function manualSteps(restored: Restored): NextStep[] {
   const withService =
     isAllMembers && isTokenRandom
       ? [
-          'if systemd, kubeadm or Docker runs etcd, run etcdkit member stop on every host, and then etcdkit member install NAME.etcd',
+          `if systemd, kubeadm or Docker runs etcd, run etcdkit member stop${restored.isRescue ? ' --restored NAME.etcd' : ''} on every host, and then etcdkit member install NAME.etcd`,
           'if a StatefulSet runs etcd, install the members as in "etcdkit runbook statefulset"',
         ]
       : [

@@ -16,10 +16,13 @@ import { readDatabaseSchema } from '../../datadir/schema-reader.ts';
 import { ignoreDataError, isDataError } from '../../replay/base.ts';
 import { decodeSchema, type SchemaState } from '../../store/schema/state.ts';
 import { TRAITS } from '../../store/versions.ts';
+import { readMemberSummary } from '../../datadir/summary.ts';
 import type { SnapshotFacts } from './source.ts';
 
 export interface OldMembers {
   path: string;
+  /** The member whose directory it is, if its WAL shows that. */
+  memberId?: bigint | undefined;
   members: Member[];
   /** The rows of the database. Absent if `members` are those rows, and not raft's members. */
   rows?: Member[];
@@ -61,10 +64,12 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
     // A change of the members that is not known to be committed needs the operator's review.
     const cluster =
       wal && (await readDirectoryCluster(input, Math.max(wal.commit, schema.consistentIndex ?? 0)));
+    const { memberDir, walDir: ownWalDir } = input.files;
+    const { memberId } = memberDir && ownWalDir ? readMemberSummary({ memberDir, walDir: ownWalDir }) : {};
     if (!wal || !cluster) {
       // Without raft's files, the rows of the database are the best evidence.
       const { members, removedMembers, consistentIndex: lastIndex = 0 } = schema;
-      if (members.length > 0) found.push({ path, members, removedMembers, lastIndex });
+      if (members.length > 0) found.push({ path, memberId, members, removedMembers, lastIndex });
       continue;
     }
     const { members } = cluster;
@@ -73,6 +78,7 @@ export async function readOldMembers(paths: readonly OldPaths[], context: Contex
     const { lastIndex } = wal;
     found.push({
       path,
+      memberId,
       members,
       rows: schema.members,
       removedMembers: [...cluster.removedMembers, ...staleIds],
@@ -128,6 +134,25 @@ export function findUnstarted(
     recording: [own, ...old.filter(({ rows }) => rows).map((directory) => directory.members)],
     others: [state.members, ...old.flatMap((directory) => [directory.members, directory.rows ?? []])],
   });
+}
+
+/** Returns the other members in the directories that have run, and whose peer URLs the new cluster lacks. */
+export function listLeftOut(
+  replaced: readonly OldMembers[],
+  kept: ReadonlyArray<Pick<Member, 'peerUrls'>>,
+): Member[] {
+  const keptUrls = kept.flatMap(({ peerUrls }) => peerUrls);
+  const unstarted = listUnstarted({
+    recording: replaced.filter(({ rows }) => rows).map(({ members }) => members),
+    others: replaced.flatMap(({ members, rows = [] }) => [members, rows]),
+  });
+  const left = withoutMembers(
+    replaced.flatMap(({ members }) => members),
+    unstarted,
+  )
+    .filter(({ id }) => replaced.every(({ memberId }) => memberId !== id))
+    .filter(({ peerUrls }) => !peerUrls.some((url) => keptUrls.includes(url)));
+  return [...new Map(left.map((member) => [member.id, member])).values()];
 }
 
 export const withoutMembers = (members: readonly Member[], omitted: readonly Member[]): Member[] =>

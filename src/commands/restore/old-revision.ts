@@ -3,7 +3,7 @@
  * facts: an entry adds at most one revision, and a bump is marked compacted.
  */
 import { BadSectors } from '../../base/fs/bad-sectors.ts';
-import { listNames } from '../../base/fs/directory.ts';
+import { isDirectory, listNames } from '../../base/fs/directory.ts';
 import { openFile } from '../../base/fs/source.ts';
 import { Pacer } from '../../base/work/pacer.ts';
 import { countPossibleRevisions } from '../../check/agreement/writes.ts';
@@ -39,7 +39,11 @@ export async function readRevisionBound(
   { memberDir, walDir }: { memberDir: string; walDir: string },
   context: Context,
 ): Promise<number | undefined> {
-  using input = await openDamagedInput(memberDir, { walDir }, context);
+  using input = await openDamagedInput(
+    memberDir,
+    { walDir: isDirectory(walDir) ? walDir : undefined },
+    context,
+  );
   const { revision, isLowerBound } = await readOldRevision(input);
   return isLowerBound ? undefined : revision;
 }

@@ -7,7 +7,6 @@ import { nonUtf8Name } from '../../datadir/upgrade.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { parseVersion, type Version } from '../../store/versions.ts';
 import { type Bump, BUMP_MARGIN } from './bump.ts';
-import type { OldMembers } from './old-members.ts';
 
 /** The defaults that a restore applied, or could not apply. */
 export interface Choices {
@@ -43,7 +42,7 @@ export function choiceNotes(
 /** Returns a warning if an old directory has members that the restore does not replace. They may keep their quorum. */
 export function leftMemberWarnings(
   members: ReadonlyArray<Pick<Member, 'peerUrls'>>,
-  old: readonly OldMembers[],
+  old: ReadonlyArray<{ members: readonly Member[] }>,
 ): string[] {
   const urls = members.flatMap(({ peerUrls }) => peerUrls);
   const missing = old

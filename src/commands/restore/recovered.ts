@@ -43,6 +43,8 @@ export async function recoveredSource(input: OpenedInput, recovery: Recovery): P
     layout: 'packed',
     directory: isDirectory ? { path, walDir } : undefined,
     members: isDirectory ? (await readDirectoryCluster(input))?.members : undefined,
+    clusterId: recovery.clusterId,
+    term: recovery.term,
     readOwnRevision: hasLaterRevisions ? () => readOwnRevision(input, recovery, facts) : undefined,
     async write(changes, output) {
       const { kept, omittedCount } = await withoutHistory(recovery, changes);

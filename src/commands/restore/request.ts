@@ -106,6 +106,8 @@ export interface RestoreRequest
   includedFolder?: string | undefined;
   /** That directory with the files, once the input is open. */
   included?: IncludedOutput | undefined;
+  /** The input as it was given. */
+  operand?: string | undefined;
   /** Resolves a host name in a peer URL. Defaults to the system resolver. */
   resolve?: (host: string) => Promise<string>;
 }

@@ -18,6 +18,9 @@ export interface RestoreSource {
   directory?: OldPaths | undefined;
   /** Raft's members, if the input is a data directory. They overrule the rows. */
   members?: Member[] | undefined;
+  /** The cluster of the input's WAL, and the term of the last entry in it. */
+  clusterId?: bigint | undefined;
+  term?: number | undefined;
   /** Returns the bound of the input. It is absent unless the input can hold later revisions than its rows. */
   readOwnRevision: (() => Promise<OldRevision>) | undefined;
   /** Writes, syncs and verifies the database. Without an output, it only reads the rows. Throws on damage. */

@@ -54,15 +54,17 @@ import { assertIncludedFree, listIncludedPaths, stageIncluded } from './included
 import { writeMemberFiles } from './member.ts';
 import { findServices } from './next-steps.ts';
 import {
+  findUnstarted,
   isBehind,
+  listLeftOut,
   listOldDirectories,
   type OldMembers,
   type OldPaths,
-  findUnstarted,
   readOldMembers,
   withoutMembers,
 } from './old-members.ts';
 import type { Member } from '../../format/proto/member-json.ts';
+import { encodeSourceRecord, SOURCE_RECORD_NAME } from '../../datadir/source-record.ts';
 import type { RestoreSource } from './restore-source.ts';
 import {
   type HostService,
@@ -83,6 +85,7 @@ import {
   locateWalDir,
 } from './target.ts';
 import { logChanges, logPaths } from './upstream-log.ts';
+import { describeSource, isRescue } from './describe-source.ts';
 
 interface Start extends NewCluster {
   source: RestoreSource;
@@ -95,6 +98,8 @@ interface Start extends NewCluster {
 interface Plan extends Start {
   /** Whether the revision is raised by default. */
   isRaised: boolean;
+  /** The members in the data that this host replaces, which the new cluster lacks. */
+  leftOut: Member[];
   targetVersion: Version;
   bump: Bump | undefined;
   edits: EditPlan;
@@ -149,7 +154,7 @@ export async function restoreSnapshot(
   const files = input.includedFiles;
   const included = folder === undefined ? undefined : { folder, files };
   if (included) assertIncludedFree(included);
-  const report = await restoreInput(input, { ...options, included });
+  const report = await restoreInput(input, { ...options, included, operand: path });
   if (!included && files.size > 0)
     report.notes.push(`the backup includes ${plural(files.size, 'file')}, which --all-members unpacks`);
   if (input.laterDeltas) report.warnings.push(input.laterDeltas);
@@ -340,9 +345,13 @@ async function makePlan(start: Start, options: RestoreRequest, context: Context)
   const { facts, readOwnRevision } = source;
   const { versionMax = facts.version } = options;
   const targetVersion = options.targetVersion ?? [facts.version, versionMax].sort(compareVersions)[0]!;
-  const oldDirectories = [...listOldDirectories(options), ...listReplacedDirectories(start, options)].filter(
+  const given = listOldDirectories(options);
+  const replaced = listReplacedDirectories(start, options);
+  const isGiven = ({ path }: OldPaths): boolean => given.some((old) => isSameFile(old.path, path));
+  const oldDirectories = [...given, ...replaced.filter((old) => !isGiven(old))].filter(
     (old) => !isSourceDirectory(old, source),
   );
+  const leftOut = listLeftOut(await readOldMembers(replaced, context), cluster.members);
   const requested = requestedBump(options);
   const isRaised = requested === undefined && hasOwnDefaults(options);
   const amount = requested ?? (isRaised ? 'auto' : 0);
@@ -355,7 +364,7 @@ async function makePlan(start: Start, options: RestoreRequest, context: Context)
   const pacer = new Pacer({ signal: context.signal, progress: context.progress?.('restoring') });
   const compactRevision = options.isCompatible ? undefined : bump?.newRevision;
   const changes = { edits: edits.edits, compactRevision, pacer };
-  return { ...start, isRaised, targetVersion, bump, edits, changes };
+  return { ...start, isRaised, leftOut, targetVersion, bump, edits, changes };
 }
 
 /** Returns whether an old directory is the input, whose revision is known without a second verification. */
@@ -363,9 +372,9 @@ function isSourceDirectory({ path, walDir }: OldPaths, { directory }: RestoreSou
   return directory !== undefined && isSameFile(path, directory.path) && walDir === directory.walDir;
 }
 
-/** Returns the data directories of this host whose members `--all-members` replaces, unless a flag names them. */
+/** Returns the data directories of this host whose members `--all-members` replaces. */
 function listReplacedDirectories({ cluster: { members } }: Start, options: RestoreRequest): OldPaths[] {
-  const { services, target, oldDataDir = [] } = options;
+  const { services, target } = options;
   const replaced =
     'allMembers' in target ? members.flatMap((member) => findServices(member, { services, members })) : [];
   const hasData = (service: HostService): boolean =>
@@ -375,9 +384,7 @@ function listReplacedDirectories({ cluster: { members } }: Start, options: Resto
         walDir: locateWalDir(service),
       }),
     );
-  const paths = replaced
-    .filter((service) => hasData(service) && !oldDataDir.some((path) => isSameFile(path, service.dataDir)))
-    .map(({ dataDir }) => dataDir);
+  const paths = replaced.filter(hasData).map(({ dataDir }) => dataDir);
   return listOldDirectories({ oldDataDir: paths, services });
 }
 
@@ -413,16 +420,22 @@ async function build(plan: Plan, options: RestoreRequest, context: Context): Pro
   for (const { disk, member, snapDir, walDir } of places) {
     writeMemberFiles(disk, { cluster: plan.cluster, member, target: plan.targetVersion, snapDir, walDir });
   }
-  if ('allMembers' in options.target && options.initialClusterToken === undefined && hasOwnDefaults(options))
-    for (const { disk, snapDir, target } of places)
-      // Only a member directory that this run stages can take the file.
-      if (!isDirectory(dirname(locateSnapDir(target))))
-        writeSynced(
-          disk,
-          join(dirname(snapDir), RANDOM_TOKEN_NAME),
-          Buffer.from(String(result.hash ?? '')),
-          0o600,
-        );
+  if (
+    'allMembers' in options.target &&
+    options.initialClusterToken === undefined &&
+    hasOwnDefaults(options)
+  ) {
+    const files = {
+      [RANDOM_TOKEN_NAME]: Buffer.from(String(result.hash ?? '')),
+      [SOURCE_RECORD_NAME]: encodeSourceRecord(describeSource(source, options)),
+    };
+    // Only a member directory that this run stages can take them.
+    for (const { disk, snapDir } of places.filter(
+      ({ target }) => !isDirectory(dirname(locateSnapDir(target))),
+    ))
+      for (const [name, bytes] of Object.entries(files))
+        writeSynced(disk, join(dirname(snapDir), name), bytes, 0o600);
+  }
   source.assertUnchanged();
   pacer.check();
   // etcd also writes to the directories themselves, so existing ones need the owner too.
@@ -471,6 +484,8 @@ function summarize(
     omittedUrls: (options.isDatabaseOnly ? [] : plan.unstarted)
       .flatMap(({ peerUrls }) => peerUrls)
       .filter((url) => cluster.members.every(({ peerUrls }) => !peerUrls.includes(url))),
+    leftOut: plan.leftOut,
+    isRescue: isRescue(source, options),
     services: options.services,
     isCompatible: options.isCompatible ?? false,
     choices: {

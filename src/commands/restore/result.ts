@@ -5,6 +5,7 @@ import { alarmName } from '../../format/proto/rpcpb.ts';
 import { describeOriginDoubts, type OriginJson, originJson, originOf } from '../../store/schema/origin.ts';
 import type { SchemaState } from '../../store/schema/state.ts';
 import { compareMinor, parseVersion, type Version } from '../../store/versions.ts';
+import type { Member } from '../../format/proto/member-json.ts';
 import type { Bump } from './bump.ts';
 import { isUnnamed } from './cluster.ts';
 import type { DatabaseResult, PageLayout } from './database.ts';
@@ -142,6 +143,8 @@ interface Facts extends Pick<
   oldMembers: readonly OldMembers[];
   /** Peer URLs of the members that are left out, because they have not started. */
   omittedUrls: readonly string[];
+  leftOut: readonly Member[];
+  isRescue: boolean;
   services: readonly HostService[] | undefined;
   snapshot: { state: SchemaState; version: Version; revision: number };
   result: DatabaseResult;
@@ -185,7 +188,7 @@ export function makeResult(facts: Facts): RestoreResult {
     warnings: [
       ...(facts.isCompatible ? [] : cautions),
       ...choiceWarnings(choices),
-      ...leftMemberWarnings(members, facts.oldMembers),
+      ...leftMemberWarnings(members, [...facts.oldMembers, { members: facts.leftOut }]),
       ...startWarnings(facts, state),
     ],
     steps: dryRun ? [] : planNextSteps(restored),

@@ -57,8 +57,7 @@ export async function saveSnapshot(
   );
   const { report } = recovery;
   const written = await file.write(async (staged) => {
-    // An exact result is like the backup of a running member, and needs no origin record.
-    const backup = await recovery.write(staged, recovery.isExact ? undefined : 'save');
+    const backup = await recovery.write(staged, 'save');
     recovery.assertUnchanged();
     return backup;
   });

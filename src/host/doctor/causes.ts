@@ -270,6 +270,11 @@ const CLUSTER = {
       'If this host is a copy, keep etcd stopped here. A further member needs its own name, URLs and data.',
     avoid: 'Do not remove or update the member: that would stop the one that works.',
   },
+  'old-cluster': {
+    summary: 'the cluster from before the restore runs again, and this member has the new one',
+    advice: 'Run etcdkit member stop on the hosts of the old cluster.',
+    avoid: 'Do not replace this member, and do not let clients write to the old cluster.',
+  },
   'other-cluster': {
     summary: 'this member belongs to another cluster than its peers',
     advice: REPLACE,

@@ -11,7 +11,8 @@ import {
   hasLeader,
   hasNeverStarted,
   isAwaited,
-  isExpectedData,
+  isInstallPending,
+  isReplaced,
   nameOfMember,
   nameOfPeer,
   statusesOf,
@@ -109,14 +110,32 @@ const DAMAGE = ['database-damaged', 'wal-damaged', 'entries-lost'] as const;
 /** Returns the evidence of a restore whose data is not yet in place on this host. */
 function proveMissingRestore({ facts, data, entry, peers }: ClusterModel): string[] | false {
   const { stop } = facts.host;
-  if (stop?.purpose === 'install')
-    return !isExpectedData(facts) && [`member install was interrupted, according to ${stop.path}`];
+  if (stop?.purpose === 'install') {
+    const other = facts.isRunning && facts.store.clusterId;
+    return (
+      isInstallPending(facts) && [
+        `member install was interrupted, according to ${stop.path}`,
+        ...(other ? [`etcd runs cluster ${other}, and the restored one is ${stop.clusterId}`] : []),
+      ]
+    );
+  }
   return (
+    !facts.status?.reads &&
     stop !== undefined &&
     stop.purpose !== 'replace' &&
     data === 'foreign' &&
     entry?.hasStarted === false && [
       `the new cluster ${peers[0]!.clusterId} on ${namesOf(peers)} waits for this member`,
+    ]
+  );
+}
+
+function proveOldCluster({ facts, outsiders }: ClusterModel): string[] | false {
+  const old = outsiders.filter((peer) => isReplaced(facts, peer));
+  return (
+    old.length > 0 && [
+      `cluster ${old[0]!.clusterId} runs on ${namesOf(old)}`,
+      `member install has replaced it on this host with cluster ${facts.store.clusterId}`,
     ]
   );
 }
@@ -127,7 +146,8 @@ function describeStop({ purpose, path }: StopRecord & { path: string }): string 
 }
 
 const TABLE: readonly Row[] = [
-  ['restore-unfinished', (model) => !model.facts.status?.reads && proveMissingRestore(model), 'install'],
+  ['restore-unfinished', proveMissingRestore, 'install'],
+  ['old-cluster', proveOldCluster, 'stop-old'],
   ['duplicate-member', ({ doubts }) => doubts.duplicate],
   [
     'data-elsewhere',
@@ -345,6 +365,8 @@ export function decide(model: ClusterModel): Decision {
   const { local, isRunning, unobserved } = model.facts;
   const warnings: ProvenFault[] = local
     .filter(({ level }) => level === 'warning' || level === 'latent')
+    // An unfinished install still needs its directory.
+    .filter(({ id }) => id !== 'unused-restore' || !isInstallPending(model.facts))
     .map(({ id, proof, level }) => ({ id, proof, isLatent: level === 'latent' }));
   const fault = local.find(({ level }) => level === 'cause');
   if (fault) return { verdict: 'CAUSE FOUND', cause: fault, warnings, steps: repairSteps(fault, model) };

@@ -171,7 +171,13 @@ export const STOP_RECORD = z.object({
   policy: z.optional(text),
   /** The arguments of `member install`, unless it has read a stream. */
   install: z.optional(
-    z.object({ path: text, gone: texts, allowsLowerRevision: flag, allowsMissingKeys: z.optional(flag) }),
+    z.object({
+      path: text,
+      gone: texts,
+      allowsLowerRevision: flag,
+      allowsMissingKeys: z.optional(flag),
+      acceptsLoss: z.optional(flag),
+    }),
   ),
 });
 
@@ -190,7 +196,10 @@ const HOST = z.object({
   /** Set if only the data directory is known. It names the tools that show more. */
   dataOnlyHint: z.optional(text),
   control: z.optional(CONTROL),
-  stop: z.optional(z.extend(STOP_RECORD, { path: text })),
+  /** `hasRunSince` is set if etcd has run on other data than that of an unfinished install. */
+  stop: z.optional(z.extend(STOP_RECORD, { path: text, hasRunSince: z.optional(flag) })),
+  /** The clusters that the restore of the current data has replaced on this host. */
+  replacedIds: z.optional(z.array(id)),
   /** The units that etcd depends on, and that are not active. */
   inactiveUnits: z.array(z.object({ name: text, hasFailed: flag })),
   freeBytes: count,

@@ -15,6 +15,7 @@ import {
   haveCommonUrl,
   isAwaited,
   isExpectedData,
+  isInstallPending,
   isOtherVoterBlamed,
   nameOfPeer,
   votersIn,
@@ -23,6 +24,7 @@ import {
 export type GatedAction =
   | 'start'
   | 'stop'
+  | 'stop-old'
   | 'install'
   | 'replace'
   | 'rescue'
@@ -57,6 +59,12 @@ export const NEEDS = {
   observed: ({ facts }) => facts.unobserved,
 
   saved: ({ facts }) => facts.store.isUnsaved && 'its data ends with its process',
+
+  /** A start may undo an install that has not touched the data, unless etcd has run without the restore since. */
+  installed: ({ facts }) =>
+    isInstallPending(facts) &&
+    (facts.isRunning || facts.host.stop!.hasRunSince) &&
+    `an unfinished install expects cluster ${facts.host.stop!.clusterId}, and etcd has run on other data since`,
 
   oneHistory: ({ doubts }) => [...doubts.ahead, ...doubts.self, ...doubts.others][0],
 
@@ -175,10 +183,11 @@ export type NeedName = keyof typeof NEEDS;
 export const WAIVABLE_NEEDS: readonly NeedName[] = ['othersUnblamed', 'nothingLost'];
 
 const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
-  start: ['observed', 'ownData', 'oneHistory', 'onlyCopy', 'compared', 'version'],
+  start: ['observed', 'installed', 'ownData', 'oneHistory', 'onlyCopy', 'compared', 'version'],
   // The needs of the later start that do not depend on the data come before the first change.
   install: ['trustedPaths', 'saved', 'compared', 'version'],
   stop: ['observed', 'saved', 'spare'],
+  'stop-old': [],
   replace: [
     'observed',
     'saved',
@@ -218,6 +227,7 @@ const CHOOSE = 'Decide which data is right, as in "etcdkit runbook corrupt-membe
 export const NEED_ADVICE: Record<NeedName, string> = {
   observed: 'The steps by hand are in "etcdkit runbook".',
   saved: 'Save its data first, as etcdkit doctor shows.',
+  installed: 'Finish the install with the command that etcdkit doctor prints.',
   oneHistory: `${ASK_OTHERS} ${CHOOSE}`,
   onlyCopy: 'Find out which copy is the current one, and keep the other one stopped.',
   ownData: 'Start it by hand only if a new cluster is intended, as in "etcdkit runbook all-members-gone".',
@@ -243,9 +253,13 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
 };
 
+export const describeGivingUp = (recordPath: string): string =>
+  `If the restore was given up on purpose, remove ${recordPath} instead.`;
+
 /** Returns the advice for an unmet need, with what is known of the host. */
 export function adviceForNeed(need: NeedName, host: DoctorFacts['host'] | undefined): string {
-  const { recreate, settingsPlace, backupDir } = host ?? {};
+  const { recreate, settingsPlace, backupDir, stop } = host ?? {};
+  if (need === 'installed' && stop) return `${NEED_ADVICE.installed} ${describeGivingUp(stop.path)}`;
   if (need === 'joins' && recreate !== undefined)
     return `Set that for ${settingsPlace}, in place of any flag of that name. Run "${recreate}", and try again.`;
   const backups =

@@ -160,6 +160,7 @@ function hostFactsOf(seen: Observation): DoctorFacts['host'] {
     dataOnlyHint: host.dataOnlyHint,
     control: host.service?.control,
     stop: readStop(seen),
+    replacedIds: seen.replacedIds.length > 0 ? seen.replacedIds : undefined,
     inactiveUnits: inactiveUnits.map(({ name, hasFailed }) => ({ name, hasFailed })),
     freeBytes: freeBytes.length > 0 ? Math.min(...freeBytes) : 0,
     obstacle: findObstacle(host),

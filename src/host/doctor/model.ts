@@ -105,6 +105,14 @@ export function hasNeverStarted(
 export const isExpectedData = ({ host, store }: DoctorFacts): boolean =>
   store.clusterId !== undefined && store.clusterId === host.stop?.clusterId;
 
+/** Returns whether an unfinished install expects other data than this host has. */
+export const isInstallPending = (facts: DoctorFacts): boolean =>
+  facts.host.stop?.purpose === 'install' && !isExpectedData(facts);
+
+/** Returns whether a peer runs a cluster that a restore has replaced on this host. */
+export const isReplaced = ({ host }: DoctorFacts, { clusterId }: PeerFacts): boolean =>
+  clusterId !== undefined && host.replacedIds?.includes(clusterId) === true;
+
 /** Returns the better copy of this member's data, unless the leader has reached its revision. */
 export function findBetterCopy({ facts, latest, peers }: Membership): string | undefined {
   const copy = facts.store.betterCopy;
@@ -165,7 +173,10 @@ const isServingVoter = (peer: PeerFacts): peer is ServingPeer =>
 function membershipOf(facts: DoctorFacts): Membership {
   const { store, settings } = facts;
   const answers = facts.peers.filter(({ reach }) => reach === 'answers');
-  const peers = chooseCluster(facts, answers);
+  const peers = chooseCluster(
+    facts,
+    answers.filter((peer) => !isReplaced(facts, peer)),
+  );
   const leader = peers.find(isLeader);
   const { members } = leader ?? peers.find(hasLeader) ?? peers[0] ?? store;
   const entry =

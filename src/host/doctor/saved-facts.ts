@@ -1,6 +1,6 @@
 /** The facts as a stored format: the output of `doctor --json`, in every version. */
 import { UsageError } from '../../errors.ts';
-import { assertReadableVersion, readMarker } from '../../format/stored-version.ts';
+import { assertReadableVersion, parseStored, readMarker } from '../../format/stored-version.ts';
 import { type DoctorFacts, FACTS } from './facts.ts';
 
 const VERSION = 3;
@@ -16,7 +16,7 @@ export const saveFacts = (facts: DoctorFacts): object => ({ version: VERSION, ..
 
 /** Returns the facts in the output of `doctor --json`. Throws `format.newer`, and `usage` for any other text. */
 export function parseFacts(json: string, file: string): DoctorFacts {
-  const report = parseOrSkip(json) as { facts?: FirstVersion } | null | undefined;
+  const report = parseStored(json) as { facts?: FirstVersion } | null | undefined;
   const marker = readMarker(report?.facts);
   assertReadableVersion(marker, { known: VERSION, file, what: 'the facts' });
   if (marker === undefined && report?.facts) migrateFacts(report.facts);
@@ -50,14 +50,5 @@ function migrateFacts({ host, store }: FirstVersion): void {
       defragmentedBytes: liveBytes + historyBytes,
       compactedBytes: liveBytes,
     };
-  }
-}
-
-/** Returns undefined for a text that is not JSON. The error of `JSON.parse` would quote the file. */
-export function parseOrSkip(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return undefined;
   }
 }

@@ -1,7 +1,7 @@
 /** Turns the steps of a decision into sentences and commands. Every value of the facts is quoted, and no step deletes data. */
 import { dirname, join } from 'node:path';
 import { joinWithAnd } from '../../base/text/humanize.ts';
-import { argument, option, sh, type ShellText } from '../../base/text/shell.ts';
+import { argument, option, overSsh, sh, type ShellText } from '../../base/text/shell.ts';
 import { recoverCommand } from '../../check/advice.ts';
 import { MEMBER_DIRECTORY } from '../../format/datadir.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
@@ -9,8 +9,8 @@ import { startCommands, stopCommands } from '../service.ts';
 import { type CauseId, CAUSES } from './causes.ts';
 import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
-import { adviceForNeed, type GatedAction } from './gate.ts';
-import { type ClusterModel, hasNeverStarted, nameOfMember, statusesOf } from './model.ts';
+import { adviceForNeed, describeGivingUp, type GatedAction } from './gate.ts';
+import { type ClusterModel, hasNeverStarted, isReplaced, nameOfMember, statusesOf } from './model.ts';
 import type { RemedyStep } from './report.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
 import { isRancher, selectorOf } from '../host.ts';
@@ -23,6 +23,7 @@ const MANIFEST_SCAN_SECONDS = 25;
 const REFUSED: Record<GatedAction, string> = {
   start: 'It is not safe to start this member',
   stop: 'It is not safe to stop this member',
+  'stop-old': 'The old cluster cannot be stopped now',
   install: 'The restore cannot be finished now',
   replace: 'This member cannot be replaced now',
   rescue: 'This member is not the one to recover from',
@@ -87,15 +88,36 @@ function startSteps({ facts, latest, absent }: ClusterModel): RemedyStep[] {
 
 function installSteps(model: ClusterModel): RemedyStep[] {
   const { facts } = model;
-  const { install } = facts.host.stop ?? {};
-  if (!install) return [step(adviceFor('restore-unfinished', model))];
+  const { install, purpose, path = '', hasRunSince } = facts.host.stop ?? {};
+  const mayBeGivenUp = purpose === 'install' && (facts.isRunning || hasRunSince);
+  const alternative = mayBeGivenUp ? [step(describeGivingUp(path))] : [];
+  if (!install) return [step(adviceFor('restore-unfinished', model)), ...alternative];
   const flags = [
     ...hostFlags(facts),
     ...install.gone.map((name) => option('gone', name)),
     ...(install.allowsLowerRevision ? [option('allow-lower-revision')] : []),
     ...(install.allowsMissingKeys ? [option('allow-missing-keys')] : []),
+    ...(install.acceptsLoss ? [option('accept-loss')] : []),
   ];
-  return [step('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`)];
+  return [
+    step('Finish the restore', sh`etcdkit member install ${[argument(install.path), flags]}`),
+    ...alternative,
+  ];
+}
+
+/** The members of Compose share this host, and have the names of their services in their URLs. */
+function stopOldSteps({ facts, outsiders }: ClusterModel): RemedyStep[] {
+  const commands = outsiders
+    .filter((peer) => isReplaced(facts, peer))
+    .map(({ url }) => URL.parse(url)?.hostname ?? url)
+    .map((host) =>
+      facts.host.recreate !== undefined && !/[.:]/.test(host)
+        ? sh`etcdkit member stop ${option('installation', host)}`
+        : overSsh(host, sh`etcdkit member stop`),
+    );
+  return [
+    step('Stop the old cluster for good. Its data keeps any writes that it has taken since', ...commands),
+  ];
 }
 
 function replaceSteps({ facts, entry }: ClusterModel): RemedyStep[] {
@@ -165,6 +187,7 @@ function shrinkSteps(model: ClusterModel): RemedyStep[] {
 const ACTIONS: Record<GatedAction | 'check-again', (model: ClusterModel) => RemedyStep[]> = {
   start: startSteps,
   stop: stopSteps,
+  'stop-old': stopOldSteps,
   install: installSteps,
   replace: replaceSteps,
   rescue: rescueSteps,

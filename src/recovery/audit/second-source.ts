@@ -32,6 +32,7 @@ import { encodeMark, SCHEDULED_KEY } from '../../store/mvcc/marks.ts';
 import { encodeRevision, RecordView } from '../../store/mvcc/record.ts';
 import { encodeIndex } from '../../store/schema/rows.ts';
 import { schemaTraitsOf } from '../../store/schema/state.ts';
+import { isExactSave } from '../../store/schema/origin.ts';
 import {
   ACCOUNT_WRITES,
   type AuditCase,
@@ -138,9 +139,10 @@ async function deriveFromBackup(audit: AuditCase, source: ProvenSource): Promise
   const isOnWal = (state: PlacedState): boolean =>
     wals.some((wal) => leadsTo(wal, readLastWrites(state.rows, state.revision), state));
   for (const { name, state } of backups) {
+    const { storedOrigin } = state.schema;
     const isSameHistory =
       state.index < source.index &&
-      !state.schema.storedOrigin &&
+      (!storedOrigin || isExactSave(storedOrigin)) &&
       shareMember(state.schema, result.schema) &&
       isOnWal(state);
     const derived = isSameHistory ? await replayFrom(state, audit, { after: state.index }) : undefined;

@@ -22,6 +22,8 @@ export interface Origin {
   isLossy?: true;
   /** Why a write may be absent. The SHA-256 of the backup would otherwise hide that its source was in doubt. */
   doubt?: string;
+  /** Set if `--until` has left later writes out on purpose. */
+  isEarlier?: true;
   consistentIndex: number;
   revision: number;
   /** Member ids in hex, sorted. */
@@ -65,6 +67,7 @@ export function originJson(origin: Origin | undefined): OriginJson | null {
 export type OriginFacts = Pick<Origin, 'command' | 'changes'> & {
   isLossy?: boolean | undefined;
   doubt?: string | undefined;
+  isEarlier?: boolean | undefined;
 };
 
 /** The fields of a database that identify its state, apart from the revision. */
@@ -73,6 +76,8 @@ interface Identity {
   members: ReadonlyArray<Pick<Member, 'id'>>;
 }
 
+type OriginSchema = Identity & { storedOrigin?: Origin };
+
 /** Maximum number of changes that a record lists. */
 const CHANGES_MAX = 20;
 
@@ -80,7 +85,7 @@ const idsOf = ({ members }: Identity): string[] => members.map(({ id }) => forma
 
 /** Returns the record for a backup in the given state. */
 export function encodeOrigin(
-  { command, changes, isLossy, doubt }: OriginFacts,
+  { command, changes, isLossy, doubt, isEarlier }: OriginFacts,
   state: Identity & { revision: number },
 ): Uint8Array {
   const rest = changes.length - CHANGES_MAX;
@@ -89,6 +94,7 @@ export function encodeOrigin(
     changes: rest > 0 ? [...changes.slice(0, CHANGES_MAX), `made ${plural(rest, 'more change')}`] : changes,
     ...(isLossy && { isLossy }),
     ...(doubt !== undefined && { doubt }),
+    ...(isEarlier && { isEarlier }),
     consistentIndex: state.consistentIndex ?? 0,
     revision: state.revision,
     members: idsOf(state),
@@ -113,14 +119,26 @@ export function decodeOrigin(value: Uint8Array): Origin {
   throw new CorruptError('schema.meta', 'it is not an origin record', { cause });
 }
 
+/** Returns whether the record only says that `save` has written the exact state of a member. */
+export const isExactSave = ({ command, changes, doubt }: Origin): boolean =>
+  command === 'save' && changes.length === 0 && doubt === undefined;
+
 /**
- * Returns the record of a database, unless it is absent or void. If the revision of the database is unknown, the other
- * fields decide.
+ * Returns the record of a derived database, unless it is void. If the revision of the database is unknown, the other
+ * fields decide. An exact save is like the backup of a running member, and does not count.
  */
-export function originOf(
-  schema: Identity & { storedOrigin?: Origin },
-  revision: number | undefined,
-): Origin | undefined {
+export function originOf(schema: OriginSchema, revision: number | undefined): Origin | undefined {
+  const origin = findCurrentOrigin(schema, revision);
+  return origin && isExactSave(origin) ? undefined : origin;
+}
+
+/** Returns whether `recover` or `save` has written the database in order to keep every write. */
+export function isRescued(schema: OriginSchema, revision: number): boolean {
+  const origin = findCurrentOrigin(schema, revision);
+  return (origin?.command === 'recover' || origin?.command === 'save') && !origin.isEarlier;
+}
+
+function findCurrentOrigin(schema: OriginSchema, revision: number | undefined): Origin | undefined {
   const origin = schema.storedOrigin;
   if (origin?.isNewer) return origin;
   if (!origin || origin.consistentIndex !== (schema.consistentIndex ?? 0)) return undefined;

@@ -10,10 +10,16 @@ import {
 import type { DoctorFacts, PeerFacts } from '../../../src/host/doctor/facts.ts';
 import { parseFacts } from '../../../src/host/doctor/saved-facts.ts';
 import { projectRoot } from '../../support/project.ts';
+import { REFUSED_CONNECTION } from '../../../src/host/doctor/gather/probes.ts';
 
 const PEER_URL = 'https://10.0.0.2:2380';
 const ADDED = { id: 0xb2n, name: '', peerUrls: [PEER_URL], isLearner: false, clientUrls: [] };
-const RESTORED = { clusterId: '1', memberId: '2', others: [] } as unknown as RestoredDirectory;
+const RESTORED = {
+  clusterId: '1',
+  memberId: '2',
+  own: { peerUrls: [] },
+  others: [],
+} as unknown as RestoredDirectory;
 
 const readFacts = (name: string): DoctorFacts =>
   parseFacts(readFileSync(join(projectRoot(), `test/host/doctor/states/${name}.json`), 'utf8'), name);
@@ -21,7 +27,14 @@ const readFacts = (name: string): DoctorFacts =>
 function check(answer: Partial<PeerFacts>, old: Partial<Parameters<typeof assertPeersReady>[2]>): void {
   const peer: PeerFacts = { url: PEER_URL, reach: 'silent', problem: 'no answer', members: [], ...answer };
   const facts = { ...readFacts('single-stopped'), peers: [peer] };
-  assertPeersReady(facts, RESTORED, { members: [ADDED], unstarted: [], gone: [], ...old });
+  assertPeersReady(facts, RESTORED, {
+    clusterId: 1n,
+    members: [ADDED],
+    peers: [],
+    unstarted: [],
+    gone: [],
+    ...old,
+  });
 }
 
 test('accepts the silence of a member that has never started, but no answer at its URL', () => {
@@ -36,6 +49,14 @@ test('--gone takes the name, the id or the peer URL of a member', () => {
   for (const text of ['second', 'b2', PEER_URL]) check({}, { members, gone: [text] });
   for (const text of ['', 'third'])
     assert.throws(() => check({}, { members: [...members, ADDED], gone: [text] }), /second may still run/);
+});
+
+test('a refused connection is no proof that a member which is left out stays down', () => {
+  const members = [{ ...ADDED, name: 'second' }];
+  const [refused, old] = [{ problem: REFUSED_CONNECTION }, { members, peers: members }];
+  assert.throws(() => check(refused, old), /leaves out second/);
+  for (const text of ['second', 'b2', PEER_URL]) check(refused, { ...old, gone: [text] });
+  check(refused, { peers: [ADDED], unstarted: [ADDED] });
 });
 
 test('gives the proof of a fault of the host', () => {

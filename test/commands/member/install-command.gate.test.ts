@@ -16,6 +16,7 @@ import { hostEffects, plantDisk } from '../../support/shared-effects.ts';
 
 const INSTALL = 'member install out/m3.6.etcd --data-dir volume';
 const WITH_ETCD = 'commands/member/local-member.gate.test.ts';
+const OLD_DATA = 'commands/member/old-data.gate.test.ts';
 const REPLACE = 'doctor/replace.gate.test.ts';
 
 /** Writes the restored directory `out/m3.6.etcd`, and the empty directory `volume`. */
@@ -37,7 +38,11 @@ const planEffects = (line: string) =>
   }) as const;
 
 const TESTS = [
-  ...flagEffectTests(memberStopCommand, planEffects('member stop'), { prepare: plantDisk }),
+  ...flagEffectTests(
+    memberStopCommand,
+    { ...planEffects('member stop'), restored: OLD_DATA },
+    { prepare: plantDisk },
+  ),
   ...flagEffectTests(memberStartCommand, planEffects('member start'), { prepare: plantDisk }),
   ...flagEffectTests(
     memberReplaceCommand,
@@ -57,6 +62,7 @@ describe('member install', needs('flock'), () => {
     deadline: [INSTALL, '--deadline 10m', /cannot be combined/],
     gone: [INSTALL, '--gone b', /cannot be combined/],
     'no-lock': ['member install out/m3.6.etcd', '--no-lock', /needs --data-dir/],
+    'accept-loss': OLD_DATA,
     'allow-missing-keys': 'hosts/scenarios/lost-host.ts',
     'allow-lower-revision': 'commands/member/install.gate.test.ts',
   } as const;

@@ -10,19 +10,10 @@ import { type Node, Site } from '../../oracle/host-site.ts';
 import { succeeded } from '../../oracle/tools.ts';
 import { type CommandResult, runCommand } from '../../support/command.ts';
 import { projectRoot } from '../../support/project.ts';
+import { member } from './site-commands.ts';
 
 const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
-const KUBELET_POLL_MS = 50;
 const skip = skipReason('3.6');
-
-/** Runs a `member` command in this process, beside a stand-in for the kubelet. */
-async function member(node: Node, ...words: string[]): Promise<CommandResult> {
-  const kubelet = setInterval(() => void node.syncPod(), KUBELET_POLL_MS);
-  const result = await runCommand(['member', ...words, '--root', node.root, '--timeout=15s', '--yes']);
-  clearInterval(kubelet);
-  await node.syncPod();
-  return result;
-}
 
 /** Makes a need fail that only the gate of a start has. */
 const closeGate = (t: TestContext): void => void t.mock.method(NEEDS, 'ownData', () => 'the gate is closed');

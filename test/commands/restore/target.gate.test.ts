@@ -120,7 +120,10 @@ describe('accepted targets', () => {
     mkdirSync(join(dir, 'b.etcd'));
     await restore({ allMembers: dir });
     assert.deepEqual(readdirSync(dir).sort(), ['a.etcd', 'b.etcd', 'notes.txt']);
-    assert.deepEqual(tree(join(dir, 'b.etcd')), [...MEMBER, 'member/random-token'].sort());
+    assert.deepEqual(
+      tree(join(dir, 'b.etcd')),
+      [...MEMBER, 'member/random-token', 'member/restore-source.json'].sort(),
+    );
   });
 });
 

@@ -1,74 +1,32 @@
 /** Scenarios with `member stop`, `member start` and `member install`. */
 import assert from 'node:assert/strict';
-import { shellQuote } from '../../../src/base/text/shell.ts';
 import { commandsIn } from '../../support/pages.ts';
-import type { Cluster } from '../cluster.ts';
 import type { Host } from '../host.ts';
 import { assertManualStep, commandsOf, type Operator } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { EXIT_REFUSED, expectSuccess } from './replace.ts';
-
-const COMMANDS_MAX = 10;
-const STOP = 'etcdkit member stop --yes';
-const installOf = (host: Host, folder: string): string => `install ${folder}/${host.name}.etcd`;
+import {
+  confirm,
+  install,
+  installOf,
+  listMembers,
+  restore,
+  restoreAsPrinted,
+  restoreOf,
+  saveBackup,
+  STOP,
+  stop,
+} from './restore-steps.ts';
 
 async function revisionOf(host: Host): Promise<number> {
   const { header } = JSON.parse(await host.run('ctl get /probe -w json')) as { header: { revision: number } };
   return header.revision;
 }
 
-/** Restores the backup on h1, and copies the result to the other hosts. */
-async function restore({ h1, h2, h3 }: Cluster, folder: string, flags = ''): Promise<void> {
-  await h1.run(`rm -rf ${folder}; etcdkit restore backup.db --all-members ${folder} ${flags}`);
-  const archive = await h1.run(`tar -cSz ${folder} | base64`);
-  for (const host of [h2, h3].filter(({ machine }) => machine !== h1.machine))
-    await host.run(`rm -rf ${folder}; base64 -d | tar -xz`, archive);
-}
-
-async function saveBackup({ h1 }: Cluster): Promise<void> {
-  await h1.run('rm -f backup.db; ctl snapshot save backup.db');
-}
-
-async function install(operator: Operator, host: Host, folder: string): Promise<void> {
-  await expectSuccess(operator, host, `etcdkit member ${installOf(host, folder)} --yes`);
-}
-
-/** Stops members one after another, because the containers of Compose share a host. */
-async function stop(operator: Operator, ...hosts: Host[]): Promise<void> {
-  for (const host of hosts) await expectSuccess(operator, host, STOP);
-}
-
 async function expectNothingRestored(operator: Operator, host: Host, folder: string): Promise<void> {
   const { status, stderr } = await operator.enter(host, `etcdkit member ${installOf(host, folder)} --yes`);
   assert.match(stderr, /nothing was restored/);
   assert.equal(status, EXIT_REFUSED);
-}
-
-const restoreOf = (words: string): string => `etcdkit restore ${words} --all-members out`;
-
-/** Runs a command on a terminal, and confirms its question. */
-function confirm(operator: Operator, host: Host, command: string): Promise<void> {
-  return expectSuccess(
-    operator,
-    host,
-    `script --quiet --return --command ${shellQuote(command)} /dev/null`,
-    'y\n',
-  );
-}
-
-/** Runs a restore on h1, and then each printed command on a terminal. Returns these commands. */
-async function restoreAsPrinted(
-  { h1 }: Cluster,
-  operator: Operator,
-  restoreCommand: string,
-): Promise<string[]> {
-  const { status, stdout } = await operator.enter(h1, `rm -rf out; ${restoreCommand}`);
-  assert.equal(status, 0);
-  const commands = stdout.match(/(?<=^ {7})\S.*/gm) ?? [];
-  // The restore is a command too.
-  assert.ok(commands.length > 0 && commands.length + 1 <= COMMANDS_MAX);
-  for (const command of commands) await confirm(operator, h1, command);
-  return commands;
 }
 
 export const stopAndStart: Scenario = {
@@ -100,7 +58,7 @@ export const restoreTwice: Scenario = {
       await h1.run('ctl put /rig/later x');
       if (isKubernetes) await h1.waitUntil('kube create configmap rig-later');
       const before = await revisionOf(h1);
-      await restoreAsPrinted(cluster, operator, restoreOf('backup.db'));
+      await restoreAsPrinted(operator, h1, restoreOf('backup.db'));
       if (isKubernetes) await cluster.h3.run('kubectl get nodes');
       await cluster.assertIntact();
       assert.ok((await revisionOf(h1)) > before);
@@ -113,20 +71,19 @@ export const restoreTwice: Scenario = {
 
 export const restoreAlone: Scenario = {
   name: 'restore-alone',
-  title: 'restores a cluster of one member in two commands, and then three members again',
+  title: 'restores a cluster of one member, and then three members again',
   async run(cluster, operator) {
     const { h1, h2, h3 } = cluster;
     await saveBackup(cluster);
-    const url = await h1.run(`ctl member list -w simple | awk -F ', ' '$3 == "h1" { printf $4 }'`);
-    await stop(operator, h2, h3);
-    const commands = await restoreAsPrinted(
-      cluster,
-      operator,
-      restoreOf(`backup.db --initial-cluster h1=${url}`),
+    const [own] = await listMembers(cluster);
+    const alone = restoreOf(`backup.db --initial-cluster ${own}`);
+    const commands = await restoreAsPrinted(operator, h1, alone, [h2, h3]);
+    assert.deepEqual(
+      commands.map((command) => /member (\w+)/.exec(command)![1]),
+      ['stop', 'stop', 'install'],
     );
-    assert.equal(commands.length, 1);
     await h1.run('is_serving');
-    await restoreAsPrinted(cluster, operator, restoreOf('backup.db'));
+    await restoreAsPrinted(operator, h1, restoreOf('backup.db'));
   },
 };
 
@@ -139,7 +96,7 @@ export const lostQuorum: Scenario = {
     for (const host of [h2, h3]) await host.run(`${STOP}; wipe_member`);
     const [stopCommand, restoreCommand] = commandsIn('quorumLost');
     await expectSuccess(operator, h1, `${stopCommand} --yes`);
-    await restoreAsPrinted(cluster, operator, restoreCommand!.replace('/var/lib/etcd', '"$DATA_DIR"'));
+    await restoreAsPrinted(operator, h1, restoreCommand!.replace('/var/lib/etcd', '"$DATA_DIR"'));
   },
 };
 
@@ -149,11 +106,9 @@ export const neverStarted: Scenario = {
   async run(cluster, operator) {
     const { h1, h2, h3 } = cluster;
     const wrongUrl = 'https://192.0.2.1:2380';
-    const listing = await h1.run(`ctl member list -w simple | awk -F ', ' '{ print $3 "=" $4 }' | sort`);
-    const members = listing.trim().split('\n');
+    const members = await listMembers(cluster);
     await saveBackup(cluster);
-    await stop(operator, h2, h3);
-    await restoreAsPrinted(cluster, operator, restoreOf(`backup.db --initial-cluster ${members[0]}`));
+    await restoreAsPrinted(operator, h1, restoreOf(`backup.db --initial-cluster ${members[0]}`), [h2, h3]);
     await cluster.writeKeys(h1);
     await h1.run(`ctl member add second --peer-urls ${wrongUrl}`);
     await h1.waitUntil(`eval '! is_serving'`);
@@ -163,7 +118,7 @@ export const neverStarted: Scenario = {
     for (const command of commandsOf(report)) await confirm(operator, h1, command);
     await operator.expectHealthy(h1);
     await saveBackup(cluster);
-    await restoreAsPrinted(cluster, operator, restoreOf(`backup.db --initial-cluster ${members.join()}`));
+    await restoreAsPrinted(operator, h1, restoreOf(`backup.db --initial-cluster ${members.join()}`));
   },
 };
 
@@ -219,9 +174,7 @@ export const installKilled: Scenario = {
     await expectSuccess(operator, h1, `${(await operator.consult(h1)).script} --yes`);
     // A power cut between the two renames.
     await h2.run('mv "$DATA_DIR/member" "$DATA_DIR/member.old-99999999T999999"');
-    await h2.cutPower();
-    await h2.boot();
-    await h2.waitUntil('systemctl is-active multi-user.target');
+    await h2.reboot();
     assert.equal((await operator.enter(h2, 'etcdkit member start --yes')).status, EXIT_REFUSED);
     await h2.run('is_down; test ! -e "$DATA_DIR/member"');
     await operator.enter(h3, `kill_at stop KILL ${installOf(h3, 'out')}`);

@@ -6,6 +6,7 @@ import { badFlag, fullDisk, healthy, liveKeys, nospace, powerCut, stoppedService
 import { fleet, gateway } from './fleet.ts';
 import { deletedNamespace, nightlyBackup, upgrade } from './guides.ts';
 import { lostQuorum, restoreAlone, restoreTwice, stopAndStart } from './install.ts';
+import { emptyCluster, survivorBehind } from './old-data.ts';
 import { lostHost } from './lost-host.ts';
 import {
   expectSuccess,
@@ -139,6 +140,8 @@ export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   restoreTwice,
   restoreAlone,
   lostQuorum,
+  survivorBehind,
+  emptyCluster,
   statefulSet,
   lostHost,
   gateway,

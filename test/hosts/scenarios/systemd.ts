@@ -29,6 +29,7 @@ import {
   stopAndStart,
   wayBack,
 } from './install.ts';
+import { noWal, oldMajority, survivorBehind } from './old-data.ts';
 import {
   deletedHome,
   EXIT_REFUSED,
@@ -158,6 +159,9 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   restoreTwice,
   restoreAlone,
   lostQuorum,
+  survivorBehind,
+  oldMajority,
+  noWal,
   neverStarted,
   installRefused,
   installKilled,

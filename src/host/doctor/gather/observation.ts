@@ -24,6 +24,8 @@ import {
   withLoadedPorts,
 } from '../../machine.ts';
 import { initialMembersOf, settingList } from '../../settings/launch.ts';
+import { readReplaced } from '../../replaced.ts';
+import { formatId } from '../../../format/ids.ts';
 import { type NearbyMember, readNearbyMembers } from './nearby.ts';
 import { guessNeighbourUrls } from './neighbours.ts';
 import {
@@ -43,6 +45,8 @@ export interface ObserveOptions {
   timeoutMs: number;
   /** Further peer URLs to ask. */
   peerUrls: readonly string[];
+  /** Whether to leave out the former peers of replaced clusters, whose hosts may never answer. */
+  isQuick?: boolean;
   signal: AbortSignal | undefined;
 }
 
@@ -69,6 +73,7 @@ export interface Observation extends PeerResults {
   access: PortAccess;
   data: MemberSummary;
   nearby: NearbyMember[];
+  replacedIds: string[];
   /** The peer URLs of this member, and those of all members that its data and its settings name. */
   ownUrls: string[];
   namedUrls: string[];
@@ -104,13 +109,19 @@ export async function observe(host: Host, options: ObserveOptions): Promise<Obse
   const loaded = withLoadedPorts(host, machine?.pid === undefined ? undefined : readRunningHost(machine.pid));
   const ownAnswer = mayRun ? askOwnPeerPort(loaded, machine, access.peer) : undefined;
   const isAlone = (data.schema?.members.length ?? 0) <= 1 || data.wal === 'absent';
+  const replaced = data.clusterId === undefined ? [] : readReplaced(host, [formatId(data.clusterId)]);
+  const replacedIds = replaced.map(({ clusterId }) => clusterId);
   const search: PeerSearch = {
     settings: host.settings,
     data,
     ownUrls,
     ownAnswer,
     seedUrls: [...peerUrlsIn(members), ...(isAlone ? initialUrls : []), ...options.peerUrls],
-    guessedUrls: machine && isAlone ? await guessPeerUrls(host, machine, nearby) : [],
+    guessedUrls: [
+      ...(options.isQuick ? [] : replaced.flatMap(({ peerUrls }) => peerUrls)),
+      ...(machine && isAlone ? await guessPeerUrls(host, machine, nearby) : []),
+    ],
+    replacedIds,
   };
   const isPodDown = host.kind === 'kubeadm' && !mayRun;
   const [version, runs, inactiveUnits, imageError, own, peerAnswer, results] = await Promise.all([
@@ -138,6 +149,7 @@ export async function observe(host: Host, options: ObserveOptions): Promise<Obse
     access,
     data,
     nearby,
+    replacedIds,
     ownUrls,
     namedUrls: [...peerUrlsIn(members), ...initialUrls],
     own: isReachable ? { ...own, peerAnswer } : {},

@@ -67,8 +67,9 @@ export interface PeerSearch {
   ownUrls: readonly string[];
   /** The URLs of known members. */
   seedUrls: readonly string[];
-  /** URLs at which former peers may listen. A cluster there counts only if it lists this host. */
+  /** URLs at which former peers may listen. A cluster there counts only if it lists this host, or is a replaced one. */
   guessedUrls: readonly string[];
+  replacedIds: readonly string[];
   /** The answer of this member's own peer port, whose list can be later than its files. */
   ownAnswer: Promise<PeerAnswer> | undefined;
 }
@@ -105,7 +106,10 @@ export async function askPeers(search: PeerSearch, access: PortAccess): Promise<
     Promise.all(peerUrlsIn(answer.members).map(askUrl));
   const askGuessed = async (url: string): Promise<unknown> => {
     const answer = await askPeer(dialUrlOf(url), access.peer);
-    return peerUrlsIn(answer.members).some((one) => ownUrls.includes(one)) && (await askListed(answer));
+    const isReplaced =
+      answer.clusterId !== undefined && search.replacedIds.includes(formatId(answer.clusterId));
+    const listsHost = peerUrlsIn(answer.members).some((one) => ownUrls.includes(one));
+    return (isReplaced || listsHost) && (await askListed(answer));
   };
   const guesses = [...new Set(guessedUrls)].filter((url) => !seedUrls.includes(url)).slice(0, GUESSES_MAX);
   await Promise.all([...seedUrls.map(askUrl), ...guesses.map(askGuessed), ownAnswer?.then(askListed)]);

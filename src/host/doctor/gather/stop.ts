@@ -1,28 +1,34 @@
 /** Reads what a `member` command has left of a stop, in every version. */
 import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import { isFile } from '../../../base/fs/directory.ts';
 import { formatId } from '../../../format/ids.ts';
-import { assertReadableVersion, readMarker } from '../../../format/stored-version.ts';
+import { assertReadableVersion, parseStored, readMarker } from '../../../format/stored-version.ts';
 import { dataDirOf, type Host, savedPolicyPath, stopRecordPath, writtenMsOf } from '../../host.ts';
 import { STOP_MS_MAX } from '../../readers/static-pod.ts';
 import { type DoctorFacts, STOP_RECORD } from '../facts.ts';
-import { parseOrSkip } from '../saved-facts.ts';
+import { MEMBER_DIRECTORY } from '../../../format/datadir.ts';
 import type { Observation } from './observation.ts';
 
 type Stop = DoctorFacts['host']['stop'];
 
-/** The first version has no record, and the second has no marker. */
-const VERSION = 2;
+/** The first version has no record, and the second has no marker. The third adds a flag of an install. */
+export const STOP_VERSION = 3;
 
 /** Returns the stop that is in effect. Throws `format.newer`. */
 export function readStop({ host, editedHost = host, data }: Observation): Stop {
   const stop = readStopFiles(editedHost);
   if (!stop || stop.purpose === 'unknown') return stop;
-  const { clusterId, policy, path } = stop;
-  // A restore was given up if etcd has since run on other data. To finish it would drop those writes.
+  const { purpose, clusterId, policy, path } = stop;
   const hasOtherData = data.clusterId !== undefined && formatId(data.clusterId) !== clusterId;
-  const isGivenUp = hasOtherData && writtenMsOf(dataDirOf(host)) > statSync(path).mtimeMs + STOP_MS_MAX;
-  return isGivenUp ? { purpose: 'stop', policy, path } : stop;
+  if (!hasOtherData || !hasRunSince(dataDirOf(host), statSync(path).mtimeMs)) return stop;
+  return purpose === 'install' ? { ...stop, hasRunSince: true } : { purpose: 'stop', policy, path };
+}
+
+/** Returns whether etcd has created its data after this time, or has written to it for longer than a stop takes. */
+function hasRunSince(dataDir: string, timeMs: number): boolean {
+  const created = statSync(join(dataDir, MEMBER_DIRECTORY), { throwIfNoEntry: false })?.birthtimeMs ?? 0;
+  return created > timeMs || writtenMsOf(dataDir) > timeMs + STOP_MS_MAX;
 }
 
 /** Returns the stop as it is stored. Throws `format.newer`. */
@@ -31,8 +37,8 @@ export function readStopFiles(host: Host): Stop {
   if (!service) return undefined;
   const path = stopRecordPath(root, service.control);
   if (!isFile(path)) return migrateStop(host);
-  const json = parseOrSkip(root.read(path) ?? '');
-  assertReadableVersion(readMarker(json), { known: VERSION, file: path, what: 'the record of a stop' });
+  const json = parseStored(root.read(path) ?? '');
+  assertReadableVersion(readMarker(json), { known: STOP_VERSION, file: path, what: 'the record of a stop' });
   // A damaged record still shows that etcd was stopped.
   return { ...(STOP_RECORD.safeParse(json).data ?? { purpose: 'stop' }), path };
 }

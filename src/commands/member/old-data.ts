@@ -1,0 +1,144 @@
+/** The data that `member install` replaces. It can be in any state, and what is unreadable is unknown. */
+import { hostname } from 'node:os';
+import { dirname, join } from 'node:path';
+import { freeName, isDirectory, isThere, listNames } from '../../base/fs/directory.ts';
+import { isSameFile } from '../../base/fs/open-file-holders.ts';
+import { plural } from '../../base/text/humanize.ts';
+import { argument, copyFromSsh, sh } from '../../base/text/shell.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { findLaterWrites } from '../../check/later-writes.ts';
+import type { Context } from '../../context.ts';
+import { listUnstarted } from '../../datadir/membership.ts';
+import { readFinalCluster } from '../../datadir/reader.ts';
+import type { SourceRecord } from '../../datadir/source-record.ts';
+import { hasMemberData, listPastMembers, readMemberSummary } from '../../datadir/summary.ts';
+import { type HintStep, RefusedError, ToolError } from '../../errors.ts';
+import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
+import type { Member } from '../../format/proto/member-json.ts';
+import { KEPT_PREFIX } from '../../host/doctor/gather/nearby.ts';
+import type { DataPlace } from '../../host/host.ts';
+import { EMPTY_STORE_REVISION } from '../../store/mvcc/newest-revision.ts';
+import { decodeSchema } from '../../store/schema/state.ts';
+import { readRevisionBound } from '../restore/old-revision.ts';
+
+interface OldFiles {
+  memberDir: string;
+  walDir: string;
+}
+
+/** Returns the paths of the old data. After an interruption, that is the data which was set aside last. */
+export function findOldData({ dataDir, walDir }: DataPlace): OldFiles | undefined {
+  const latestIn = (directory: string, prefix: string): string[] =>
+    (isDirectory(directory) ? listNames(directory) : [])
+      .map((name) => join(directory, name))
+      .filter((path) => path.startsWith(prefix))
+      .sort()
+      .slice(-1);
+  const walDirs = walDir === undefined ? [] : [walDir, ...latestIn(dirname(walDir), `${walDir}.old-`)];
+  return [join(dataDir, MEMBER_DIRECTORY), ...latestIn(dataDir, join(dataDir, KEPT_PREFIX))]
+    .filter(isDirectory)
+    .map((memberDir) => ({ memberDir, walDir: walDirs.find(isDirectory) ?? join(memberDir, WAL_DIRECTORY) }))
+    .find(hasData);
+}
+
+/** A member that fails to join leaves an empty database, and no WAL. */
+function hasData(paths: OldFiles): boolean {
+  const summary = readMemberSummary(paths);
+  const { wal, revision = 0, schema, isDatabaseUnreadable } = summary;
+  const isEmpty = revision <= EMPTY_STORE_REVISION && !schema?.consistentIndex && !isDatabaseUnreadable;
+  return hasMemberData(summary) && !(wal === 'absent' && isEmpty);
+}
+
+/** The old data of a place, and the highest revision that it can have reached, if that is known. */
+export interface OldData {
+  memberDir: string;
+  revision: number | undefined;
+}
+
+export async function readOldData(place: DataPlace, context: Context): Promise<OldData | undefined> {
+  const old = findOldData(place);
+  if (!old) return undefined;
+  const revision = await readRevisionBound(old, context).catch((error: unknown) => {
+    const isFinal =
+      !(error instanceof ToolError) || ['interrupted', 'mvcc.revision-key'].includes(error.code);
+    if (isFinal) throw error;
+    return undefined;
+  });
+  return { memberDir: old.memberDir, revision };
+}
+
+export interface OldCluster {
+  clusterId: bigint | undefined;
+  /** Every member that the old data lists, also in outdated rows. */
+  members: readonly Member[];
+  /** The current members besides its own. */
+  peers: readonly Member[];
+  /** The members that were added, and have not started. */
+  unstarted: readonly Member[];
+}
+
+/** Reads the WAL too, because the rows of the database can lack the start of a member. `others` are further rows. */
+export async function readOldCluster(
+  place: DataPlace,
+  others: readonly Member[],
+  { signal }: Context,
+): Promise<OldCluster> {
+  const old = findOldData(place);
+  if (!old) return { clusterId: undefined, members: [], peers: [], unstarted: [] };
+  const summary = readMemberSummary(old);
+  const { clusterId, memberId, schema = decodeSchema(new Map(), { file: old.memberDir }) } = summary;
+  const recorded = (await readFinalCluster(schema, old, new Pacer({ signal })))?.members ?? [];
+  const current = [recorded, schema.members].find(({ length }) => length > 0) ?? listPastMembers(old);
+  return {
+    clusterId,
+    members: [...current, ...schema.members],
+    peers: current.filter(({ id }) => id !== memberId),
+    unstarted: listUnstarted({ recording: [recorded], others: [schema.members, others] }),
+  };
+}
+
+interface Comparison {
+  /** Absent for a directory without a record. */
+  source: SourceRecord | undefined;
+  acceptLoss?: boolean | undefined;
+  /** The start of a refusal, and the sentence that says how to go on anyway. */
+  refusal: { start: string; override: string };
+}
+
+/** Returns a warning about the writes that are given up, or may be. Throws `member.refused` if a rescue would drop any. */
+export async function compareOldData(
+  place: DataPlace,
+  { source, acceptLoss, refusal }: Comparison,
+  { signal }: Context,
+): Promise<string[]> {
+  const old = findOldData(place);
+  const later = old && source && (await findLaterWrites(old, source, new Pacer({ signal })));
+  if (!later) return [];
+  const unknown = `${old.memberDir} is damaged or incomplete, so it is unknown whether it has later writes`;
+  if (later.count === 0) return later.isIncomplete ? [unknown] : [];
+  const writes = `${later.isIncomplete ? 'at least ' : ''}${plural(later.count, 'write')}`;
+  if (!source.isRescue || acceptLoss)
+    return [`the restore gives up ${writes} after revision ${source.revision}; the old data keeps them`];
+  const reason = `${old.memberDir} has ${writes} that the restore lacks, because its source was behind this member`;
+  throw new RefusedError('member.refused', `${refusal.start}: ${reason}. ${refusal.override}`, {
+    steps: planJoin(old, source),
+  });
+}
+
+/** Returns the commands that recover from the old data and the source together. */
+function planJoin({ memberDir, walDir }: OldFiles, source: SourceRecord): HintStep[] {
+  const own = [memberDir, ...(dirname(walDir) === memberDir ? [] : [walDir])];
+  const isHere = source.hostname === hostname() && source.paths.every(isThere);
+  const isOwn = (path: string): boolean => [...own, dirname(memberDir)].some((one) => isSameFile(one, path));
+  const paths = source.paths.filter((path) => !isHere || !isOwn(path));
+  const inputs = isHere ? paths : paths.map((_, at) => freeName(at === 0 ? 'rescue-source' : 'rescue-wal'));
+  const copies = (isHere ? [] : paths).map((path, at) => ({
+    text: `to keep them, copy ${at === 0 ? 'the source of the restore' : 'its WAL'} to this host`,
+    command: copyFromSsh(source.address ?? source.hostname, path, inputs[at]!),
+  }));
+  const recover = sh`etcdkit recover ${[...own, ...inputs].map(argument)} --keep-tail -o ${argument(freeName('rescued.db'))}`;
+  return [
+    ...copies,
+    { text: 'with this member stopped, join both, and restore the result', command: recover },
+  ];
+}
