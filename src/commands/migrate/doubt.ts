@@ -8,8 +8,9 @@ export function withVersionDoubt(error: unknown, target: string): ToolError {
   const { code, message, where, hint } = describeFailure(error);
   const ErrorClass = [CorruptError, RefusedError].find((known) => error instanceof known) ?? ToolError;
   const check = `before you start etcd, repeat the command with ${flagText('dry-run')}, which shows the version`;
-  return new ErrorClass(code, `${message}; the member's version may have changed to ${target}`, {
+  return new ErrorClass(code, `the member's version may have changed to ${target}: ${message}`, {
     ...(where && { where }),
+    ...(error instanceof ToolError && error.affects && { affects: error.affects }),
     hint: hint === undefined ? check : `${check}\n${hint}`,
     cause: error,
   });

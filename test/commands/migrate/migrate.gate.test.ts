@@ -117,7 +117,7 @@ for (const [to, fixClusterVersion] of [
       );
       const options = { targetVersion: to, fixClusterVersion, timeout: 0 };
       await migrate(dataDir, options, plainContext({ disk })).catch(({ message }: Error) => {
-        const isDoubted = message.endsWith(`may have changed to ${to}`);
+        const isDoubted = message.includes(`may have changed to ${to}: cannot write`);
         doubts.add(isDoubted);
         if (!isDoubted)
           assert.equal(readDatabaseSchema(databaseOf(dataDir)).storageVersion, '3.6.0', message);
