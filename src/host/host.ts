@@ -65,8 +65,8 @@ export const CONTROL_PLANE = ['kube-apiserver.yaml', 'kube-controller-manager.ya
 export type ServiceControl =
   /** `dropIn` is the path of {@link HOLD_DROP_IN}, if it exists. */
   | { kind: 'unit'; unit: string; dropIn?: string | undefined }
-  /** The unit of RKE2 leaves the pod of etcd running. */
-  | { kind: 'rke2'; unit: string; dropIn?: string | undefined }
+  /** The unit of RKE2 leaves the pod of etcd running. `rancherDir` is RKE2's setting `data-dir`. */
+  | { kind: 'rke2'; unit: string; rancherDir: string; dropIn?: string | undefined }
   /** The kubelet runs etcd while its manifest is at `manifest`. During a stop, it is at `parkedPath`. */
   | {
       kind: 'pod';

@@ -16,12 +16,15 @@ import { BoltFile } from '../../format/bolt/file.ts';
 import { MEMBER_DIRECTORY, WAL_DIRECTORY } from '../../format/datadir.ts';
 import {
   RANCHER_UNITS,
+  rancherControl,
+  rancherDataDirectory,
   type RancherKind,
   rancherServerDirectory,
   readRancherSetting,
   readRancherToken,
 } from '../../host/readers/rancher.ts';
 import type { Root } from '../../host/root.ts';
+import { stopCommands } from '../../host/service.ts';
 import type { Context } from '../../context.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { hasMemberData, readMemberSummary } from '../../datadir/summary.ts';
@@ -82,7 +85,7 @@ export async function handOver(
   const content = { open: () => boltSource(new BoltFile(database.source)), inputBytes: restored.sizeBytes };
   const output = new OutputFile(backup, { inputs: [path] }, context);
   await output.write((staged) => writeBackup(content, staged, context));
-  return { ...result, steps: planResetSteps(backup, token, options) };
+  return { ...result, steps: planResetSteps(backup, token, options, context) };
 }
 
 /** Returns the options for the temporary member. The server's own data shows the revision to exceed, and the version. */
@@ -116,20 +119,26 @@ async function readTokenHashes({ source }: Database, { disk, signal }: Context):
 }
 
 /** A server without data founds an empty cluster unless it joins, so each start depends on the command before it. */
-function planResetSteps(backup: string, token: TokenPlan, { kind, root }: HandoverOptions): NextStep[] {
+function planResetSteps(
+  backup: string,
+  token: TokenPlan,
+  { kind, root }: HandoverOptions,
+  { environment }: Context,
+): NextStep[] {
   const unit = argument(RANCHER_UNITS[kind]);
   const server = rancherServerDirectory(root, kind);
   const db = argument(root.isForeign ? `${server}/db` : root.resolve(`${server}/db`));
   const place = root.isForeign ? `the server that boots from ${root.path}` : 'this server';
-  // The flags of the unit do not apply to a command in a shell.
+  // The flags of the unit do not apply to a command in a shell, and the variables of that shell do.
   const unitFlags = IDENTITY_SETTINGS.map((name) => {
+    if (name === 'data-dir' && environment[`${kind.toUpperCase()}_DATA_DIR`])
+      return joinedOption(name, rancherDataDirectory(root, kind));
     const setting = readRancherSetting(root, kind, name);
     return setting?.isOfUnit ? joinedOption(name, setting.text) : '';
   });
   const joins = readRancherSetting(root, kind, 'server');
   const reset = sh`${argument(kind)} server --cluster-reset --cluster-reset-restore-path=${argument(resolveLinks(backup))} ${[sh`--etcd-s3=false`, unitFlags, token.flag]}`;
-  // Stopping the unit of RKE2 leaves its etcd running.
-  const stop = sh`systemctl stop ${unit}${kind === 'rke2' ? sh` && rke2-killall.sh` : ''}`;
+  const stop = stopCommands(rancherControl(root, kind)).reduce((all, next) => sh`${all} && ${next}`);
   const reload = sh`systemctl daemon-reload`;
   const check = sh`case $(etcdkit doctor --json --installation ${argument(kind)}) in *'"initialClusterState":"existing"'*) ;; *) echo 'not known to join: run etcdkit doctor, and check server, token and cluster-init' >&2; false ;; esac`;
   return [

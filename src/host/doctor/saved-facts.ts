@@ -1,4 +1,5 @@
 /** The facts as a stored format: the output of `doctor --json`, in every version. */
+import { posix } from 'node:path';
 import { UsageError } from '../../errors.ts';
 import { assertReadableVersion, parseStored, readMarker } from '../../format/stored-version.ts';
 import { type DoctorFacts, FACTS } from './facts.ts';
@@ -7,7 +8,11 @@ const VERSION = 3;
 
 /** The fields in which the first version differs. The second has none of them, and neither has a marker. */
 interface FirstVersion {
-  host?: { control?: { kind?: string; heldBy?: string; policy?: string; dropIn?: string }; stop?: object };
+  host?: {
+    source?: unknown;
+    control?: { kind?: string; rancherDir?: string; heldBy?: string; policy?: string; dropIn?: string };
+    stop?: object;
+  };
   store?: { usage?: Record<string, unknown> };
 }
 
@@ -20,6 +25,7 @@ export function parseFacts(json: string, file: string): DoctorFacts {
   const marker = readMarker(report?.facts);
   assertReadableVersion(marker, { known: VERSION, file, what: 'the facts' });
   if (marker === undefined && report?.facts) migrateFacts(report.facts);
+  addRke2Directory(report?.facts?.host);
   const result = FACTS.safeParse(report?.facts);
   if (result.success) return result.data;
   const field = ['facts', ...result.error.issues[0]!.path].join('.');
@@ -28,6 +34,12 @@ export function parseFacts(json: string, file: string): DoctorFacts {
   throw new UsageError('usage', `cannot replay ${file}: ${reason}`, {
     hint: 'on the host of the member, save the output of: etcdkit doctor --json',
   });
+}
+
+/** Earlier facts have RKE2's directory only in the path of `server/db/etcd/config`. */
+function addRke2Directory(host: FirstVersion['host']): void {
+  if (host?.control?.kind === 'rke2' && typeof host.source === 'string')
+    host.control.rancherDir ??= posix.join(host.source, '../../../..');
 }
 
 /** Changes facts of the first version to the current one. Later versions have only added fields and words. */

@@ -4,11 +4,14 @@ import { ToolError } from '../../errors.ts';
 import { type Host, listDataDirs } from '../host.ts';
 import type { Root } from '../root.ts';
 import { readLaunch } from '../settings/launch.ts';
+import { type RancherKind, rancherServerDirectory } from './rancher.ts';
 
 interface Distribution {
   name: string;
   /** A path that shows the distribution. */
   marker: string;
+  /** Makes the marker relative to the directory `server` of k3s or RKE2, which their settings can move. */
+  rancher?: RancherKind;
   /** The data directory, or a folder above it. */
   data?: string;
   /** Its own tools. They must work while etcd is down. */
@@ -48,23 +51,28 @@ const DISTRIBUTIONS: readonly Distribution[] = [
   },
   {
     name: 'k3s with SQLite, not etcd',
-    marker: '/var/lib/rancher/k3s/server/db/state.db',
+    marker: 'db/state.db',
+    rancher: 'k3s',
     hint: 'use journalctl -u k3s',
   },
   {
     name: 'k3s without a configuration of etcd',
-    marker: '/var/lib/rancher/k3s/server',
+    marker: '.',
+    rancher: 'k3s',
     hint: 'use journalctl -u k3s; a server that joins another one gets its data at its next start',
   },
   {
     name: 'RKE2 without a configuration of etcd',
-    marker: '/var/lib/rancher/rke2/server',
+    marker: '.',
+    rancher: 'rke2',
     hint: 'use journalctl -u rke2-server; a server that joins another one gets its data at its next start',
   },
 ];
 
 const listInstalled = (root: Root): Distribution[] =>
-  DISTRIBUTIONS.filter(({ marker }) => isThere(root.resolve(marker)));
+  DISTRIBUTIONS.filter(({ marker, rancher }) =>
+    isThere(root.resolve(rancher ? `${rancherServerDirectory(root, rancher)}/${marker}` : marker)),
+  );
 
 /** Returns the error `host.none` with the tools of the host's distribution. Throws `io.` errors. */
 export function findOtherInstallation(root: Root): ToolError | undefined {

@@ -4,7 +4,7 @@ import { isThere, resolveLinks } from '../../base/fs/directory.ts';
 import { isLoopbackUrl } from '../../format/urls.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { dialUrlOf } from '../certificates.ts';
-import type { Host } from '../host.ts';
+import type { Host, ServiceControl } from '../host.ts';
 import { findMissingMount } from '../mounts.ts';
 import { listOpenFiles, listPids, readProcessFile } from '../processes.ts';
 import type { Root } from '../root.ts';
@@ -18,7 +18,7 @@ export type RancherKind = keyof typeof RANCHER_UNITS;
 /** The short flag of each setting, and the end of the name of its variable. */
 const SETTINGS = {
   config: { letter: 'c', variable: 'CONFIG_FILE' },
-  'data-dir': { letter: 'd' },
+  'data-dir': { letter: 'd', variable: 'DATA_DIR' },
   'node-name': { variable: 'NODE_NAME' },
   'node-ip': { letter: 'i' },
   'flannel-iface': {},
@@ -27,6 +27,11 @@ const SETTINGS = {
   token: { letter: 't', variable: 'TOKEN' },
   'token-file': { variable: 'TOKEN_FILE' },
 } as const;
+
+/** The switches that have a variable, which is named after them. */
+const SWITCHES = ['cluster-init', 'cluster-reset'];
+/** The texts that Go reads as true. */
+const TRUE_TEXT = /^(?:1|t|T|true|True|TRUE)$/;
 
 const FORCING_WORD = /^-*(?:etcd-arg\+?=-*)?(force-new-cluster|cluster-reset)(?:=true)?$/;
 const FOUNDING_WORD = /^-*(cluster-init)(?!=false$)/;
@@ -109,10 +114,14 @@ function listConfigFaults(root: Root, kind: RancherKind): string[] {
   });
 }
 
+/** Returns the path on the host of the setting `data-dir`. */
+export function rancherDataDirectory(root: Root, kind: RancherKind): string {
+  return posix.resolve('/', readRancherSetting(root, kind, 'data-dir')?.text ?? `/var/lib/rancher/${kind}`);
+}
+
 /** Returns the path on the host of the directory with the data and the certificates. */
 export function rancherServerDirectory(root: Root, kind: RancherKind): string {
-  const dataDir = readRancherSetting(root, kind, 'data-dir')?.text ?? `/var/lib/rancher/${kind}`;
-  return posix.resolve('/', dataDir, 'server');
+  return posix.join(rancherDataDirectory(root, kind), 'server');
 }
 
 /** Returns the servers that keep their data in etcd. The directory `tls/etcd` also exists with SQLite. */
@@ -178,7 +187,20 @@ function readSettings(root: Root, dataDir: string): EtcdSettings {
   return { ...settings, values, fileFault, errors: [`cannot read ${settings.file}: ${fileFault}`] };
 }
 
-/** Returns the name and the place of the first flag or key that matches. */
+/** Returns the switches that the variables of the unit turn on, as flags. */
+function listSwitchVariables(root: Root, kind: RancherKind): Array<{ source: string; words: string[] }> {
+  const unit = readServerUnit(root, kind);
+  if (!unit) return [];
+  const { environment, sources } = unit.readVariables();
+  return SWITCHES.flatMap((name) => {
+    const key = `${kind}_${name}`.replaceAll('-', '_').toUpperCase();
+    return TRUE_TEXT.test(environment[key] ?? '')
+      ? { source: sources.get(key) ?? unit.source, words: [name] }
+      : [];
+  });
+}
+
+/** Returns the name and the place of the first flag, key or variable that matches. */
 function findSetting(root: Root, kind: RancherKind, pattern: RegExp): string | undefined {
   const unit = readServerUnit(root, kind);
   const files = configFilesOf(root, kind).map((path) => ({
@@ -187,8 +209,9 @@ function findSetting(root: Root, kind: RancherKind, pattern: RegExp): string | u
       [value].flat().map((one) => `${key}=${String(one)}`),
     ),
   }));
-  return [...(unit ? [unit] : []), ...files].flatMap(({ source, words }) =>
-    words.flatMap((word) => pattern.exec(word)?.[1] ?? []).map((name) => `${name} in ${source}`),
+  return [...(unit ? [unit] : []), ...files, ...listSwitchVariables(root, kind)].flatMap(
+    ({ source, words }) =>
+      words.flatMap((word) => pattern.exec(word)?.[1] ?? []).map((name) => `${name} in ${source}`),
   )[0];
 }
 
@@ -226,6 +249,14 @@ function withPeerUrl(settings: EtcdSettings): EtcdSettings {
   return { ...settings, values: new Map(settings.values).set(flag, { ...listened, text }) };
 }
 
+/** Returns the means by which the server is stopped and started. */
+export function rancherControl(root: Root, kind: RancherKind): ServiceControl {
+  const unit = RANCHER_UNITS[kind];
+  return kind === 'rke2'
+    ? { kind, unit, rancherDir: rancherDataDirectory(root, kind) }
+    : { kind: 'unit', unit };
+}
+
 function hostOf(root: Root, kind: RancherKind): Host {
   const server = rancherServerDirectory(root, kind);
   const config = `${server}/db/etcd/config`;
@@ -246,7 +277,7 @@ function hostOf(root: Root, kind: RancherKind): Host {
     release,
     account,
     clients: isThere(certFile) ? [{ isApiServer: true, caFile, certFile, keyFile }] : [],
-    service: { control: { kind: kind === 'rke2' ? kind : 'unit', unit }, files: [] },
+    service: { control: rancherControl(root, kind), files: [] },
     log: kind === 'rke2' ? { podDirectory: root.resolve('/var/log/pods') } : { unit },
   };
 }

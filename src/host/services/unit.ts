@@ -6,8 +6,11 @@ import type { ControlOf, ServiceKind } from './service-kind.ts';
 
 type Control = ControlOf<'unit' | 'rke2'>;
 
-function stop({ kind, unit }: Control): ShellText[] {
-  return [sh`systemctl stop ${argument(unit)}`, ...(kind === 'rke2' ? [sh`rke2-killall.sh`] : [])];
+/** RKE2's script reads no configuration, and ends only the containers below the directory in its variable. */
+function stop(control: Control): ShellText[] {
+  const pods =
+    control.kind === 'rke2' ? [sh`RKE2_DATA_DIR=${argument(control.rancherDir)} rke2-killall.sh`] : [];
+  return [sh`systemctl stop ${argument(control.unit)}`, ...pods];
 }
 
 export const UNIT_SERVICE: ServiceKind<Control> = {

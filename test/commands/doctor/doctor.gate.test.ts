@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { parseFacts, saveFacts } from '../../../src/host/doctor/saved-facts.ts';
 import { findHost } from '../../../src/host/find.ts';
 import { doctor } from '../../../src/index.ts';
 import { Authority } from '../../support/authority.ts';
@@ -198,6 +199,17 @@ for (const kind of ['k3s', 'rke2'])
       assert.deepEqual([report.verdict, report.facts.settings.name], ['UNDECIDED', 'n-1']);
       assert.ok(report.facts.host.dataDir.endsWith(dataDir));
     });
+
+test('replays facts of RKE2 that lack its directory', async (t) => {
+  const { facts } = await examine(t, { 'var/lib/rancher/rke2/server/db/etcd/config': 'name: a' });
+  const control = { kind: 'rke2', unit: 'rke2-server' };
+  const host = { ...facts.host, source: '/data/server/db/etcd/config', control };
+  const replayed = parseFacts(
+    JSON.stringify({ facts: saveFacts({ ...facts, host } as never) }),
+    'facts.json',
+  );
+  assert.deepEqual(replayed.host.control, { ...control, rancherDir: '/data' });
+});
 
 test('draws no conclusion from the defaults if the configuration file is missing', async (t) => {
   const { cause } = await examine(t, unit('ETCD_CONFIG_FILE=/gone.yaml'));

@@ -6,7 +6,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { shellQuote } from '../../../src/base/text/shell.ts';
+import { restoreOnHost } from '../../../src/commands/restore/restore.ts';
+import { plainContext } from '../../../src/context.ts';
 import { findHost } from '../../../src/host/find.ts';
+import { rancherControl } from '../../../src/host/readers/rancher.ts';
+import { Root } from '../../../src/host/root.ts';
+import { stopCommands } from '../../../src/host/service.ts';
 import { settingText } from '../../../src/host/settings/launch.ts';
 import { restore } from '../../../src/index.ts';
 import { buildDatabase, put, sealed } from '../../store/database-builder.ts';
@@ -60,6 +65,9 @@ for (const [kind, unit] of [
       false,
     ],
     ['cluster-init in a drop-in', { [`${config}.d/a.YAML`]: 'cluster-init: true' }, false],
+    ['cluster-init in its variable', { env: `${prefix}_CLUSTER_INIT=1` }, false],
+    ['cluster-init turned off in its variable', { env: `${prefix}_CLUSTER_INIT=false` }, true],
+    ['a reset in its variable', { env: `${prefix}_CLUSTER_RESET=true` }, false],
     ['a reset', { [config]: `${JOINING}cluster-reset: true` }, false],
     ['another datastore', { [config]: `${JOINING}datastore-endpoint: mysql://a` }, false],
     ['a drop-in that empties the server', { [`${config}.d/a.yaml`]: 'server:' }, false],
@@ -92,7 +100,7 @@ for (const [kind, unit] of [
   const ROUTES: Record<string, (root: string) => Promise<string> | string> = {
     'the last step of restore': async (root) => (await printedCommands(root)).at(-1)!,
     join_member: () =>
-      `KIND=${kind} UNIT=${unit}\n${functions.replace('=/var/lib/', '=$PWD/var/lib/')}join_member`,
+      `KIND=${kind} UNIT=${unit} RANCHER_DIR=$PWD/var/lib/rancher/${kind}\n${functions}join_member`,
   };
 
   /** Returns the calls of systemctl, and whether the server still has its data. */
@@ -125,6 +133,64 @@ for (const [kind, unit] of [
         assert.deepEqual([[...new Set(calls)], hasData], [['daemon-reload', 'stop', 'start'], false]);
       },
     );
+
+  /** A server in `/data`, beside an old copy in the default directory. */
+  const movedServer = (t: TestContext, files: Record<string, string>): string =>
+    serverWith(t, {
+      'data/server/token': 'secret',
+      'data/server/db/etcd/config': 'name: a\ndata-dir: /data/server/db/etcd\n',
+      ...files,
+    });
+  const other = `${prefix}_DATA_DIR=/other`;
+  const MOVES: ReadonlyArray<[title: string, files: Record<string, string>, needsFlag: boolean]> = [
+    ['the variable', { env: `${prefix}_DATA_DIR='/data'` }, true],
+    ['the file, before the variable', { env: other, [config]: `${JOINING}data-dir: /data/` }, false],
+    ['the flag, before the variable', { env: other, ...withFlags('-d /data') }, true],
+  ];
+  for (const [title, files, needsFlag] of MOVES)
+    test(`${kind} takes its directory from ${title}`, async (t) => {
+      const root = movedServer(t, files);
+      assert.equal(findHost({ root }).source, join(root, 'data/server/db/etcd/config'));
+      const commands = (await printedCommands(root)).join('\n');
+      assert.equal(commands.includes(' --data-dir=/data '), needsFlag);
+      assert.ok(commands.includes(`mv ${root}/data/server/db `));
+      assert.doesNotMatch(commands, /var\/lib\/rancher/);
+    });
+
+  test(`${kind} is not reset in the directory that the shell exports`, async (t) => {
+    const root = serverWith(t, {});
+    const context = plainContext({ environment: { [`${prefix}_DATA_DIR`]: '/other' } });
+    const target = { allMembers: join(root, 'out') };
+    const { steps } = await restoreOnHost(join(root, 'b.db'), { root, target }, context);
+    assert.ok(steps.some(({ commands }) => commands[0]?.includes(` --data-dir=/var/lib/rancher/${kind} `)));
+  });
+
+  test(`${kind} without etcd is recognised in a moved directory`, (t) => {
+    const root = hostTree(t, {
+      ...withFlags(''),
+      env: `${prefix}_DATA_DIR=/data`,
+      'data/server/db/state.db': '',
+    });
+    assert.throws(() => findHost({ root }), { message: new RegExp(`this host runs ${kind}`, 'i') });
+  });
+
+  if (kind === 'rke2')
+    test('every rke2-killall.sh gets the directory of RKE2', needsLinux('bash'), async (t) => {
+      const root = movedServer(t, { [config]: `${JOINING}data-dir: /data` });
+      const control = rancherControl(new Root(root), kind);
+      assert.deepEqual(findHost({ root }).service?.control, control);
+      const printed = (await printedCommands(root)).filter((command) => command.includes('killall'));
+      const scripts = [
+        ...printed,
+        stopCommands(control).join(' && '),
+        `KIND=rke2 RANCHER_DIR=/data\n${functions}stop_etcd`,
+      ];
+      const stubs = 'systemctl() { :; }; mv() { :; }; rke2-killall.sh() { printenv RKE2_DATA_DIR; }';
+      assert.deepEqual(
+        scripts.map((script) => paste(root, script, stubs).calls),
+        [['/data'], ['/data'], ['/data'], ['/data']],
+      );
+    });
 
   test(`${kind} starts only after a successful reset, and a reload`, needsLinux('bash'), async (t) => {
     const root = serverWith(t, {});
