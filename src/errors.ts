@@ -263,6 +263,7 @@ export const CODES = {
   'host.unresolved': ['call', 'the settings of the etcd of this host cannot be read from its files'],
   'host.service': ['call', 'a command that stops or starts etcd has failed'],
   'member.refused': ['call', "a condition for the change of this host's member is not met"],
+  'member.learner': ['call', "this host's member runs, but has no vote"],
   'member.deadline': ['call', "the change of this host's member has not ended in time"],
   declined: ['call', 'the operator has not confirmed the plan'],
   'host.several': ['call', 'the host has several installations of etcd, and none was selected'],

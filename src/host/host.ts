@@ -56,15 +56,21 @@ export type ManifestFault =
 
 /** The drop-in that keeps a unit from starting. */
 export const HOLD_DROP_IN = 'etcdkit-stop.conf';
-/** The one place for the manifests of stopped pods. */
+/** The place for the manifests of stopped pods, unless the disk is full. */
 export const PARKING_DIRECTORY = '/etc/kubernetes/stopped';
 /** The static pods besides etcd, whose caches must not outlast a restore. */
 export const CONTROL_PLANE = ['kube-apiserver.yaml', 'kube-controller-manager.yaml', 'kube-scheduler.yaml'];
 
+/** Returns the name under which the kubelet and systemd ignore a file. A rename in its directory needs no free block. */
+export const hiddenPathOf = (path: string): string => join(dirname(path), `.${basename(path)}.stopped`);
+
+/** Undoes {@link hiddenPathOf}. Any other path stays as it is. */
+export const shownPathOf = (path: string): string => path.replace(/(?<=^|\/)\.([^/]+)\.stopped$/, '$1');
+
 /** The means by which etcd is stopped and started. `service.ts` builds the commands. */
 export type ServiceControl =
-  /** `dropIn` is the path of {@link HOLD_DROP_IN}, if it exists. */
-  | { kind: 'unit'; unit: string; dropIn?: string | undefined }
+  /** `dropIn` is the path of {@link HOLD_DROP_IN}, if it exists. `hiddenLinks` would start the unit at a boot. */
+  | { kind: 'unit'; unit: string; dropIn?: string | undefined; hiddenLinks?: string[] | undefined }
   /** The unit of RKE2 leaves the pod of etcd running. `rancherDir` is RKE2's setting `data-dir`. */
   | { kind: 'rke2'; unit: string; rancherDir: string; dropIn?: string | undefined }
   /** The kubelet runs etcd while its manifest is at `manifest`. During a stop, it is at `parkedPath`. */

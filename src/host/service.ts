@@ -1,5 +1,7 @@
 /** Stops and starts etcd, for each kind of installation. The commands that are printed are also those that are run. */
 import { execFile } from 'node:child_process';
+import { statfsSync } from 'node:fs';
+import { isThere } from '../base/fs/directory.ts';
 import type { ShellText } from '../base/text/shell.ts';
 import { ToolError } from '../errors.ts';
 import { dockerEnvironment } from './docker.ts';
@@ -10,6 +12,9 @@ import { CONTAINER_SERVICE } from './services/container.ts';
 import { POD_SERVICE } from './services/pod.ts';
 import type { ServiceKind, StoppedService } from './services/service-kind.ts';
 import { UNIT_SERVICE } from './services/unit.ts';
+
+/** A disk with less free space than this may be the reason for a failed hold. */
+const ROOM_BYTES = 1 << 20;
 
 const KINDS: Record<ServiceControl['kind'], ServiceKind> = {
   unit: UNIT_SERVICE,
@@ -26,14 +31,35 @@ export const holdCommands = (
   purpose: StopRecord['purpose'],
 ): ShellText[] => KINDS[control.kind].hold(control, root, purpose);
 
+function isFull(path: string): boolean {
+  if (!isThere(path)) return false;
+  const { bavail, bsize, files, ffree } = statfsSync(path);
+  return bavail * bsize < ROOM_BYTES || (files > 0 && ffree === 0);
+}
+
+/** Stops etcd so that no reboot starts it, also on a full disk. Throws `host.service`. */
+export async function holdService(
+  control: ServiceControl,
+  root: Root,
+  purpose: StopRecord['purpose'],
+): Promise<void> {
+  const kind = KINDS[control.kind];
+  try {
+    await runServiceCommands(holdCommands(control, root, purpose));
+  } catch (error) {
+    if (!isFull(root.resolve(kind.holdDirectory))) throw error;
+    await runServiceCommands(kind.holdWithoutRoom(control, root, purpose));
+  }
+}
+
 export const startCommands = (control: ServiceControl, service: StoppedService): ShellText[] =>
   KINDS[control.kind].start(control, service);
 
 /** Returns the files of an earlier stop that the next start removes. */
 export function listLeftovers({ control, stop }: DoctorFacts['host']): string[] {
   const manifests = control?.kind === 'pod' ? [control.heldManifests, control.outdatedManifests] : [];
-  const dropIn = control?.kind === 'unit' ? control.dropIn : undefined;
-  return [...new Set([stop?.path, dropIn, ...manifests].flatMap((paths) => paths ?? []))];
+  const ofUnit = control?.kind === 'unit' ? [control.dropIn, control.hiddenLinks] : [];
+  return [...new Set([stop?.path, ...ofUnit, ...manifests].flatMap((paths) => paths ?? []))];
 }
 
 /** Runs the commands in order. They ignore a hangup, but not Ctrl-C. Throws `host.service` at the first that fails. */

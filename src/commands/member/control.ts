@@ -8,7 +8,7 @@ import type { Context } from '../../context.ts';
 import { isDirectory } from '../../base/fs/directory.ts';
 import { findMemberDir } from '../../datadir/paths.ts';
 import { readSourceRecord, SOURCE_RECORD_NAME, type SourceRecord } from '../../datadir/source-record.ts';
-import { UsageError } from '../../errors.ts';
+import { ToolError, UsageError } from '../../errors.ts';
 import { carryOut, gateRefusal, LocalMember, refusal } from './local-member.ts';
 import type {
   MemberControlPlan,
@@ -19,6 +19,9 @@ import type {
   MemberStopResult,
 } from './types.ts';
 import { compareOldData } from './old-data.ts';
+
+/** The time that a running member gets to find its leader. */
+const ELECTION_MS = 30_000;
 
 export function describePlan(
   member: LocalMember,
@@ -59,24 +62,44 @@ export const describeStop = ({ host }: LocalMember): MemberStep<'stop'> => ({
 
 export const START_STEP: MemberStep<'start'> = { id: 'start', text: 'start etcd' };
 
-/**
- * Starts etcd, and waits until it serves or lacks a quorum. A process without a quorum must at least know its peers.
- * With a quorum, it also waits for the API server of kubeadm.
- */
+/** Returns why a running etcd neither serves nor waits for a quorum. Without one, it must at least know its peers. */
+function describeUnstarted(model: ClusterModel): string | undefined {
+  const { facts, entry } = model;
+  const isWaiting = classifyState(model) === 'waiting' && facts.unobserved === undefined;
+  const isReady = facts.status?.reads || (entry?.isLearner && hasLeader(facts));
+  return isReady || isWaiting ? undefined : 'etcd serves no read yet';
+}
+
+/** Throws `member.learner` for a member without a vote. */
+function assertVoter({ model: { facts, entry } }: LocalMember): void {
+  if (!entry?.isLearner) return;
+  throw new ToolError(
+    'member.learner',
+    `${facts.settings.name} runs, but is a learner, so it rejects its clients`,
+    {
+      hint: 'unless it is a standby, give it a vote with: etcdkit member replace',
+    },
+  );
+}
+
+/** Starts etcd, and waits until it serves or lacks a quorum. With a quorum, it also waits for the API server of kubeadm. */
 export async function startAndWait(member: LocalMember): Promise<void> {
-  await member.start((model) => {
-    const { facts, entry } = model;
-    const isWaiting = classifyState(model) === 'waiting' && facts.unobserved === undefined;
-    const isReady = facts.status?.reads || (entry?.isLearner && hasLeader(facts));
-    return isReady || isWaiting ? undefined : 'etcd serves no read yet';
-  });
+  await member.start(describeUnstarted);
+  assertVoter(member);
   await member.waitForApi();
 }
 
-/** Returns whether a start has nothing left to do. */
+/** Returns whether a start has nothing left to do. Throws if etcd runs, and neither serves nor waits for its peers. */
 export async function isStarted(member: LocalMember): Promise<boolean> {
   const { isRunning, host } = member.model.facts;
-  return isRunning && listLeftovers(host).length === 0 && (await member.describeUnreadyApi()) === undefined;
+  if (!isRunning || listLeftovers(host).length > 0) return false;
+  if (describeUnstarted(member.model) !== undefined)
+    await member.waitFor(async () => describeUnstarted(await member.look({ isQuick: true })), {
+      limitMs: ELECTION_MS,
+      hint: 'etcd already runs, so a start does not help; run: etcdkit doctor',
+    });
+  assertVoter(member);
+  return (await member.describeUnreadyApi()) === undefined;
 }
 
 const GIVE_UP = 'To give them up, go on, and add --accept-loss to any install on this host';
@@ -120,12 +143,13 @@ export function memberStop(options: MemberStopOptions, context: Context): Promis
   return carryOut({ lock: () => member.lock(), plan, run }, options, context);
 }
 
-/** Starts etcd, if its data is fit for its cluster. Throws like {@link memberStop}. */
+/** Starts etcd, if its data is fit for its cluster. Throws `member.learner`, and like {@link memberStop}. */
 export function memberStart(options: MemberStartOptions, context: Context): Promise<MemberStartResult> {
   const member = new LocalMember(options, context);
   const plan = async (): Promise<MemberControlPlan> => {
     assertControllable(member, 'start');
     await member.look();
+    member.setDeadline(options.deadline);
     if (await isStarted(member)) return describePlan(member, []);
     member.assertAllowed('start');
     return describePlan(member, [START_STEP]);

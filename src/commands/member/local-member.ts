@@ -10,7 +10,13 @@ import { RefusedError, ToolError, UsageError } from '../../errors.ts';
 import { findUntrustedPath } from '../../host/access.ts';
 import { findKubectl, listApiServers, probeApiServer, restartApiServer } from '../../host/api-server.ts';
 import type { StopRecord } from '../../host/doctor/facts.ts';
-import { adviceForNeed, findUnmetNeed, type GatedAction, type UnmetNeed } from '../../host/doctor/gate.ts';
+import {
+  adviceForNeed,
+  findOwnFault,
+  findUnmetNeed,
+  type GatedAction,
+  type UnmetNeed,
+} from '../../host/doctor/gate.ts';
 import { gatherFacts } from '../../host/doctor/gather.ts';
 import { type ClusterModel, isInstallPending, modelOf } from '../../host/doctor/model.ts';
 import {
@@ -23,21 +29,25 @@ import {
   stopRecordPath,
 } from '../../host/host.ts';
 import { readMachine } from '../../host/machine.ts';
-import { apiServerOf } from '../../host/readers/static-pod.ts';
-import { holdCommands, runServiceCommands, startCommands } from '../../host/service.ts';
+import { apiServerOf, parkedPathOf, POD_MANIFEST_NAME } from '../../host/readers/static-pod.ts';
+import { holdService, runServiceCommands, startCommands } from '../../host/service.ts';
+import { listOtherManifests, RESTART_RUNNING_KUBELET } from '../../host/services/pod.ts';
 import type { Context } from '../../context.ts';
 import { type DiagnosisOptions, findDiagnosedHost, readDiagnosisOptions } from '../doctor/diagnose.ts';
 import type { DoctorOptions } from '../doctor/types.ts';
 import { STOP_VERSION } from '../../host/doctor/gather/stop.ts';
 import { moveDataAside } from './exchange.ts';
 import { makeParents, writeFiles } from './host-files.ts';
+import { endPods, openParkedPods, POD_SETTLE_MS } from './parked-pods.ts';
 import type { MemberChangeOptions, MemberOutcome, MemberStep } from './types.ts';
 
 const POLL_MS = 500;
 const TIMEOUT_MS = 5000;
 const DEADLINE_MS = 600_000;
-/** The kubelet can still start a container just after its manifest has left. */
-const POD_SETTLE_MS = 3000;
+/** The longest wait for a process outside of the known pods. A kubelet that works kills a pod after 30 s. */
+const STRAY_PROCESS_MS = 45_000;
+const STRAY_HINT =
+  'it is in none of the parked pods, so find out what has started it, end it, and run the same command again';
 /** Just after a stop, the peers can still list their connections to this member, or be in an election. */
 const GATE_SETTLE_MS = 10_000;
 export const LOCK_DIRECTORY = '/run/etcdkit';
@@ -51,9 +61,13 @@ const API_NOT_CHECKED =
 export const refusal = (verb: string, reason: string, hint: string): RefusedError =>
   new RefusedError('member.refused', `cannot ${verb} this member: ${reason}`, { hint });
 
-/** Returns the error `member.refused` for a need of the gate. */
-export const gateRefusal = (verb: string, { need, reason }: UnmetNeed, model?: ClusterModel): RefusedError =>
-  refusal(verb, reason, adviceForNeed(need, model?.facts.host));
+/** Returns the error `member.refused` for a need of the gate. A fault of this host comes before those of the others. */
+export function gateRefusal(verb: string, { need, reason }: UnmetNeed, model?: ClusterModel): RefusedError {
+  const fault = model && findOwnFault(need, model);
+  return fault === undefined
+    ? refusal(verb, reason, adviceForNeed(need, model?.facts.host))
+    : refusal(verb, `${fault}; also, ${reason}`, 'Repair this host first, as etcdkit doctor shows.');
+}
 
 export interface MemberOperation<Plan> {
   /** Keeps other `member` commands out until the result is disposed. */
@@ -200,16 +214,21 @@ export class LocalMember {
     attempt: () => Promise<string | undefined>,
     { limitMs = Infinity, hint = CONTINUE } = {},
   ): Promise<void> {
-    const { signal, notice } = this.#context;
+    const { notice } = this.#context;
     const endMs = Math.min(this.#endMs, Date.now() + limitMs);
     const shown = new Set<string>();
     for (let reason = await attempt(); reason !== undefined; reason = await attempt()) {
-      signal?.throwIfAborted();
-      if (Date.now() > endMs) throw new ToolError('member.deadline', `the time is up: ${reason}`, { hint });
+      this.#assertTimeLeft(reason, { endMs, hint });
       if (!shown.has(reason)) notice?.(`  waiting: ${reason}`, 'routine');
       shown.add(reason);
       await sleep(POLL_MS);
     }
+  }
+
+  /** Throws `member.deadline` after `endMs`, and the reason of an interruption. */
+  #assertTimeLeft(reason: string, { endMs = this.#endMs, hint = CONTINUE } = {}): void {
+    this.#context.signal?.throwIfAborted();
+    if (Date.now() > endMs) throw new ToolError('member.deadline', `the time is up: ${reason}`, { hint });
   }
 
   /** Writes the record of a stop. It keeps the restart policy of an earlier one, which has turned that policy off. */
@@ -247,16 +266,51 @@ export class LocalMember {
     const isRecorded =
       purpose === 'install' ||
       (purpose === 'stop' && ((!isRunning && host.stop) || isInstallPending(this.model.facts)));
-    if (!isRecorded) this.record({ purpose, clusterId: isRunning ? store.clusterId : undefined });
-    const { control } = this.host.service!;
-    await runServiceCommands(holdCommands(control, this.host.root, purpose));
-    if (control.kind === 'pod') await sleep(POD_SETTLE_MS);
-    await this.waitFor(async () => {
+    const record = { purpose, clusterId: isRunning ? store.clusterId : undefined };
+    const lacksRecord = !isRecorded && !this.#recordIfRoom(record);
+    const { root, service } = this.host;
+    const { control } = service!;
+    await holdService(control, root, purpose);
+    const endsPods = control.kind === 'pod' && root.path === '/';
+    if (endsPods) await this.#endPods(purpose);
+    else if (control.kind === 'pod') await sleep(POD_SETTLE_MS);
+    const describeRunning = async (): Promise<string | undefined> => {
       const machine = await readMachine(this.host);
       if (machine?.pid !== undefined || machine?.lockHolders.length !== 0) return 'etcd still runs';
       const isCacheLeft = purpose !== 'replace' && this.#isControlPlane && listApiServers().length > 0;
       return isCacheLeft ? 'the API server still runs' : undefined;
-    });
+    };
+    await this.waitFor(describeRunning, endsPods ? { limitMs: STRAY_PROCESS_MS, hint: STRAY_HINT } : {});
+    // At its exit, etcd deletes its spare WAL segment. Without a record, the service itself shows the stop.
+    if (lacksRecord && !this.#recordIfRoom(record) && control.kind === 'container')
+      this.#context.notice?.(
+        `Warning: the disk is too full to record the restart policy ${control.policy}; set it again after the start`,
+      );
+  }
+
+  /** Returns false if the disk is full. */
+  #recordIfRoom(record: Omit<StopRecord, 'policy'>): boolean {
+    try {
+      this.record(record);
+      return true;
+    } catch (error) {
+      if (error instanceof ToolError && error.code === 'io.no-space') return false;
+      throw error;
+    }
+  }
+
+  #endPods(purpose: StopRecord['purpose']): Promise<void> {
+    const { root } = this.host;
+    const manifests = {
+      etcd: parkedPathOf(root, POD_MANIFEST_NAME),
+      others: listOtherManifests(purpose).map((name) => parkedPathOf(root, name)),
+    };
+    const restartKubelet = (): Promise<void> => runServiceCommands([RESTART_RUNNING_KUBELET]);
+    const wait = (durationMs: number): Promise<void> => {
+      this.#assertTimeLeft('the pods have not ended');
+      return sleep(durationMs);
+    };
+    return endPods(openParkedPods(root, manifests, { restartKubelet, sleep: wait }), this.#context.notice);
   }
 
   get #isControlPlane(): boolean {
@@ -271,7 +325,7 @@ export class LocalMember {
     const settledMs = Date.now() + GATE_SETTLE_MS;
     await this.waitFor(async () => {
       const unmet = findUnmetNeed('start', await this.look({ isQuick: true }));
-      if (unmet && Date.now() > settledMs) throw gateRefusal('start', unmet);
+      if (unmet && Date.now() > settledMs) throw gateRefusal('start', unmet, this.model);
       return unmet?.reason;
     });
     const { host, lastError: oldError } = this.model.facts;

@@ -9,7 +9,7 @@ export const memberStartCommand = defineOperation({
   summary: "Start this host's member, as after member stop",
   detail: [
     'Works for a static pod, a systemd unit and a container of Docker or podman. Run it as root.',
-    'It refuses with 4 if the data is missing, damaged, or not that of the running peers. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for.',
+    'It refuses with 4 if the data is missing, damaged, or not that of the running peers. It ends when the member serves and, on kubeadm, kubectl works; or it names the peers that it waits for. Otherwise it exits with 1, also for a learner.',
   ],
   operands: { usage: '', min: 0, max: 0, upstream: 'own' },
   flags: PLAN_FLAGS,
@@ -26,6 +26,6 @@ export const memberStartCommand = defineOperation({
 /**
  * Starts the etcd of this host, if its data is fit for its cluster.
  * It needs the option `yes` or `onConfirm`, and never prompts. Throws `declined`, `member.refused`, `member.deadline`,
- * and `host.` errors.
+ * `member.learner`, and `host.` errors.
  */
 export const memberStart = memberStartCommand.call;

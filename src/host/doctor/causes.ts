@@ -334,6 +334,14 @@ const CLUSTER = {
     advice:
       'Unless members were restarted, check their disks, their CPU limits and the network. If round trips are long, raise heartbeat-interval and election-timeout.',
   },
+  'two-voters': {
+    summary: 'the cluster has two voters, so it loses its quorum if either fails',
+    advice: 'Add a third voter. If a replacement was cut short, run etcdkit member replace on that host.',
+  },
+  'peer-learner': {
+    summary: 'another member is a learner that was not promoted',
+    advice: 'Unless it is a standby, run etcdkit member replace on its host.',
+  },
   learner: {
     summary: 'this member is a learner, so it rejects its clients',
     advice: 'Unless it is a standby, give it a vote with etcdkit member replace.',

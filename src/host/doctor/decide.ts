@@ -305,10 +305,20 @@ function provePeersDown(model: ClusterModel): string[] {
     });
 }
 
+function proveTwoVoters({ members }: ClusterModel): string[] | false {
+  const voters = votersIn(members);
+  return voters.length === 2 && [`only ${joinWithAnd(voters.map(nameOfMember).sort())} vote`];
+}
+
+const provePeerLearners = ({ members, entry }: ClusterModel): string[] =>
+  members.filter((one) => one.isLearner && one !== entry).map((one) => `${nameOfMember(one)} has no vote`);
+
 /** The warnings about a cluster that serves. */
 const WARNINGS: readonly Row[] = [
   ['peer-down', provePeersDown],
   ['never-started', proveNeverStarted],
+  ['two-voters', proveTwoVoters],
+  ['peer-learner', provePeerLearners],
   ['stop-leftovers', ({ facts }) => listLeftovers(facts.host).map((path) => `${path} still exists`)],
   ['near-quota', (model) => isNearQuota(model) && describeQuota(model)],
   ['learner', ({ entry }) => entry?.isLearner && ['it has no vote, and serves only serializable reads']],

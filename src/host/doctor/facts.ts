@@ -141,7 +141,7 @@ const LOCAL_FAULT = z.object({
 });
 
 const CONTROL = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('unit'), unit: text, dropIn: z.optional(text) }),
+  z.object({ kind: z.literal('unit'), unit: text, dropIn: z.optional(text), hiddenLinks: z.optional(texts) }),
   z.object({ kind: z.literal('rke2'), unit: text, rancherDir: text, dropIn: z.optional(text) }),
   z.object({
     kind: z.literal('pod'),

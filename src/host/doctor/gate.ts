@@ -223,6 +223,17 @@ const GATE: Record<GatedAction | 'finish-join', readonly NeedName[]> = {
 const ASK_OTHERS = 'Run etcdkit doctor on the other hosts.';
 const CHOOSE = 'Decide which data is right, as in "etcdkit runbook corrupt-member".';
 
+/** The needs whose advice begins with {@link ASK_OTHERS}. */
+const NEEDS_OF_OTHERS: readonly NeedName[] = [
+  'oneHistory',
+  'compared',
+  'spare',
+  'othersServe',
+  'othersAgree',
+  'leader',
+  'allAgree',
+];
+
 /** The way forward after each refusal. */
 export const NEED_ADVICE: Record<NeedName, string> = {
   observed: 'The steps by hand are in "etcdkit runbook".',
@@ -252,6 +263,12 @@ export const NEED_ADVICE: Record<NeedName, string> = {
   hasNewUrl: 'Correct listen-peer-urls or initial-advertise-peer-urls, and restart etcd.',
   allAgree: `${ASK_OTHERS} A comparison needs all voters, and at least three, so finish any replacement first.`,
 };
+
+/** Returns the fault of this host, if the advice for the need would send the operator to the other hosts. */
+export function findOwnFault(need: NeedName, { facts }: ClusterModel): string | undefined {
+  const fault = facts.local.find(({ level }) => level === 'cause');
+  return fault && NEEDS_OF_OTHERS.includes(need) ? describeFault(fault) : undefined;
+}
 
 export const describeGivingUp = (recordPath: string): string =>
   `If the restore was given up on purpose, remove ${recordPath} instead.`;

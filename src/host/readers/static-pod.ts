@@ -5,6 +5,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
 import { entryAt, isDirectory, isFile, isReadDenied, isThere } from '../../base/fs/directory.ts';
 import { isLockedByOther } from '../../base/fs/lock.ts';
+import { identityIfVisible } from '../../base/fs/open-file-holders.ts';
 import { parseGoYaml } from '../../format/yaml.ts';
 import { memberDatabasePath } from '../../datadir/paths.ts';
 import { parseVersion } from '../../store/versions.ts';
@@ -12,12 +13,14 @@ import {
   type ClientFiles,
   CONTROL_PLANE,
   dataDirOf,
+  hiddenPathOf,
   type Host,
   localPathIn,
   type ManifestFault,
   PARKING_DIRECTORY,
   type ProcessView,
   type Service,
+  shownPathOf,
   writtenMsOf,
 } from '../host.ts';
 import type { Root } from '../root.ts';
@@ -27,7 +30,6 @@ import { checkPod, type Pod, type PodContainer } from './pod-spec.ts';
 const KUBERNETES = '/etc/kubernetes';
 const MANIFESTS = `${KUBERNETES}/manifests`;
 export const POD_MANIFEST_NAME = 'etcd.yaml';
-const PARKED_MANIFEST = `${PARKING_DIRECTORY}/${POD_MANIFEST_NAME}`;
 const KUBELET_CONFIG = '/var/lib/kubelet/config.yaml';
 const OPENSHIFT_MANIFEST = 'etcd-pod.yaml';
 export const PKI = '/etc/kubernetes/pki/etcd';
@@ -50,6 +52,12 @@ function manifestDirectoryOf(root: Root): string {
 
 /** Returns the path that the manifest of a running etcd has on the host. */
 export const podManifestOf = (root: Root): string => posix.join(manifestDirectoryOf(root), POD_MANIFEST_NAME);
+
+/** Returns the path at which a stop keeps a manifest. It is hidden in place if a stop has found the disk full. */
+export function parkedPathOf(root: Root, name: string): string {
+  const hidden = root.resolve(hiddenPathOf(posix.join(manifestDirectoryOf(root), name)));
+  return identityIfVisible(hidden) ? hidden : root.resolve(`${PARKING_DIRECTORY}/${name}`);
+}
 
 /** The container of one program in a manifest. */
 export interface PodProgram extends Pick<Host, 'view' | 'account' | 'version' | 'release' | 'unresolved'> {
@@ -250,8 +258,9 @@ export function readStoppedPod(root: Root, units: readonly Host[]): Host[] {
       isEtcdManifest(root, path) ? { kind: 'moved', isCertain: USUAL_NAME.test(path) } : undefined,
     ),
   );
-  if (isEtcdManifest(root, PARKED_MANIFEST)) {
-    const parked = hostAt(root, PARKED_MANIFEST, { kind: 'moved', isCertain: true });
+  const parkedPath = parkedPathOf(root, POD_MANIFEST_NAME);
+  if (isEtcdManifest(root, parkedPath)) {
+    const parked = hostAt(root, parkedPath, { kind: 'moved', isCertain: true });
     const successors = hosts.filter((host) => hasRunSince(host, parked));
     return successors.length > 0 ? selectLastRun(successors) : [parked];
   }
@@ -309,16 +318,16 @@ function hostAt(root: Root, path: string, fault: ManifestFault | undefined): Hos
 function serviceOf({ root, source, manifestFault }: Host): Service {
   const isParked = manifestFault?.kind === 'moved';
   const directory = root.resolve(manifestDirectoryOf(root));
-  const parked = [POD_MANIFEST_NAME, ...CONTROL_PLANE]
-    .map((name) => join(root.resolve(PARKING_DIRECTORY), name))
-    .filter(isFile);
-  const hasSuccessor = (path: string): boolean =>
-    basename(path) === POD_MANIFEST_NAME ? path !== source : isThere(join(directory, basename(path)));
+  const parked = [POD_MANIFEST_NAME, ...CONTROL_PLANE].map((name) => parkedPathOf(root, name)).filter(isFile);
+  const hasSuccessor = (path: string): boolean => {
+    const name = basename(shownPathOf(path));
+    return name === POD_MANIFEST_NAME ? path !== source : isThere(join(directory, name));
+  };
   return {
     control: {
       kind: 'pod',
       manifest: isParked ? join(directory, POD_MANIFEST_NAME) : source,
-      parkedPath: isParked ? source : root.resolve(PARKED_MANIFEST),
+      parkedPath: isParked ? source : parkedPathOf(root, POD_MANIFEST_NAME),
       isParked,
       hasDirectory: isThere(directory),
       heldManifests: parked.filter((path) => path !== source && !hasSuccessor(path)),
@@ -345,8 +354,9 @@ interface ApiServerPod {
 
 /** Returns undefined if this host has no API server. With `acceptsParked`, one that a `member` command has stopped counts. */
 export function readApiServerPod(root: Root, { acceptsParked = false } = {}): ApiServerPod | undefined {
-  const read = (directory: string): string | undefined => root.read(`${directory}/kube-apiserver.yaml`);
-  const text = read(manifestDirectoryOf(root)) ?? (acceptsParked ? read(PARKING_DIRECTORY) : undefined);
+  const name = 'kube-apiserver.yaml';
+  const loaded = root.read(`${manifestDirectoryOf(root)}/${name}`);
+  const text = loaded ?? (acceptsParked ? root.read(parkedPathOf(root, name)) : undefined);
   const program = readPodProgram(text ?? '', 'kube-apiserver', root);
   if (typeof program === 'string') return undefined;
   const { args } = program.launch;

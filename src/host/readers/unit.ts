@@ -2,7 +2,7 @@
 import { hostname } from 'node:os';
 import { basename, posix } from 'node:path';
 import { isFile } from '../../base/fs/directory.ts';
-import { dataDirOf, HOLD_DROP_IN, type Host, localPathIn, type Service } from '../host.ts';
+import { dataDirOf, HOLD_DROP_IN, type Host, localPathIn, type Service, shownPathOf } from '../host.ts';
 import { findProgram, isWrapperScript } from '../program.ts';
 import { linkAt, type Root } from '../root.ts';
 import { readLaunch, startsMember } from '../settings/launch.ts';
@@ -31,14 +31,25 @@ const ASSIGNMENT =
 /** Returns whether a word names the program etcd, as in `/opt/bin/etcd-3.6`. */
 export const isEtcdProgram = (word: string): boolean => /^etcd(?:-v?[\d.]+)?$/.test(basename(word));
 
-/** Returns the names of the units that another one wants. */
-export function listEnabledUnits(root: Root): string[] {
+/** Returns the links by which one unit wants another, also those that a stop has hidden. */
+function listWantLinks(root: Root): string[] {
   const [own] = DIRECTORIES as [string];
   return root
     .list(own)
     .filter((name) => name.endsWith('.wants'))
-    .flatMap((name) => root.list(`${own}/${name}`));
+    .map((name) => root.resolve(`${own}/${name}`))
+    .flatMap((directory) => root.list(directory).map((name) => `${directory}/${name}`));
 }
+
+/** Returns the names of the units that another one wants. */
+export const listEnabledUnits = (root: Root): string[] =>
+  listWantLinks(root).map((path) => basename(shownPathOf(path)));
+
+/** Returns the links that start a unit at a boot, or with `isHidden` those that a stop has hidden. */
+export const listBootLinks = (root: Root, unit: string, { isHidden = false } = {}): string[] =>
+  listWantLinks(root).filter(
+    (path) => basename(shownPathOf(path)) === `${unit}.service` && isHidden === (shownPathOf(path) !== path),
+  );
 
 /** Returns the units that start a member, and whether each is enabled. */
 export function readUnits(root: Root): Array<Host & { isEnabled: boolean }> {
@@ -201,6 +212,7 @@ function readUnit(root: Root, name: string): Host | undefined {
     [programPath !== undefined && isWrapperScript(programPath), `starts etcd through the script ${program}`],
   ] as const;
   const unit = name.replace(/\.service$/, '');
+  const hiddenLinks = listBootLinks(root, unit, { isHidden: true });
   return {
     kind: 'systemd',
     root,
@@ -220,7 +232,12 @@ function readUnit(root: Root, name: string): Host | undefined {
       ...(apiServerOf(root)?.clients ?? []),
     ],
     service: {
-      control: { kind: 'unit', unit, ...(dropIn && { dropIn }) },
+      control: {
+        kind: 'unit',
+        unit,
+        ...(dropIn && { dropIn }),
+        ...(hiddenLinks.length > 0 && { hiddenLinks }),
+      },
       files,
       override: overrideOf(directives),
     },

@@ -20,6 +20,11 @@ export const CONTAINER_SERVICE: ServiceKind<Control> = {
 
   hold: (control) => [...setPolicy(control, 'no'), run(control, sh`stop`)],
 
+  holdDirectory: '/var/lib/docker',
+
+  // At its exit, etcd deletes its spare WAL segment. Docker then has room to save the policy.
+  holdWithoutRoom: (control) => [run(control, sh`stop`), ...setPolicy(control, 'no')],
+
   start(control, service) {
     // A container that was created again during the stop has a policy of its own.
     const saved = control.policy === 'no' ? service.stop?.policy : undefined;

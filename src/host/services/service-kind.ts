@@ -15,6 +15,10 @@ export interface ServiceKind<Control = ServiceControl> {
   stop(control: Control): ShellText[];
   /** Returns the commands that stop etcd so that no reboot starts it. They are idempotent. */
   hold(control: Control, root: Root, purpose: StopRecord['purpose']): ShellText[];
-  /** Returns the commands that undo both. They do not wait, because etcd becomes ready only with a quorum. */
+  /** The directory in which {@link hold} needs free space. */
+  holdDirectory: string;
+  /** Like {@link hold}, after that has failed on a full disk. */
+  holdWithoutRoom(control: Control, root: Root, purpose: StopRecord['purpose']): ShellText[];
+  /** Returns the commands that undo these. They do not wait, because etcd becomes ready only with a quorum. */
   start(control: Control, service: StoppedService): ShellText[];
 }

@@ -1,7 +1,9 @@
 /** Controls a systemd unit. A drop-in holds it, whose assertion fails while that file exists. */
 import { dirname } from 'node:path';
 import { argument, sh, type ShellText } from '../../base/text/shell.ts';
-import { HOLD_DROP_IN } from '../host.ts';
+import { hiddenPathOf, HOLD_DROP_IN, shownPathOf } from '../host.ts';
+import { listBootLinks } from '../readers/unit.ts';
+import type { Root } from '../root.ts';
 import type { ControlOf, ServiceKind } from './service-kind.ts';
 
 type Control = ControlOf<'unit' | 'rke2'>;
@@ -13,24 +15,47 @@ function stop(control: Control): ShellText[] {
   return [sh`systemctl stop ${argument(control.unit)}`, ...pods];
 }
 
+const dropInOf = ({ unit }: Control, top: '/etc' | '/run'): string =>
+  `${top}/systemd/system/${unit}.service.d/${HOLD_DROP_IN}`;
+
+/** Writes the drop-in below one directory, removes that below the other one, and stops the unit. */
+function holdWith(control: Control, root: Root, top: '/etc' | '/run'): ShellText[] {
+  const inner = dropInOf(control, top);
+  const path = root.resolve(inner);
+  return [
+    sh`mkdir -p ${argument(dirname(path))}`,
+    sh`printf '[Unit]\\nAssertPathExists=!%s\\n' ${argument(inner)} > ${argument(path)}`,
+    sh`sync ${argument(path)} ${argument(dirname(path))}`,
+    sh`rm -f ${argument(root.resolve(dropInOf(control, top === '/etc' ? '/run' : '/etc')))}`,
+    sh`systemctl daemon-reload`,
+    ...stop(control),
+  ];
+}
+
 export const UNIT_SERVICE: ServiceKind<Control> = {
   stop,
 
-  hold(control, root) {
-    const inner = `/etc/systemd/system/${control.unit}.service.d/${HOLD_DROP_IN}`;
-    const path = root.resolve(inner);
+  hold: (control, root) => holdWith(control, root, '/etc'),
+
+  holdDirectory: '/etc/systemd/system',
+
+  // A reboot loses the drop-in in /run, so the unit also loses the links that start it then.
+  holdWithoutRoom: (control, root) => [
+    ...listBootLinks(root, control.unit).flatMap((path) => [
+      sh`mv -T ${argument(path)} ${argument(hiddenPathOf(path))}`,
+      sh`sync ${argument(dirname(path))}`,
+    ]),
+    ...holdWith(control, root, '/run'),
+  ],
+
+  start(control) {
+    const { dropIn, unit } = control;
+    const hiddenLinks = (control.kind === 'unit' && control.hiddenLinks) || [];
     return [
-      sh`mkdir -p ${argument(dirname(path))}`,
-      sh`printf '[Unit]\\nAssertPathExists=!%s\\n' ${argument(inner)} > ${argument(path)}`,
-      sh`sync ${argument(path)} ${argument(dirname(path))}`,
+      ...hiddenLinks.map((path) => sh`mv -T ${argument(path)} ${argument(shownPathOf(path))}`),
+      ...(dropIn === undefined ? [] : [sh`rm ${argument(dropIn)}`]),
       sh`systemctl daemon-reload`,
-      ...stop(control),
+      sh`systemctl start --no-block ${argument(unit)}`,
     ];
   },
-
-  start: ({ dropIn, unit }) => [
-    ...(dropIn === undefined ? [] : [sh`rm ${argument(dropIn)}`]),
-    sh`systemctl daemon-reload`,
-    sh`systemctl start --no-block ${argument(unit)}`,
-  ],
 };

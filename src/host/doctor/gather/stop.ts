@@ -51,8 +51,10 @@ function migrateStop({ root, service, log }: Host): Stop {
     const isHeld = control.isParked && Boolean(control.heldManifests?.length);
     return isHeld ? { purpose: 'unknown', path: control.parkedPath } : undefined;
   }
-  if (control.kind !== 'container')
-    return control.dropIn === undefined ? undefined : { purpose: 'unknown', path: control.dropIn };
+  if (control.kind !== 'container') {
+    const path = control.dropIn ?? (control.kind === 'unit' ? control.hiddenLinks?.[0] : undefined);
+    return path === undefined ? undefined : { purpose: 'unknown', path };
+  }
   if (!log || !('containerId' in log)) return undefined;
   const path = savedPolicyPath(root, log.containerId);
   const policy = root.read(path)?.trim();
