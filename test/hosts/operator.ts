@@ -39,13 +39,27 @@ export class Operator {
   /** The outputs of `doctor --json`, in order. */
   readonly #reports: Array<{ hostName: string; json: string }> = [];
 
+  #beforeFirstCommand: (() => Promise<void>) | undefined;
+
   /** `scenario` is the start of the names of recorded reports. */
   constructor(scenario: string) {
     this.#scenario = scenario;
   }
 
+  /** Runs an action once, just before the next command or diagnosis. */
+  beginWith(action: () => Promise<void>): void {
+    this.#beforeFirstCommand = action;
+  }
+
+  async #begin(): Promise<void> {
+    const action = this.#beforeFirstCommand;
+    this.#beforeFirstCommand = undefined;
+    await action?.();
+  }
+
   /** Runs a command that may fail, and adds it to the transcript. */
   async enter(host: Host, command: string, input?: string): Promise<Outcome> {
+    await this.#begin();
     const outcome = await host.attempt(command, input);
     this.#note(host, command, outcome);
     return outcome;
@@ -53,6 +67,7 @@ export class Operator {
 
   /** Returns the report of `doctor --json`. Asserts that a replay of its facts decides the same. */
   async diagnose(host: Host): Promise<Report> {
+    await this.#begin();
     const live = await host.attempt('etcdkit doctor --json');
     this.#reports.push({ hostName: host.name, json: live.stdout });
     const report = parseReport(live);

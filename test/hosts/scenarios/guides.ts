@@ -60,6 +60,7 @@ export const deletedNamespace: Scenario = {
   name: 'deleted-namespace',
   title: 'brings back the objects of a namespace from a running member',
   async run({ h1 }, operator) {
+    await h1.run('kubectl delete namespace shop --ignore-not-found');
     await h1.run(
       'kube create namespace shop; kube -n shop create secret generic db --from-literal user=shop',
     );

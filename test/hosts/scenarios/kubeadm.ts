@@ -1,5 +1,6 @@
 /** Scenarios on three control plane nodes of kubeadm. */
 import assert from 'node:assert/strict';
+import type { Host } from '../host.ts';
 import { commandsOf } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { badFlag, fullDisk, healthy, liveKeys, nospace, powerCut, stoppedService } from './cluster-faults.ts';
@@ -11,12 +12,14 @@ import { lostHost } from './lost-host.ts';
 import {
   expectSuccess,
   killedAfter,
+  replaceCutShort,
   replaceWithoutQuorum,
   wipedFirstNode,
   wipedMember,
   zeroedPage,
 } from './replace.ts';
 import { statefulSet } from './statefulset.ts';
+import { stopOnFullDisk, stuckKubelet } from './stops.ts';
 
 /** Causes for a unit that does not run. One that systemd restarts in a loop may be seen in either state. */
 const SERVICE_CAUSES = ['service-failed', 'service-stopped'];
@@ -117,37 +120,73 @@ const rewrittenManifest: Scenario = {
   },
 };
 
+/**
+ * Reboots the hosts whose member does not serve, or else all. A new leader would repair a wiped member by itself.
+ * Waits until each member and API server that has served does so again.
+ */
+async function tryReboot(hosts: readonly Host[]): Promise<void> {
+  const listPassed = async (host: Host): Promise<string[]> => {
+    const probes = ['is_serving', 'kube get --raw /readyz'];
+    const outcomes = await Promise.all(probes.map((probe) => host.attempt(probe)));
+    return probes.filter((_, at) => outcomes[at]!.status === 0);
+  };
+  const passed = await Promise.all(hosts.map(listPassed));
+  const broken = hosts.filter((_, at) => !passed[at]!.includes('is_serving'));
+  await Promise.all((broken.length > 0 ? broken : hosts).map((host) => host.reboot()));
+  for (const [at, host] of hosts.entries())
+    for (const probe of ['has_booted', ...passed[at]!]) await host.waitUntil(probe);
+}
+
+/**
+ * Returns a disaster, and its twin in which the operator first tries a reboot. The scenario must cause the disaster
+ * without the operator.
+ */
+function withReboot(disaster: Scenario): Scenario[] {
+  const twin: Scenario = {
+    name: `${disaster.name}-after-reboot`,
+    title: disaster.title,
+    run(cluster, operator) {
+      operator.beginWith(() => tryReboot(cluster.hosts));
+      return disaster.run(cluster, operator);
+    },
+  };
+  return [disaster, twin];
+}
+
 export const KUBEADM_SCENARIOS: readonly Scenario[] = [
   healthy,
   nightlyBackup,
-  deletedNamespace,
+  ...withReboot(deletedNamespace),
   stoppedService,
-  badFlag,
+  ...withReboot(badFlag),
   fullDisk,
   failedKubelet,
   stoppedContainerd,
   failedContainerd,
   missingImage,
-  expiredCertificates,
+  ...withReboot(expiredCertificates),
   powerCut,
   replaceWithoutQuorum,
-  zeroedPage,
-  wipedMember,
-  wipedFirstNode,
-  killedAfter('remove'),
+  ...withReboot(zeroedPage),
+  ...withReboot(wipedMember),
+  ...withReboot(wipedFirstNode),
+  ...withReboot(killedAfter('remove')),
+  replaceCutShort,
   stopAndStart,
+  stopOnFullDisk,
+  stuckKubelet,
   rewrittenManifest,
-  restoreTwice,
-  restoreAlone,
-  lostQuorum,
-  survivorBehind,
-  emptyCluster,
+  ...withReboot(restoreTwice),
+  ...withReboot(restoreAlone),
+  ...withReboot(lostQuorum),
+  ...withReboot(survivorBehind),
+  ...withReboot(emptyCluster),
   statefulSet,
   lostHost,
   gateway,
   fleet,
   // These are last. A new member would replay the writes and raise the alarm again, and the others expect etcd 3.6.
-  nospace,
-  liveKeys,
+  ...withReboot(nospace),
+  ...withReboot(liveKeys),
   upgrade,
 ];

@@ -15,6 +15,7 @@ import {
   restoreAsPrinted,
   restoreOf,
   saveBackup,
+  STOP,
   stop,
 } from './restore-steps.ts';
 
@@ -29,10 +30,10 @@ export const survivorBehind: Scenario = {
   async run(cluster, operator) {
     const { h1, h2, h3 } = cluster;
     await cluster.runOnEach('rm -rf "$DATA_DIR"/member.old-* rescue*');
-    await stop(operator, h1);
+    await h1.run(STOP);
     await cluster.writeKeys(h2);
     await h3.run('is_serving');
-    await stop(operator, h2, h3);
+    for (const host of [h2, h3]) await host.run(STOP);
     await h2.run('wipe_member');
     const rescue = commandsIn('quorumLost')[1]!.replace('/var/lib/etcd', '"$DATA_DIR"');
     const commands = await printSteps(operator, h1, rescue);
@@ -106,8 +107,8 @@ export const emptyCluster: Scenario = {
     const { h1, h2, h3 } = cluster;
     await saveBackup(cluster);
     await restore(cluster, 'out');
-    await stop(operator, h2, h3);
-    await operator.enter(h1, `kill_at put-in-place KILL ${installOf(h1, 'out')}`);
+    for (const host of [h2, h3]) await host.run(STOP);
+    await h1.run(`kill_at put-in-place KILL ${installOf(h1, 'out')}`);
     await h1.run('kubeadm init phase etcd local --config kubeadm.yaml');
     await h1.waitUntil('ctl put /rig/unwanted x');
     const report = await operator.expectCause(h1, 'restore-unfinished');

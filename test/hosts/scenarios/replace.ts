@@ -108,6 +108,34 @@ export const replaceInterrupted: Scenario = {
   },
 };
 
+export const replaceCutShort: Scenario = {
+  name: 'replace-cut-short',
+  title: 'warns of two voters and of a learner, whose start is no success',
+  async run(cluster, operator) {
+    const { h1, h3 } = cluster;
+    const listWarnings = async (): Promise<string[]> =>
+      (await operator.diagnose(h1)).risks.map(({ id }) => id).filter((id) => /voters|learner/.test(id));
+    const expectLearner = async (): Promise<void> => {
+      const { status, stderr } = await operator.enter(h3, 'etcdkit member start --yes');
+      assert.match(stderr, /is a learner[^]*etcdkit member replace/);
+      assert.equal(status, 1);
+    };
+    await expectSuccess(operator, h3, 'kill_at add KILL replace --copy-from h1');
+    await h3.reboot();
+    assert.deepEqual(await listWarnings(), ['two-voters']);
+    await expectSuccess(operator, h3, 'kill_at promote KILL replace');
+    await h3.reboot();
+    await h3.waitUntil('ctl endpoint status');
+    await cluster.writeKeys(h1);
+    assert.deepEqual(await listWarnings(), ['two-voters', 'peer-learner']);
+    await expectLearner();
+    await expectSuccess(operator, h3, 'etcdkit member stop --yes');
+    await expectLearner();
+    await expectSuccess(operator, h3, `${REPLACE} --yes`);
+    assert.deepEqual(await listWarnings(), []);
+  },
+};
+
 /** Only for kubeadm, whose first node has no peers in its settings until it is replaced. */
 export const wipedFirstNode: Scenario = {
   name: 'wiped-first-node',

@@ -35,6 +35,7 @@ import {
   EXIT_REFUSED,
   expectSuccess,
   killedAfter,
+  replaceCutShort,
   replaceInterrupted,
   replaceUnconfirmed,
   replaceWithoutQuorum,
@@ -42,6 +43,7 @@ import {
   wipedMember,
   zeroedPage,
 } from './replace.ts';
+import { stopOnFullDisk } from './stops.ts';
 
 const expiredCertificates: Scenario = {
   name: 'expired-certificates',
@@ -153,9 +155,11 @@ export const SYSTEMD_SCENARIOS: readonly Scenario[] = [
   wipedMember,
   deletedHome,
   replaceInterrupted,
+  replaceCutShort,
   replaceHangup,
   ...STEPS.slice(0, -1).map(killedAfter),
   stopAndStart,
+  stopOnFullDisk,
   restoreTwice,
   restoreAlone,
   lostQuorum,

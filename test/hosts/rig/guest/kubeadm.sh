@@ -203,3 +203,25 @@ END
 pod_ctl() {
   etcdctl --endpoints "http://127.0.0.1:1237$1" "${@:2}"
 }
+
+# Succeeds if the kubelet runs, and has started etcd since the boot unless it has no manifest for it.
+has_booted() {
+  curl -sf http://127.0.0.1:10248/healthz || return
+  [ ! -e "$SETTINGS" ] || find /var/log/pods/kube-system_etcd-* -name '*.log' -size +0 -newer /run/.panic | grep -q .
+}
+
+# Adds a static pod whose name begins like that of etcd.
+add_bystander() {
+  jq -n '{apiVersion: "v1", kind: "Pod", metadata: {name: "etcd-events", namespace: "kube-system"}, spec: {
+    hostNetwork: true,
+    containers: [{name: "etcd", image: "localhost/pause:3.10.1", command: ["pause", "bystander"]}]
+  }}' >/etc/kubernetes/manifests/bystander.yaml
+}
+
+list_bystanders() {
+  pgrep -xf 'pause bystander'
+}
+
+remove_bystander() {
+  rm /etc/kubernetes/manifests/bystander.yaml
+}

@@ -200,3 +200,17 @@ print_fingerprint() {
   sha256sum "$SETTINGS"
   ls -di "$DATA_DIR"/* "$DATA_DIR/member/snap/db"
 }
+
+# Moves a directory to a file system on which no further file can be created.
+exhaust() {
+  cp -a "$1" "$1.moved" || return
+  mount -t tmpfs -o mode=755,size=16m,nr_inodes=1000 tmpfs "$1" || return
+  cp -a "$1.moved/." "$1/" || return
+  rm -r "$1.moved"
+  mount -o "remount,nr_inodes=$(($(df --output=iused "$1" | tail -n 1)))" "$1"
+}
+
+# Moves a directory back from the file system of exhaust, which a power cut would lose.
+relieve() {
+  cp -a "$1" "$1.moved" && umount -l "$1" && rm -r "$1" && mv -T "$1.moved" "$1"
+}
