@@ -142,6 +142,12 @@ export interface MemberPaths {
   database: string;
 }
 
+const PROXY_NAME = 'proxy';
+const PROBE_NAME = '.touch';
+
+/** The names beside `member` that {@link findStrayEntry} can find. */
+export const STRAY_NAMES = [PROXY_NAME, PROBE_NAME];
+
 /** Returns whether an input of this kind is a directory. */
 export function isDirectoryKind(kind: InputKind | 'unknown'): boolean {
   return kind === 'data directory' || kind === 'member directory' || kind === 'log directory';
@@ -155,11 +161,11 @@ export function findStrayEntry(
   memberDir: string,
   walDir: string,
 ): { path: string; obstacle: string } | undefined {
-  const proxy = join(memberDir, '..', 'proxy');
+  const proxy = join(memberDir, '..', PROXY_NAME);
   if (basename(memberDir) === MEMBER_DIRECTORY && isThere(proxy))
     return { path: proxy, obstacle: 'the data directory also holds that of a proxy' };
   const snapDir = join(memberDir, SNAP_DIRECTORY);
-  const probes = [dirname(memberDir), memberDir, snapDir, walDir].map((folder) => join(folder, '.touch'));
+  const probes = [dirname(memberDir), memberDir, snapDir, walDir].map((folder) => join(folder, PROBE_NAME));
   const probe = probes.find((path) => entryAt(path) !== undefined && !isFile(path));
   if (probe !== undefined) return { path: probe, obstacle: 'etcd cannot write its test file .touch' };
   const path = listNames(snapDir)

@@ -1,11 +1,11 @@
 /** One installation of etcd. Every path in it is a path on this machine, so it includes the root and any volume. */
 import { statSync } from 'node:fs';
 import { basename, dirname, join, posix } from 'node:path';
-import { isFile } from '../base/fs/directory.ts';
+import { isFile, isThere } from '../base/fs/directory.ts';
 import type { Owner } from '../base/fs/disk.ts';
 import { identityIfVisible, isSameFile } from '../base/fs/open-file-holders.ts';
 import { MEMBER_DIRECTORY, SNAP_DIRECTORY, WAL_DIRECTORY } from '../format/datadir.ts';
-import { memberDatabasePath } from '../datadir/paths.ts';
+import { memberDatabasePath, STRAY_NAMES } from '../datadir/paths.ts';
 import type { MinorVersion } from '../store/versions.ts';
 import type { ContainerEngine } from './docker.ts';
 import { type Account, linkAt, listVisibleNames, type Root } from './root.ts';
@@ -231,8 +231,9 @@ const IMAGE_FILES = ['member_id', 'new_member_envs', 'member_removal.log', '../m
 /** Returns all paths that belong to one member. Its directories are listed even if they are missing. */
 export function listMemberPaths({ dataDir, walDir }: DataPlace): string[] {
   const imageFiles = IMAGE_FILES.map((name) => join(dataDir, name));
+  const strays = STRAY_NAMES.map((name) => join(dataDir, name));
   const directories = [join(dataDir, MEMBER_DIRECTORY), ...(walDir === undefined ? [] : [walDir])];
-  return [...directories, ...imageFiles.filter(isFile)];
+  return [...directories, ...imageFiles.filter(isFile), ...strays.filter(isThere)];
 }
 
 /** Returns the owner of etcd's files, unless that is root or unknown. */

@@ -36,7 +36,7 @@ import { findOldData, type OldCluster, type OldData } from './old-data.ts';
 const RESTORE_AGAIN = 'Restore again with --all-members, and without --initial-cluster-token.';
 const ASK_DOCTOR = 'Correct that first. etcdkit doctor shows how.';
 /** The faults that a restore ends, because they lie in the old data. */
-const FAULTS_OF_DATA = ['permissions', 'wal-misplaced', 'binary-too-old', 'data-incompatible'];
+const FAULTS_OF_DATA = ['permissions', 'wal-misplaced', 'stray-entry', 'binary-too-old', 'data-incompatible'];
 
 /** A member's directory from `restore`. Ids are in hex. */
 export interface RestoredDirectory {

@@ -14,6 +14,9 @@ import { scratch } from '../../support/scratch.ts';
 import { fullOnly } from '../../support/tier.ts';
 import { assertDone, member, restore, startSite } from './site-commands.ts';
 
+/** Each look at a member without a quorum takes this long. */
+const TIMEOUT = '--timeout=2s';
+
 /** The causes that lie in the data, or in its place in the cluster. */
 const DAMAGE: readonly CauseId[] = [
   'bad-join',
@@ -39,8 +42,9 @@ for (const fault of HOST_FAULTS.filter(({ id }) => DAMAGE.includes(id)))
     // One fault gives the member another name.
     a.configure({ name: a.name });
     await restore(a, 'good.db');
-    for (const node of [b, c]) assertDone(await member(node, 'stop'));
-    for (const node of site.nodes) assertDone(await member(node, 'install', `out/${node.name}.etcd`));
+    for (const node of [b, c]) assertDone(await member(node, 'stop', TIMEOUT));
+    for (const node of site.nodes)
+      assertDone(await member(node, 'install', `out/${node.name}.etcd`, TIMEOUT));
     for (const node of site.nodes) {
       await node.untilServing();
       assert.equal((await node.etcdctl('get', 'key-7', '--print-value-only')).stdout, 'value-7\n');

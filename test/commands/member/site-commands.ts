@@ -18,8 +18,8 @@ async function runOn(node: Node, ...words: string[]): Promise<CommandResult> {
   return result;
 }
 
-export const member = (node: Node, ...words: string[]): Promise<CommandResult> =>
-  runOn(node, 'member', ...words, '--timeout=15s', '--yes');
+export const member = (node: Node, ...[verb = '', ...words]: string[]): Promise<CommandResult> =>
+  runOn(node, 'member', verb, '--timeout=15s', '--yes', ...words);
 
 export const diagnose = async (node: Node): Promise<DoctorResult> =>
   JSON.parse((await runOn(node, 'doctor', '--timeout=15s', '--json')).stdout);
