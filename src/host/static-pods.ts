@@ -4,11 +4,12 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { hostname } from 'node:os';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { isThere } from '../base/fs/directory.ts';
 import { parseStored } from '../format/stored-version.ts';
 import { parseGoYaml } from '../format/yaml.ts';
 import { listPids, readProcessFile } from './processes.ts';
+import { podManifestOf } from './readers/static-pod.ts';
 import { linkAt, type Root } from './root.ts';
 
 const KUBELET_CERTIFICATE = '/var/lib/kubelet/pki/kubelet-client-current.pem';
@@ -79,9 +80,22 @@ function listTaskTraces(root: Root): NamedTrace[] {
   });
 }
 
-/** Returns the pods that the kubelet has started from these manifests, also from their earlier versions. */
+/** Returns the pods that the kubelet is still meant to run. */
+function listLoadedNames(root: Root): string[] {
+  const directory = dirname(podManifestOf(root));
+  const names = root.list(directory).filter((name) => !name.startsWith('.'));
+  return names.flatMap((name) => readFullName(root, `${directory}/${name}`));
+}
+
+/**
+ * Returns the pods that the kubelet has started from these parked manifests, also from their earlier versions. A pod
+ * that has a further manifest, such as a forgotten copy, is not parked.
+ */
 export function findPodTraces(root: Root, manifests: readonly string[]): PodTrace[] {
-  const fullNames = manifests.flatMap((path) => readFullName(root, path));
+  const loaded = listLoadedNames(root);
+  const fullNames = manifests
+    .flatMap((path) => readFullName(root, path))
+    .filter((name) => !loaded.includes(name));
   return [...listLogTraces(root), ...listTaskTraces(root)]
     .filter(({ fullName, uid }) => fullNames.includes(fullName) && STATIC_UID.test(uid))
     .filter(({ containerId }) => containerId === undefined || CONTAINER_ID.test(containerId));

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -93,4 +93,18 @@ test('finds a pod whose logs were deleted by the bundle of containerd', (t) => {
     traces.map(({ uid, containerId }) => [uid, containerId]),
     [[UID, ID]],
   );
+});
+
+test('leaves out a pod of which the kubelet has a further manifest', (t) => {
+  const manifests = 'etc/kubernetes/manifests';
+  const root = new Root(
+    hostTree(t, {
+      ...MANIFEST,
+      [`${manifests}/.etcd.yaml.swp`]: MANIFEST[PARKED],
+      [`var/log/pods/kube-system_etcd-${hostname().toLowerCase()}_${UID}/etcd/0.log`]: '',
+    }),
+  );
+  assert.equal(findPodTraces(root, [`/${PARKED}`]).length, 1);
+  writeFileSync(root.resolve(`/${manifests}/etcd.yaml.bak`), MANIFEST[PARKED]);
+  assert.deepEqual(findPodTraces(root, [`/${PARKED}`]), []);
 });

@@ -47,7 +47,7 @@ const DEADLINE_MS = 600_000;
 /** The longest wait for a process outside of the known pods. A kubelet that works kills a pod after 30 s. */
 const STRAY_PROCESS_MS = 45_000;
 const STRAY_HINT =
-  'it is in none of the parked pods, so find out what has started it, end it, and run the same command again';
+  'it is in no parked pod; look for a copy among the manifests of the kubelet, or a start by hand, and run the same command again';
 /** Just after a stop, the peers can still list their connections to this member, or be in an election. */
 const GATE_SETTLE_MS = 10_000;
 export const LOCK_DIRECTORY = '/run/etcdkit';

@@ -73,7 +73,7 @@ export async function endPods(pods: ParkedPods, notice: Context['notice']): Prom
     'host.service',
     `the parked pods do not stay down: ${describeProcess(pods.listPids()[0])} runs`,
     {
-      hint: 'look for another manifest of that pod in the directory of the kubelet, and for a disk that hangs',
+      hint: 'look for a disk that hangs, and read the log of the kubelet; then run the same command again',
     },
   );
 }
