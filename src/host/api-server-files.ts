@@ -7,6 +7,10 @@ import { readApiServerPod } from './readers/static-pod.ts';
 import type { Root } from './root.ts';
 
 export const PKI_DIRECTORY = '/etc/kubernetes/pki';
+/** The files that kubeadm cannot issue again. */
+export const PKI_FILES = ['ca', 'front-proxy-ca', 'etcd/ca']
+  .flatMap((name) => [`${name}.crt`, `${name}.key`])
+  .concat('sa.key', 'sa.pub');
 const CA_FILE = `${PKI_DIRECTORY}/ca.crt`;
 
 /** The keys of an API server. */

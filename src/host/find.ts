@@ -145,7 +145,7 @@ function pickHost(
         hint: 'without --installation, they are listed; for a data directory alone, run: etcdkit verify DIR',
       },
     );
-  if (hosts.length === 0) throw findOtherInstallation(root) ?? noEtcd(root);
+  if (hosts.length === 0) throw findOtherInstallation(root) ?? explainAbsence(root) ?? noEtcd(root);
   const stateOf = (host: Host): string =>
     host.manifestFault?.kind === 'invalid'
       ? host.manifestFault.reason
@@ -182,7 +182,19 @@ function unresolvedError(reason: string, host?: Host): ToolError {
   });
 }
 
-function noEtcd(root: Root): ToolError {
+/** Returns whether this is a running machine that shows no sign of etcd. Settings that cannot be read may hide one. */
+export function isBareHost(root: Root): boolean {
+  try {
+    const hasEtcd = listHosts(root, undefined).length > 0;
+    return !hasEtcd && !root.isForeign && !findOtherInstallation(root) && !explainAbsence(root);
+  } catch (error) {
+    if (error instanceof ToolError) return false;
+    throw error;
+  }
+}
+
+/** Returns the error for a host whose settings show why no etcd was found. */
+function explainAbsence(root: Root): ToolError | undefined {
   const launcher = launcherOfUnit(root);
   if (launcher) return unresolvedError(`${launcher.source} starts ${launcher.program}`);
   const servers = (apiServerOf(root)?.servers ?? []).map((url) => URL.parse(url)?.host ?? '');
@@ -194,6 +206,10 @@ function noEtcd(root: Root): ToolError {
     return new ToolError('host.none', 'the unit etcd.service is masked, so systemd does not start it', {
       hint: 'unless that is intended, run systemctl unmask etcd, and then etcdkit doctor',
     });
+  return undefined;
+}
+
+function noEtcd(root: Root): ToolError {
   const where = root.path === '/' ? 'on this host' : `below ${root.path}`;
   const hints = [
     'run this as root on the host of a member; for a data directory alone, run: etcdkit verify DIR',

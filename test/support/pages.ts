@@ -23,7 +23,6 @@ export const SECTIONS = {
   allMembersGone: ['docs/guides/runbooks/all-members-gone.md', 'With kubeadm, systemd or Docker'],
   wayBack: ['docs/guides/etcd-is-down.md', 'Return to the data from before a restore'],
   quorumLost: ['docs/guides/runbooks/quorum-lost.md', 'With kubeadm, systemd or Docker'],
-  newHost: ['docs/guides/runbooks/all-members-gone.md', 'On a new host for kubeadm'],
   deletedNamespace: ['docs/guides/runbooks/deleted-namespace.md', 'With Kubernetes'],
 } as const;
 

@@ -7,15 +7,11 @@ import { humanizeBytes } from '../../base/text/humanize.ts';
 import type { KubeNeeds } from '../../check/kube-needs.ts';
 import { ToolError, UsageError } from '../../errors.ts';
 import { EntryNames, INCLUDED_DIRECTORY, problemOfName } from '../../format/archive/entry-name.ts';
-import { findEncryptionFile, hasOtherCa, PKI_DIRECTORY } from '../../host/api-server-files.ts';
+import { findEncryptionFile, hasOtherCa, PKI_DIRECTORY, PKI_FILES } from '../../host/api-server-files.ts';
 import type { Root } from '../../host/root.ts';
 import { INCLUDED_BYTES_MAX, type IncludedFiles } from '../../input/included-files.ts';
 
 const FILES_MAX = 2000;
-/** The files that kubeadm cannot issue again. */
-const PKI_FILES = ['ca', 'front-proxy-ca', 'etcd/ca']
-  .flatMap((name) => [`${name}.crt`, `${name}.key`])
-  .concat('sa.key', 'sa.pub');
 
 /** Reads files and folders, and follows their links. Each is named by its path on the host. Throws `usage` and `io.` errors. */
 export function readIncludedFiles(paths: readonly string[], root: Root): IncludedFiles {

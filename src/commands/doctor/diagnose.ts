@@ -8,8 +8,16 @@ import type { DoctorFacts } from '../../host/doctor/facts.ts';
 import { gatherFacts, type GatherOptions } from '../../host/doctor/gather.ts';
 import { modelOf } from '../../host/doctor/model.ts';
 import { parseFacts } from '../../host/doctor/saved-facts.ts';
-import { assertDataReachable, findHost, findMembers, type HostOptions } from '../../host/find.ts';
+import {
+  assertDataReachable,
+  findHost,
+  findMembers,
+  type HostOptions,
+  isBareHost,
+  openRoot,
+} from '../../host/find.ts';
 import { type ClientFiles, type Host, selectorOf } from '../../host/host.ts';
+import { NEW_NODE_HINT } from '../../host/new-node.ts';
 import type { Context } from '../../context.ts';
 import { openInput } from '../../input/input.ts';
 import { listDivergingChanges } from '../../datadir/divergence.ts';
@@ -69,12 +77,24 @@ function prepareHost(host: Host, options: DiagnosisOptions): Host {
 /** Diagnoses each member of the host, and returns the diagnosis of the one to repair first. */
 export async function diagnoseHost(options: DiagnosisOptions, context: Context): Promise<Diagnosis> {
   const all: Diagnosis[] = [];
-  for (const host of findMembers(options))
+  for (const host of findMembersOrAdvise(options))
     all.push(await diagnoseMember(prepareHost(host, options), options, context));
   const worst = all.toSorted((a, b) => urgencyOf(b) - urgencyOf(a))[0]!;
   if (all.length === 1) return worst;
   const installations = all.map((one) => ({ name: selectorOf(one.facts.host), state: stateOf(one) }));
   return { ...worst, facts: { ...worst.facts, installations } };
+}
+
+/** Like {@link findMembers}, but the error for a bare host has the first steps for a lost node. */
+function findMembersOrAdvise(options: HostOptions): Host[] {
+  try {
+    return findMembers(options);
+  } catch (error) {
+    const isAbsent =
+      error instanceof ToolError && error.code === 'host.none' && options.installation === undefined;
+    if (!isAbsent || !isBareHost(openRoot(options.root))) throw error;
+    throw new ToolError(error.code, error.message, { hint: `${error.hint}\n${NEW_NODE_HINT}` });
+  }
 }
 
 /** A member that is down comes first, because the others can fail for lack of it. */

@@ -82,6 +82,7 @@ export const restoreCommand = defineOperation({
     'If one run makes the whole cluster, the token is random, and auto raises the revision by the clock, above that of any input. One member of several, and --compat, keep the defaults of etcdutl.',
     'Without --all-members, --name and --initial-cluster, the result is one member on localhost.',
     'The printed steps are those of this host. On a server of k3s or RKE2, it checks the token, writes a plain backup with a raised revision to the directory of --all-members or the current one, and prints the steps that reset the cluster to it.',
+    'On a host without etcd, --all-members with a backup of kubeadm also writes a configuration for kubeadm init, and prints the steps for the loss of all nodes of the control plane.',
   ],
   operands: { usage: '<file|dir>', min: 1, max: 1, isOneBackup: true, upstream: 'own' },
   flags: FLAGS,

@@ -72,7 +72,7 @@ function describeSnapshot({ sizeBeforeBytes, revision, digest }: RestoreResult):
 
 function describeIncluded(paths: readonly string[]): string {
   const [start] = paths[0]!.split(`${INCLUDED_DIRECTORY}/`);
-  return `${plural(paths.length, 'file')} in ${start}${INCLUDED_DIRECTORY}; on a new host, first place them as in "etcdkit runbook all-members-gone"`;
+  return `${plural(paths.length, 'file')} in ${start}${INCLUDED_DIRECTORY}`;
 }
 
 function describeDatabase({ sizeBytes, recordCount, layout, dryRun }: RestoreResult): string {

@@ -133,9 +133,11 @@ export async function restoreOnHost(
   const prepared = await prepareHost({ ...options, includedFolder }, context);
   if (Array.isArray(prepared)) {
     const result = await restoreSnapshot(path, { ...options, includedFolder, services: prepared }, context);
+    if (!result.kubernetes) return result;
     const { compareWithHost } = await import('./kubernetes.ts');
-    if (result.kubernetes) result.warnings.push(...compareWithHost(result.kubernetes, options.root));
-    return result;
+    result.warnings.push(...compareWithHost(result.kubernetes, options.root));
+    const { prepareNewNode } = await import('./new-node.ts');
+    return { ...result, steps: (await prepareNewNode(result, options, context)) ?? result.steps };
   }
   const { handOver } = await import('./handover.ts');
   return await handOver(path, prepared, context, (request) => restoreSnapshot(path, request, context));

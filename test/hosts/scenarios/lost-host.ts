@@ -1,19 +1,25 @@
-/** The loss of the only node of a cluster with encrypted Secrets. It runs on a fourth host, beside the shared cluster. */
+/** The loss of the only node of a cluster with encrypted Secrets. The node and its successor are two more hosts, beside the shared cluster. */
 import assert from 'node:assert/strict';
 import { aescbc, encryptionConfig, IDENTITY_PROVIDER, secretNamed } from '../../support/encryption.ts';
 import { ENCRYPTION_FILE } from '../../support/kubeadm-files.ts';
 import { IDENTITY, RECIPIENT } from '../../support/layouts.ts';
-import { commandsIn } from '../../support/pages.ts';
 import { Host } from '../host.ts';
 import type { Operator } from '../operator.ts';
 import type { Scenario } from '../scenario.ts';
 import { expectSuccess } from './replace.ts';
 
-const VARIABLES = `BACKUP=$(echo ~/*.age) IDENTITY=~/identity ENCRYPTION_FILE=${ENCRYPTION_FILE}
-  NAME=$HOSTNAME PEER_URL=https://$ADDRESS:2380`;
-/** A host of the rig has no default route, from which kubeadm would take its address. */
-const ADD_HOST_SETTINGS = "(echo ---; sed '/^---/,$d' ~/kubeadm.yaml) >> cluster.yaml &&";
-const READ_SECRET = 'kubectl --kubeconfig old.conf get secret db -o jsonpath={.data.user} | base64 -d';
+const VARIABLES = 'BACKUP=$(echo ~/*.age) IDENTITY=~/identity NAME=$HOSTNAME PEER_URL=https://$ADDRESS:2380';
+const STEP_COMMAND = /^ {7}\S.*/gm;
+/** A host of the rig has no cgroup controllers, so it fails the preflight checks. */
+const INIT_IN_RIG = 'kubeadm init --skip-phases=preflight,addon';
+const READ_SECRET =
+  'kubectl --kubeconfig old.conf --server "https://$ADDRESS:6443" get secret db -o jsonpath={.data.user} | base64 -d';
+const ROLE = 'node-role.kubernetes.io/control-plane';
+
+interface NodeObject {
+  metadata: { name: string; labels: Record<string, string> };
+  spec: { taints?: Array<{ key: string; effect: string }> };
+}
 
 async function bootNewNode(node: Host): Promise<void> {
   await node.remove();
@@ -44,8 +50,28 @@ async function backUpAndDestroy(operator: Operator, node: Host, store: Host): Pr
   const flags = /--include.*/.exec(stdout)![0].replace('AGE-PUBLIC-KEY', RECIPIENT);
   await expectSuccess(operator, node, `etcdkit backup bundles ${flags}`);
   await node.run(`cp ~/.kube/config bundles/old.conf; scp -qr bundles ${store.name}:`);
-  await bootNewNode(node);
-  await node.run(`scp -q '${store.name}:bundles/*' .; cat > identity`, IDENTITY);
+  await node.remove();
+}
+
+/** Runs the restore that `doctor` prints on a bare host, and then the commands that the restore prints. */
+async function followPrintedSteps(operator: Operator, node: Host, dead: Host): Promise<void> {
+  const { stderr } = await operator.enter(node, 'etcdkit doctor');
+  const command = /etcdkit restore .*/.exec(stderr)![0].replace('BACKUP', '~/*.age --identity ~/identity');
+  const { status, stdout } = await operator.enter(node, command);
+  assert.equal(status, 0);
+  assert.ok(stdout.includes(`delete the dead node ${dead.name}\n`));
+  for (const line of stdout.slice(stdout.indexOf('next steps')).match(STEP_COMMAND)!)
+    await expectSuccess(operator, node, line.replace('kubeadm init', INIT_IN_RIG));
+}
+
+async function assertOnlyControlPlaneNode(node: Host): Promise<void> {
+  const { items } = JSON.parse(await node.run('kubectl get nodes -o json')) as { items: NodeObject[] };
+  const found = items.map(({ metadata, spec }) => ({
+    name: metadata.name,
+    hasLabel: ROLE in metadata.labels,
+    taint: spec.taints?.find(({ key }) => key === ROLE)?.effect,
+  }));
+  assert.deepEqual(found, [{ name: node.name, hasLabel: true, taint: 'NoSchedule' }]);
 }
 
 /** After a rotation, the older backup is refused, also if the new key has the old name. */
@@ -76,17 +102,19 @@ export const lostHost: Scenario = {
   name: 'lost-host',
   title: 'brings a cluster with encrypted Secrets back on a new host, and refuses a rotated key',
   async run({ h1 }, operator) {
-    const node = new Host('h4');
+    const dead = new Host('h4');
+    const node = new Host('h5');
     try {
-      await backUpAndDestroy(operator, node, h1);
-      const runbook = commandsIn('newHost').flatMap((line) =>
-        line.startsWith('kubeadm init') ? [ADD_HOST_SETTINGS, line] : line,
-      );
-      await expectSuccess(operator, node, await restore(operator, node, runbook.join('\n')));
+      await backUpAndDestroy(operator, dead, h1);
+      await bootNewNode(node);
+      await node.run(`scp -q '${h1.name}:bundles/*' .; cat > identity`, IDENTITY);
+      await followPrintedSteps(operator, node, dead);
+      await assertOnlyControlPlaneNode(node);
       assert.equal(await node.run(READ_SECRET), 'shop');
       await node.run('kubectl wait node --all --for condition=Ready; deploy after-restore');
       await expectRefusals(operator, node);
     } finally {
+      await dead.remove();
       await node.remove();
     }
   },
