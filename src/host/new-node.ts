@@ -10,6 +10,7 @@ import { argument, option, sh, type ShellText, withOperands } from '../base/text
 const CONDITION = 'only if all nodes of the control plane are gone for good';
 const RESTORE = sh`etcdkit restore BACKUP --all-members out`;
 const PROBE_SECONDS = 5;
+export const KUBELET_KUBECONFIG = '/etc/kubernetes/kubelet.conf';
 
 /** The beginning of the steps, for a command that has no backup. */
 export const NEW_NODE_HINT = [
@@ -38,6 +39,8 @@ export interface NewNode {
   dataDir: string;
   /** Whether `dataDir` has a member already. */
   hasData: boolean;
+  /** Whether this host has joined a cluster, as a worker has. */
+  isJoined: boolean;
   /** The options that the first restore has needed too. */
   restoreFlags: readonly ShellText[];
   /** The files to copy, relative to both folders. */
@@ -57,10 +60,16 @@ const step = (text: string, ...commands: ShellText[]): Step => ({ text, commands
 const when = (condition: unknown, make: () => Step): Step[] => (condition ? [make()] : []);
 
 export function planNewNode(node: NewNode): Step[] {
-  const { name, peerUrl, server, dataDir, lostEndpoint } = node;
+  const { name, peerUrl, server, dataDir, keptEndpoint, lostEndpoint } = node;
   if (node.hasData)
     return [
       step(`${dataDir} has a member, which may be newer: restore from it, or move it away and restore again`),
+    ];
+  if (node.isJoined)
+    return [
+      step(
+        `this host is a node of a cluster, according to ${KUBELET_KUBECONFIG}: restore on the host of a member, or on a new host if all are gone for good; kubeadm reset makes this one new`,
+      ),
     ];
   const old = node.oldNames.length > 0 ? ` (${joinWithAnd(node.oldNames)})` : '';
   const deadNames = node.oldNames.filter((oldName) => oldName !== name);
@@ -72,10 +81,13 @@ export function planNewNode(node: NewNode): Step[] {
   ];
   return [
     step(
-      `go on ${CONDITION}${old}, or there will be two clusters; if one is left, run etcdkit doctor there instead`,
+      `go on ${CONDITION}${old}, and on one host only, or there will be two clusters; if a node is left, run etcdkit doctor there instead`,
+      ...(keptEndpoint === undefined ? [] : [ifSilent(keptEndpoint, sh`true`)]),
     ),
     step(
       `install kubeadm, the kubelet and kubectl of ${node.version ?? "the cluster's version"} on this host, which becomes the node ${name} at ${server}; for another name or address, restore to another directory with --initial-cluster NAME=https://ADDRESS:2380`,
+      // A host that only has the backup, such as a bastion, must get neither the CAs nor the data.
+      sh`hash kubeadm kubelet kubectl`,
     ),
     ...planFiles(node),
     step(
@@ -91,7 +103,7 @@ export function planNewNode(node: NewNode): Step[] {
     ),
     ...when(lostEndpoint, () =>
       step(
-        `replace ${lostEndpoint} with ${server} in each kubeconfig, in /etc/kubernetes/kubelet.conf of each worker, and in the ConfigMap kube-proxy; then restart the kubelets and kube-proxy`,
+        `replace ${lostEndpoint} with ${server} in each kubeconfig, in ${KUBELET_KUBECONFIG} of each worker, and in the ConfigMap kube-proxy; then restart the kubelets and kube-proxy`,
       ),
     ),
     step('delete the output of this restore, which holds all secrets; further nodes join with kubeadm join'),
@@ -139,9 +151,11 @@ function planStart({ keptEndpoint, configFile, dataDir }: NewNode): Step {
   const text = 'start the control plane; this also labels and taints the node';
   const init = sh`test -d ${argument(`${dataDir}/member`)} && kubeadm init ${option('config', configFile)}`;
   if (keptEndpoint === undefined) return step(text, init);
-  const probe = sh`curl -gks -m ${PROBE_SECONDS} --noproxy '*' -o /dev/null ${argument(`https://${keptEndpoint}/livez`)}`;
-  return step(
-    `let ${keptEndpoint} lead to this host alone, and ${text}`,
-    sh`hash curl && if ${probe}; then echo 'an API server still answers at the endpoint' >&2; false; else ${init}; fi`,
-  );
+  return step(`let ${keptEndpoint} lead to this host alone, and ${text}`, ifSilent(keptEndpoint, init));
+}
+
+/** Returns a command that fails if an API server answers at the endpoint, and otherwise runs `command`. */
+function ifSilent(endpoint: string, command: ShellText): ShellText {
+  const probe = sh`curl -gks -m ${PROBE_SECONDS} --noproxy '*' -o /dev/null ${argument(`https://${endpoint}/livez`)}`;
+  return sh`hash curl && if ${probe}; then echo 'an API server still answers at the endpoint' >&2; false; else ${command}; fi`;
 }

@@ -12,7 +12,7 @@ import { textAt } from '../../format/kube/members.ts';
 import { PKI_DIRECTORY, PKI_FILES } from '../../host/api-server-files.ts';
 import { isBareHost, openRoot } from '../../host/find.ts';
 import { listInterfaces } from '../../host/machine.ts';
-import { type NewNode, planNewNode } from '../../host/new-node.ts';
+import { KUBELET_KUBECONFIG, type NewNode, planNewNode } from '../../host/new-node.ts';
 import type { Root } from '../../host/root.ts';
 import { OutputFile } from '../../output/file.ts';
 import { type KubeadmCluster, listPathFlags, readKubeadmCluster } from './kubeadm-cluster.ts';
@@ -76,6 +76,7 @@ export async function prepareNewNode(
     restoredDir,
     dataDir: root.resolve(dataDir),
     hasData: isDirectory(root.resolve(join(dataDir, MEMBER_DIRECTORY))),
+    isJoined: isFile(root.resolve(KUBELET_KUBECONFIG)),
     restoreFlags: options.acceptLoss ? [option('accept-loss')] : [],
   });
 }

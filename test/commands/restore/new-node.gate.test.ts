@@ -76,9 +76,10 @@ async function restoreOn(root: string, backup: string, options: RestoreOptions =
 }
 
 /** Returns the calls of kubeadm and kubectl, up to the first failure. */
-function paste(script: string, { isEndpointUp = false } = {}): string[] {
+function paste(script: string, { isEndpointUp = false, hasKubelet = true } = {}): string[] {
   const stubs = `set -e; etcdkit() { ${ETCDKIT} "$@"; }; curl() { ${isEndpointUp}; }
-    kubeadm() { echo "kubeadm $1"; }; kubectl() { echo "kubectl \${*:5}"; }`;
+    kubeadm() { echo "kubeadm $1"; }; kubectl() { echo "kubectl \${*:5}"; }
+    ${hasKubelet ? 'kubelet() { :; }' : 'hash() { PATH=/none builtin hash "$@"; }'}`;
   const { stdout } = spawnSync('bash', ['--norc', '-c', `${stubs}\n${script}`], { encoding: 'utf8' });
   return stdout.split('\n').filter(Boolean);
 }
@@ -89,7 +90,10 @@ test('starts kubeadm on the restored data, and deletes the dead nodes', needsLin
     root,
     writeCluster(t, 'etcd: {local: {dataDir: /data/etcd}}'),
   );
-  assert.match(text, /^go on only if all nodes of the control plane are gone for good \(cp1 and cp2\)/);
+  assert.match(
+    text,
+    /^go on only if all nodes of the control plane are gone for good \(cp1 and cp2\), and on one host only/,
+  );
   assert.match(text, /kubectl of v1\.30\.1 /);
   assert.match(text, /the backup lacks \/etc\/kubernetes\/pki\/ca\.crt, /);
   assert.doesNotMatch(script, /\b(?:ssh|scp)\b/);
@@ -145,10 +149,33 @@ test('moves an endpoint that was the address of a dead node', async (t) => {
 test('does not run kubeadm while the endpoint has an API server', needsLinux('bash'), async (t) => {
   const backup = writeCluster(t, 'controlPlaneEndpoint: api.invalid:443');
   for (const isEndpointUp of [true, false]) {
-    const { script, config } = await restoreOn(hostTree(t, {}), backup);
+    const root = hostTree(t, {});
+    const { script, config } = await restoreOn(root, backup);
     assert.match(config, /"bindPort":6443[^]*^controlPlaneEndpoint: api\.invalid:443$/m);
     assert.equal(paste(script, { isEndpointUp }).length, isEndpointUp ? 0 : 2);
+    assert.equal(existsSync(join(root, 'var/lib/etcd')), !isEndpointUp);
+    const start = script.split('\n').find((line) => line.includes('kubeadm init'))!;
+    assert.deepEqual(paste(start, { isEndpointUp: true }), []);
   }
+});
+
+test('places neither keys nor data on a host without a kubelet', needsLinux('bash'), async (t) => {
+  const root = hostTree(t, {});
+  const { script } = await restoreOn(root, writeBundle(writeCluster(t), ['etc/kubernetes/pki/ca.key']));
+  assert.deepEqual(paste(script, { hasKubelet: false }), []);
+  assert.deepEqual(
+    ['etc/kubernetes', 'var/lib/etcd'].filter((path) => existsSync(join(root, path))),
+    [],
+  );
+});
+
+test('offers no command on a worker', async (t) => {
+  const { text, script } = await restoreOn(
+    hostTree(t, { 'etc/kubernetes/kubelet.conf': '' }),
+    writeCluster(t),
+  );
+  assert.match(text, /^this host is a node of a cluster/);
+  assert.equal(script, '');
 });
 
 test('places only the included files that kubeadm cannot issue', needsLinux('bash'), async (t) => {
