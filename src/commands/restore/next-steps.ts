@@ -55,6 +55,8 @@ interface Restored extends Data {
 }
 
 const STOP_TEXT = 'stop every old member, also those that joined after the backup';
+const OTHER_CLUSTER_TEXT =
+  "this host's etcd is none of these members; if the data is meant for it, skip these steps, and restore again with the members of its own cluster as --initial-cluster";
 /** The name of a pod of a StatefulSet, in its headless service. */
 const POD_HOST = /^[\w-]+-\d+\.[\w.-]*(?:\.svc|-headless)(?:\.|$)/;
 const CLIENT_PORT = 2379;
@@ -118,6 +120,8 @@ export function planNextSteps(restored: Restored): NextStep[] {
     ];
   const matches = members.map((member) => findServices(member, restored));
   const own = matches.flat();
+  if (isAllMembers && own.length === 0 && restored.services?.length)
+    return [step(OTHER_CLUSTER_TEXT), ...manualSteps(restored)];
   if (!isAllMembers || !isTokenRandom || own.length === 0 || own.some(({ isManaged }) => !isManaged))
     return manualSteps(restored);
   const rivals = matches.find((list) => list.length > 1)?.map(({ selector }) => selector);

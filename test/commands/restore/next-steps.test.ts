@@ -88,3 +88,9 @@ for (const [title, over] of Object.entries(OBSTACLES))
   test(`names no command or path of this host for ${title}`, () => {
     assert.doesNotMatch(commandsOf(over).join('\n'), /etcdkit|systemctl|\/data|\/var\/lib/);
   });
+
+test('says first that the members are not those of this host', () => {
+  const [first] = stepsOf(OBSTACLES['a namesake in another cluster']);
+  assert.match(first!.text, /^this host's etcd is none of these members;.* --initial-cluster$/);
+  assert.doesNotMatch(stepsOf({ services: [] })[0]!.text, /none of these/);
+});
