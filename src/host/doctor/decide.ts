@@ -300,7 +300,9 @@ function provePeersDown(model: ClusterModel): string[] {
     .filter((one) => one !== entry && (one.hasStarted || !one.isLearner) && !hasNeverStarted(one, model))
     .flatMap((member) => {
       const peer = facts.peers.find(({ url }) => member.peerUrls.includes(url));
-      const fault = peer && faultOf(peer);
+      // A learner that follows its leader rejects reads by design.
+      if (!peer || (member.isLearner && hasLeader(peer))) return [];
+      const fault = faultOf(peer);
       return fault ? `${nameOfMember(member)}: ${fault}` : [];
     });
 }

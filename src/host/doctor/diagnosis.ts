@@ -35,7 +35,8 @@ export function diagnose(facts: DoctorFacts): Diagnosis {
     warnings: warnings.map(warningOf),
     steps: describeSteps(steps, model),
     members: [ownRow(model), ...facts.peers.map((peer) => peerRow(peer, model))],
-    memberCount: model.members.length,
+    // With foreign data, the model has the members of the other cluster.
+    memberCount: (model.data === 'foreign' ? facts.store : model).members.length,
     notChecked: [
       ...(facts.unobserved === undefined ? [] : [`the state of etcd is unknown: ${facts.unobserved}`]),
       ...describeUnread(facts),
