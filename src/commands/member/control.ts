@@ -102,7 +102,7 @@ export async function isStarted(member: LocalMember): Promise<boolean> {
   return (await member.describeUnreadyApi()) === undefined;
 }
 
-const GIVE_UP = 'To give them up, go on, and add --accept-loss to any install on this host';
+const GIVE_UP = 'To give them up instead, run the remaining steps, with --accept-loss for any install here';
 
 /** Reads the record in a restored directory, or that file itself. Throws `usage` if there is none. */
 function readSource(path: string): SourceRecord {

@@ -136,7 +136,7 @@ function planJoin({ memberDir, walDir }: OldFiles, source: SourceRecord): HintSt
     text: `to keep them, copy ${at === 0 ? 'the source of the restore' : 'its WAL'} to this host`,
     command: copyFromSsh(source.address ?? source.hostname, path, inputs[at]!),
   }));
-  const recover = sh`etcdkit recover ${[...own, ...inputs].map(argument)} --keep-tail -o ${argument(freeName('rescued.db'))}`;
+  const recover = sh`etcdkit recover ${[...own, ...inputs].map(argument)} --keep-tail -o ${argument(freeName('rescued', '.db'))}`;
   return [
     ...copies,
     { text: 'with this member stopped, join both, and restore the result', command: recover },
