@@ -15,7 +15,7 @@ import type { Command } from '../../src/ui/command.ts';
 import { BIN } from '../cli/program.ts';
 import { type CommandResult, runCommand } from '../support/command.ts';
 import { writeKubeBackup } from '../support/kubernetes.ts';
-import { NEEDS_LOCKS } from '../support/needs.ts';
+import { NEEDS_LEVELDB, NEEDS_LOCKS } from '../support/needs.ts';
 import { Folder, replacing } from '../support/promises.ts';
 
 const KEY = '/registry/configmaps/shop/pay';
@@ -90,7 +90,8 @@ for (const command of await loadCommands()) {
   const isException = Object.keys(EXCEPTIONS).some((start) => name.startsWith(start));
   if (isException || !(line ?? takesFile)) continue;
   if (name in OTHER_INPUTS && !line) continue;
-  test(`${name} does not succeed on a backup with a flipped bit`, async (t) => {
+  const need = line?.includes('level') ? NEEDS_LEVELDB : {};
+  test(`${name} does not succeed on a backup with a flipped bit`, need, async (t) => {
     assert.ok(line, 'no example has an input; add one, or a row to LINES');
     for (const input of INPUTS) {
       const { exitCode, stdout, stderr } = await runOn(t, line, input);

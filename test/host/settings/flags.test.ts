@@ -66,7 +66,8 @@ etcdkit serve --config-file etcd.yml    # contains max-wals: 10
 \`\`\`
 
 The three commands are equivalent. \`serve\` has the flags of etcd, and the defaults of etcd 3.6. As in etcd, a configuration file
-replaces all other flags and environment variables.
+replaces all other flags and environment variables. With \`--snapshot\`, the default of \`--listen-client-urls\` is a
+[private socket](../guides/serve.md#serve-a-backup).
 
 Each flag of etcd is [supported](#supported-flags), [ignored](#ignored-flags), [rejected](#rejected-flags) or
 [deprecated](#deprecated-flags).

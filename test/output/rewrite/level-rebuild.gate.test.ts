@@ -141,16 +141,16 @@ test('does not reuse the leftovers of a killed run', NEEDS_LEVELDB, async (t) =>
   assert.deepEqual(contentOfLevel(database), content);
 });
 
-test('gives new files the modes of the old ones', NEEDS_LEVELDB, async (t) => {
+test('keeps the modes in place, and makes a separate result private', NEEDS_LEVELDB, async (t) => {
   const { database } = await member(t, '3.6');
   const output = join(scratch(t), 'new');
   chmodSync(database, 0o750);
   chmodSync(join(database, 'CURRENT'), 0o640);
   await defrag(database, { ...OPTIONS, output }, context);
   await defrag(database, { ...OPTIONS, inPlace: true }, context);
-  for (const directory of [database, output]) {
-    assert.equal(statSync(directory).mode & 0o777, 0o750);
+  for (const [directory, directoryMode, fileMode] of [[database, 0o750, 0o640], [output, 0o700, 0o600]] as const) {
+    assert.equal(statSync(directory).mode & 0o777, directoryMode);
     for (const name of readdirSync(directory).filter((file) => /CURRENT|^\d/.test(file)))
-      assert.equal(statSync(join(directory, name)).mode & 0o777, 0o640, name);
+      assert.equal(statSync(join(directory, name)).mode & 0o777, fileMode, name);
   }
 });
