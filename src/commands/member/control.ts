@@ -18,7 +18,7 @@ import type {
   MemberStopOptions,
   MemberStopResult,
 } from './types.ts';
-import { compareOldData } from './old-data.ts';
+import { compareOldData } from './rescue-check.ts';
 
 /** The time that a running member gets to find its leader. */
 const ELECTION_MS = 30_000;

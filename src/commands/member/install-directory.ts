@@ -23,7 +23,8 @@ import {
 import { ALREADY_INSTALLED, describeExchange, INSTALL_REFUSAL } from './install-plan.ts';
 import { carryOut, LOCK_DIRECTORY, lockOutOthers, refusal } from './local-member.ts';
 import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult } from './types.ts';
-import { compareOldData, readOldData } from './old-data.ts';
+import { readOldData } from './old-data.ts';
+import { compareOldData } from './rescue-check.ts';
 
 const NOT_CHECKED = [
   'not checked: whether all old members are stopped, and whether the others get this same restore',

@@ -48,7 +48,8 @@ import { installInDirectory } from './install-directory.ts';
 import { ALREADY_INSTALLED, describeExchange, INSTALL_REFUSAL } from './install-plan.ts';
 import { carryOut, LocalMember } from './local-member.ts';
 import type { MemberControlPlan, MemberInstallOptions, MemberInstallResult, MemberStep } from './types.ts';
-import { compareOldData, readOldCluster, readOldData } from './old-data.ts';
+import { readOldCluster, readOldData } from './old-data.ts';
+import { compareOldData } from './rescue-check.ts';
 import { writeFiles } from './host-files.ts';
 
 type InstallStepId = 'copy' | 'stop' | 'move-aside' | 'put-in-place' | 'start';

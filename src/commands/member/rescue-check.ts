@@ -1,0 +1,60 @@
+/** Compares the old data of a host with the source of a restore, and refuses a rescue that would drop writes. */
+import { hostname } from 'node:os';
+import { dirname } from 'node:path';
+import { freeName, isThere } from '../../base/fs/directory.ts';
+import { isSameFile } from '../../base/fs/open-file-holders.ts';
+import { plural } from '../../base/text/humanize.ts';
+import { argument, copyFromSsh, sh } from '../../base/text/shell.ts';
+import { Pacer } from '../../base/work/pacer.ts';
+import { findLaterWrites } from '../../check/later-writes.ts';
+import type { Context } from '../../context.ts';
+import type { SourceRecord } from '../../datadir/source-record.ts';
+import { type HintStep, RefusedError } from '../../errors.ts';
+import type { DataPlace } from '../../host/host.ts';
+import { findOldData, type OldFiles } from './old-data.ts';
+
+interface Comparison {
+  /** Absent for a directory without a record. */
+  source: SourceRecord | undefined;
+  acceptLoss?: boolean | undefined;
+  /** The start of a refusal, and the sentence that says how to go on anyway. */
+  refusal: { start: string; override: string };
+}
+
+/** Returns a warning about the writes that are given up, or may be. Throws `member.refused` if a rescue would drop any. */
+export async function compareOldData(
+  place: DataPlace,
+  { source, acceptLoss, refusal }: Comparison,
+  { signal }: Context,
+): Promise<string[]> {
+  const old = findOldData(place);
+  const later = old && source && (await findLaterWrites(old, source, new Pacer({ signal })));
+  if (!later) return [];
+  const unknown = `${old.memberDir} is damaged or incomplete, so it is unknown whether it has later writes`;
+  if (later.count === 0) return later.isIncomplete ? [unknown] : [];
+  const writes = `${later.isIncomplete ? 'at least ' : ''}${plural(later.count, 'write')}`;
+  if (!source.isRescue || acceptLoss)
+    return [`the restore gives up ${writes} after revision ${source.revision}; the old data keeps them`];
+  const reason = `${old.memberDir} has ${writes} that the restore lacks, because its source was behind this member`;
+  throw new RefusedError('member.refused', `${refusal.start}: ${reason}. ${refusal.override}`, {
+    steps: planJoin(old, source),
+  });
+}
+
+/** Returns the commands that recover from the old data and the source together. */
+function planJoin({ memberDir, walDir }: OldFiles, source: SourceRecord): HintStep[] {
+  const own = [memberDir, ...(dirname(walDir) === memberDir ? [] : [walDir])];
+  const isHere = source.hostname === hostname() && source.paths.every(isThere);
+  const isOwn = (path: string): boolean => [...own, dirname(memberDir)].some((one) => isSameFile(one, path));
+  const paths = source.paths.filter((path) => !isHere || !isOwn(path));
+  const inputs = isHere ? paths : paths.map((_, at) => freeName(at === 0 ? 'rescue-source' : 'rescue-wal'));
+  const copies = (isHere ? [] : paths).map((path, at) => ({
+    text: `to keep them, copy ${at === 0 ? 'the source of the restore' : 'its WAL'} to this host`,
+    command: copyFromSsh(source.address ?? source.hostname, path, inputs[at]!),
+  }));
+  const recover = sh`etcdkit recover ${[...own, ...inputs].map(argument)} --keep-tail -o ${argument(freeName('rescued', '.db'))}`;
+  return [
+    ...copies,
+    { text: 'with this member stopped, join both, and restore the result', command: recover },
+  ];
+}
