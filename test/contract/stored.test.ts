@@ -5,9 +5,12 @@ import { copyFileSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { diagnoseRoot } from '../support/doctor-facts.ts';
+import { readSourceRecord } from '../../src/datadir/source-record.ts';
 import type { DockerContainer } from '../../src/host/docker.ts';
 import { readStopFiles } from '../../src/host/doctor/gather/stop.ts';
 import { containerHostsOf } from '../../src/host/readers/container.ts';
+import { findHost } from '../../src/host/find.ts';
+import { readReplaced } from '../../src/host/replaced.ts';
 import { Root } from '../../src/host/root.ts';
 import { startCommands } from '../../src/host/service.ts';
 import { parseBackupName } from '../../src/input/backup-name.ts';
@@ -225,6 +228,18 @@ for (const release of RELEASES) {
         const { cause, steps } = await diagnoseRoot(root);
         assert.equal(cause?.id, 'restore-unfinished');
         assert.deepEqual(steps[0]!.commands, [`etcdkit member install /srv/out/a.etcd --root ${root}`]);
+      });
+
+    if (names.includes('restore-source.json'))
+      void test('the records of a restore keep their source and the replaced cluster', (t) => {
+        const path = pathOf('restore-source.json');
+        assert.deepEqual(readSourceRecord(path), JSON.parse(readFileSync(path, 'utf8')));
+        const root = hostTree(t, {});
+        unpackInto(`stored/${release}/install-unit.tar.gz`, root);
+        const host = findHost({ root });
+        assert.deepEqual(readReplaced(host, [readStopFiles(host)!.clusterId]), [
+          { clusterId: '871adb24a2d760ef', peerUrls: [] },
+        ]);
       });
 
     void test('a stopped container gets its restart policy back', (t) => {

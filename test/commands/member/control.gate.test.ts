@@ -7,7 +7,7 @@ import { memberStop } from '../../../src/commands/member/control.ts';
 import { plainContext } from '../../../src/context.ts';
 import { skipReason } from '../../oracle/cache.ts';
 import { type Node, PKI } from '../../oracle/host-site.ts';
-import { assertDone, diagnose, KUBELET_POLL_MS, member, startSite } from './site-commands.ts';
+import { assertDone, diagnose, KUBELET_POLL_MS, member, startSite } from '../../oracle/site-commands.ts';
 
 const skip = skipReason('3.6');
 

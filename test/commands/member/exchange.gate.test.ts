@@ -12,7 +12,7 @@ import { memberDir } from '../../support/fixtures.ts';
 import { needs } from '../../support/needs.ts';
 import { scratch } from '../../support/scratch.ts';
 import { fullOnly } from '../../support/tier.ts';
-import { assertDone, member, restore, startSite } from './site-commands.ts';
+import { assertDone, member, restore, startSite } from '../../oracle/site-commands.ts';
 
 /** Each look at a member without a quorum takes this long. */
 const TIMEOUT = '--timeout=2s';

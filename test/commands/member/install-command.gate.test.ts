@@ -15,8 +15,8 @@ import { scratch } from '../../support/scratch.ts';
 import { hostEffects, plantDisk } from '../../support/shared-effects.ts';
 
 const INSTALL = 'member install out/m3.6.etcd --data-dir volume';
-const WITH_ETCD = 'commands/member/local-member.gate.test.ts';
-const OLD_DATA = 'commands/member/old-data.gate.test.ts';
+const WITH_ETCD = 'oracle/site-commands.ts';
+const OLD_DATA = 'doctor/rescue.gate.test.ts';
 const REPLACE = 'doctor/replace.gate.test.ts';
 
 /** Writes the restored directory `out/m3.6.etcd`, and the empty directory `volume`. */

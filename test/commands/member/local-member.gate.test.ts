@@ -10,7 +10,7 @@ import { type Node, Site } from '../../oracle/host-site.ts';
 import { succeeded } from '../../oracle/tools.ts';
 import { type CommandResult, runCommand } from '../../support/command.ts';
 import { projectRoot } from '../../support/project.ts';
-import { member } from './site-commands.ts';
+import { member } from '../../oracle/site-commands.ts';
 
 const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
 const skip = skipReason('3.6');

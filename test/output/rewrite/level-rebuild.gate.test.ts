@@ -148,7 +148,10 @@ test('keeps the modes in place, and makes a separate result private', NEEDS_LEVE
   chmodSync(join(database, 'CURRENT'), 0o640);
   await defrag(database, { ...OPTIONS, output }, context);
   await defrag(database, { ...OPTIONS, inPlace: true }, context);
-  for (const [directory, directoryMode, fileMode] of [[database, 0o750, 0o640], [output, 0o700, 0o600]] as const) {
+  for (const [directory, directoryMode, fileMode] of [
+    [database, 0o750, 0o640],
+    [output, 0o700, 0o600],
+  ] as const) {
     assert.equal(statSync(directory).mode & 0o777, directoryMode);
     for (const name of readdirSync(directory).filter((file) => /CURRENT|^\d/.test(file)))
       assert.equal(statSync(join(directory, name)).mode & 0o777, fileMode, name);

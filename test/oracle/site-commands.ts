@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { DoctorResult, RestoreResult } from '../../../src/index.ts';
-import { type Node, Site } from '../../oracle/host-site.ts';
-import { type CommandResult, runCommand } from '../../support/command.ts';
+import type { DoctorResult, RestoreResult } from '../../src/index.ts';
+import { type Node, Site } from './host-site.ts';
+import { type CommandResult, runCommand } from '../support/command.ts';
 
 export const KUBELET_POLL_MS = 50;
 

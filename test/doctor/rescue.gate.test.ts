@@ -3,12 +3,19 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { memberInstall } from '../../../src/index.ts';
-import { skipReason } from '../../oracle/cache.ts';
-import { Site } from '../../oracle/host-site.ts';
-import { succeeded } from '../../oracle/tools.ts';
-import { type CommandResult, runCommand } from '../../support/command.ts';
-import { assertDone, diagnose, KUBELET_POLL_MS, member, restore, startSite } from './site-commands.ts';
+import { memberInstall } from '../../src/index.ts';
+import { skipReason } from '../oracle/cache.ts';
+import { Site } from '../oracle/host-site.ts';
+import { succeeded } from '../oracle/tools.ts';
+import { type CommandResult, runCommand } from '../support/command.ts';
+import {
+  assertDone,
+  diagnose,
+  KUBELET_POLL_MS,
+  member,
+  restore,
+  startSite,
+} from '../oracle/site-commands.ts';
 
 const MANIFEST = '/etc/kubernetes/manifests/etcd.yaml';
 const RECORD = 'member/restore-source.json';
