@@ -261,9 +261,12 @@ const TABLE: readonly Row[] = [
   [
     'manifest-moved',
     ({ facts: { host, isRunning } }) =>
-      !isRunning &&
+      !host.stop &&
       host.control?.kind === 'pod' &&
-      host.control.isParked && [`it is at ${host.control.parkedPath}`],
+      host.control.isParked && [
+        `it is at ${host.control.parkedPath}`,
+        ...(isRunning ? ['etcd runs only until the kubelet removes its pod'] : []),
+      ],
     'start',
   ],
 ];

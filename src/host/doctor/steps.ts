@@ -70,7 +70,10 @@ function stopSteps({ facts }: ClusterModel): RemedyStep[] {
   if (!control) return [step('Stop etcd through the program that started it.')];
   const commands = stopCommands(control);
   const database = memberDatabasePath(join(dataDir, MEMBER_DIRECTORY));
-  if (control.kind === 'pod' && facts.isRunning) commands.push(sh`flock -w 120 ${argument(database)} true`);
+  if (control.kind === 'pod' && facts.isRunning) {
+    const text = 'Stop etcd. If the kubelet does not end it, as after a reboot, run etcdkit member stop';
+    return [step(text, ...commands, sh`flock -w 120 ${argument(database)} true`)];
+  }
   const text = facts.isRunning ? 'Stop etcd' : 'Stop etcd, so that it does not start by itself';
   return commands.length > 0 ? [step(text, ...commands)] : [];
 }

@@ -28,12 +28,15 @@ const expiredCertificates: Scenario = {
   name: 'expired-certificates',
   title: 'renews all certificates of kubeadm, and restarts the control plane',
   async run(cluster, operator) {
-    await cluster.runOnEach('pidof -s kube-apiserver >apiserver.pid; expire_certificates');
+    await cluster.runOnEach('expire_certificates');
     for (const host of cluster.hosts) {
       const report = await operator.expectCause(host, 'certificate-expired');
       assert.match(commandsOf(report).join('\n'), /kubeadm certs renew all/);
+      await host.run('pidof -s kube-apiserver >apiserver.pid || echo none >apiserver.pid');
       await operator.pasteSteps(host);
     }
+    // After a reboot, the steps have stopped the members that could not see their peers.
+    await operator.follow(...cluster.hosts);
     await cluster.runOnEach('wait_until test ! -e "/proc/$(<apiserver.pid)"');
     await cluster.runOnEach('wait_until is_serving');
     await cluster.runOnEach('wait_until kubectl get nodes');
