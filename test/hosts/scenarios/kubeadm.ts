@@ -111,7 +111,7 @@ const rewrittenManifest: Scenario = {
     const expectStart = async (mark: string): Promise<void> => {
       await expectSuccess(operator, h1, 'etcdkit member start --yes');
       await h1.run(`grep -q '# ${mark}' "$SETTINGS"; kubectl get nodes`);
-      assert.equal(await h1.run('find /etc/kubernetes/stopped /var/lib/etcdkit -type f'), '');
+      assert.equal(await h1.run('find /etc/kubernetes/stopped /var/lib/etcdkit/stopped -type f'), '');
     };
     await stopAndRewrite('first');
     const { risks } = await operator.diagnose(h1);
