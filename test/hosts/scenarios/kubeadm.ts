@@ -118,7 +118,8 @@ const rewrittenManifest: Scenario = {
     assert.ok(risks.some(({ id }) => id === 'stop-leftovers'));
     await expectStart('first');
     await stopAndRewrite('second');
-    await h1.run('mv "$SETTINGS" /etc/kubernetes/; wait_until is_down');
+    // The stop may have restarted the kubelet, which then removes no pod while the API server is parked.
+    await h1.run('mv "$SETTINGS" /etc/kubernetes/; sleep 5; kill_etcd');
     await expectStart('second');
   },
 };
