@@ -6,6 +6,7 @@
  */
 import { joinWithAnd } from '../base/text/humanize.ts';
 import { argument, option, sh, type ShellText, withOperands } from '../base/text/shell.ts';
+import { type RemedyStep, step } from './doctor/report.ts';
 
 const CONDITION = 'only if all nodes of the control plane are gone for good';
 const RESTORE = sh`etcdkit restore BACKUP --all-members out`;
@@ -51,15 +52,9 @@ export interface NewNode {
   encryptionFile: string | undefined;
 }
 
-interface Step {
-  text: string;
-  commands: ShellText[];
-}
+const when = (condition: unknown, make: () => RemedyStep): RemedyStep[] => (condition ? [make()] : []);
 
-const step = (text: string, ...commands: ShellText[]): Step => ({ text, commands });
-const when = (condition: unknown, make: () => Step): Step[] => (condition ? [make()] : []);
-
-export function planNewNode(node: NewNode): Step[] {
+export function planNewNode(node: NewNode): RemedyStep[] {
   const { name, peerUrl, server, dataDir, keptEndpoint, lostEndpoint } = node;
   if (node.hasData)
     return [
@@ -117,7 +112,7 @@ function planFiles({
   restoredDir,
   version,
   configFile,
-}: NewNode): Step[] {
+}: NewNode): RemedyStep[] {
   const read = sh`etcdkit k8s get ${argument(restoredDir)} configmap kubeadm-config -n kube-system --encryption-config FILE`;
   return [
     ...when(files.names.length > 0, () =>
@@ -147,7 +142,7 @@ function planFiles({
 }
 
 /** kubeadm writes through the endpoint, so it would change a cluster that still serves there. Without data, it founds one. */
-function planStart({ keptEndpoint, configFile, dataDir }: NewNode): Step {
+function planStart({ keptEndpoint, configFile, dataDir }: NewNode): RemedyStep {
   const text = 'start the control plane; this also labels and taints the node';
   const init = sh`test -d ${argument(`${dataDir}/member`)} && kubeadm init ${option('config', configFile)}`;
   if (keptEndpoint === undefined) return step(text, init);

@@ -11,11 +11,9 @@ import type { PlannedStep } from './decide.ts';
 import type { DoctorFacts, LocalFix } from './facts.ts';
 import { adviceForNeed, describeGivingUp, type GatedAction } from './gate.ts';
 import { type ClusterModel, hasNeverStarted, isReplaced, nameOfMember, statusesOf } from './model.ts';
-import type { RemedyStep } from './report.ts';
+import { type RemedyStep, step } from './report.ts';
 import { adviseOnDisk, adviseOnQuota, findFullest, findGains, isNearQuota } from './space.ts';
 import { isRancher, selectorOf } from '../host.ts';
-
-const step = (text: string, ...commands: ShellText[]): RemedyStep => ({ text, commands });
 
 /** The kubelet reads its manifests every 20 s. */
 const MANIFEST_SCAN_SECONDS = 25;
