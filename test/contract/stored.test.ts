@@ -142,6 +142,14 @@ for (const release of RELEASES) {
       }
     });
 
+    for (const [name, isRescue] of Object.entries({ 'origin-save.db': true, 'origin-until.db': false }))
+      if (names.includes(name))
+        void test(`${name} shows whether its restore is a rescue`, async (t) => {
+          const out = join(scratch(t), 'out');
+          await succeed('restore', pathOf(name), '--all-members', out);
+          assert.equal(readSourceRecord(join(out, 'a.etcd/member/restore-source.json'))!.isRescue, isRescue);
+        });
+
     void test('a converted LevelDB has its keys', (t) => assertGood(unpack(t, 'converted.level'), 'source'));
 
     for (const [name, need] of Object.entries({ 'serve-bolt': {}, 'serve-level': NEEDS_LEVELDB })) {
