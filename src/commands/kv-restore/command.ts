@@ -48,7 +48,7 @@ export const kvRestoreCommand = defineOperation({
   detail: [
     'Prints a preview against the live keys, and then writes in small transactions. By default no existing key is overwritten. The key of a lock or an election, NAME/LEASE-ID, is skipped.',
     '--dry-run prints the command for the real run, with the reviewed revision as its guard. After an interruption, run the same command again.',
-    'At the end, every selected key is read. Exits with 0 only if each is equal, was named as kept or skipped, or was changed by a client after this run wrote it. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
+    'Finally, it reads every selected key. Exits with 0 only if each is equal, is listed as kept or skipped, or has a later write from a client. Exits with 4 if another client changed a key first, and with 1 if a key is missing for another reason, such as its size.',
   ],
   operands: { usage: '<file|dir> <key>', min: 2, max: 2, areKeys: true, upstream: 'own' },
   flags: FLAGS,
